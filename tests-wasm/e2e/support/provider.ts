@@ -1,10 +1,11 @@
 /** The dev provider as a process. */
 import type { ChildProcess } from "node:child_process";
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { DEMO_PAGES } from "./pages.js";
 import { ROOT } from "./root.js";
 
 const NAME = "remuda-dev-provider";
@@ -22,6 +23,8 @@ export interface ProviderOptions {
   pages?: string;
   /** Whether {@link Provider.control} works. */
   control?: boolean;
+  /** Files that its data folder starts with, by name. */
+  files?: Record<string, Uint8Array>;
   /** Whatever else it is started with. */
   more?: string[];
 }
@@ -29,13 +32,14 @@ export interface ProviderOptions {
 export class Provider {
   #process: ChildProcess | null = null;
   #address = "127.0.0.1:0";
-  readonly #data = mkdtempSync(join(tmpdir(), "remuda-e2e-"));
+  readonly data = mkdtempSync(join(tmpdir(), "remuda-e2e-"));
   #log: string[] = [];
 
   private constructor(private readonly options: ProviderOptions) {}
 
   static async start(options: ProviderOptions = {}): Promise<Provider> {
-    const provider = new Provider(options);
+    const provider = new Provider({ ...options });
+    for (const [name, bytes] of Object.entries(options.files ?? {})) writeFileSync(join(provider.data, name), bytes);
     await provider.start();
     return provider;
   }
@@ -57,7 +61,7 @@ export class Provider {
       program(),
       [
         "serve",
-        ...["--data", this.#data, "--listen", this.#address, "--pages", pages ?? process.env["REMUDA_PAGES"] ?? join(ROOT, "www/dist")],
+        ...["--data", this.data, "--listen", this.#address, "--pages", pages ?? DEMO_PAGES],
         ...["--writer", String(writer), "--lanes", String(lanes), "--batch-ms", String(batchMs)],
         ...(lie === undefined ? [] : ["--lie", lie]),
         ...(control ? ["--control"] : []),
@@ -100,7 +104,7 @@ export class Provider {
   /** Ends it for good, data and all. */
   async dispose(): Promise<void> {
     await this.end("SIGKILL");
-    rmSync(this.#data, { recursive: true, force: true });
+    rmSync(this.data, { recursive: true, force: true });
   }
 }
 

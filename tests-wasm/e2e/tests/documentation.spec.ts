@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Story, Tell } from "../pages/documentation.js";
 import { commands, moduleOf, scripts } from "../support/documentation.js";
-import { buildPages } from "../support/pages.js";
+import { PAGES } from "../support/pages.js";
 import { ROOT } from "../support/root.js";
 import { expect, test } from "../support/test.js";
 
@@ -53,7 +53,7 @@ test("each block is in a story", () => {
 
 for (const [story, { blocks, more = [], batchMs = 50 }] of Object.entries(STORIES)) {
   test(`${blocks.join(" and ")}: ${story}`, async ({ page, provide }) => {
-    const provider = await provide({ writer: 0, control: true, batchMs, more, pages: await buildPages() });
+    const provider = await provide({ writer: 0, control: true, batchMs, more, pages: PAGES });
     await page.exposeFunction("restart", async () => {
       await provider.end("SIGKILL");
       await provider.start();

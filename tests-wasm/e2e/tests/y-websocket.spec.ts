@@ -1,10 +1,10 @@
 /** A wiki page made for `y-websocket` works after its import and its constructor line were changed. */
-import { buildPages } from "../support/pages.js";
+import { PAGES } from "../support/pages.js";
 import { writeWiki } from "../support/swapped.js";
 import { expect, test } from "../support/test.js";
 
 test("two people write a wiki whose page was made for y-websocket, with two lines changed", async ({ browser, provide, watch }) => {
-  const pages = await buildPages();
+  const pages = PAGES;
   expect(writeWiki(), "changed lines").toBe(2);
   const provider = await provide({ writer: 0, pages });
   const open = async (user: string) => {

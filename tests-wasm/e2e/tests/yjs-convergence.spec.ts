@@ -5,7 +5,7 @@
 import type { Page } from "@playwright/test";
 import type { Testing } from "../pages/document.js";
 import { Line } from "../support/line.js";
-import { buildPages } from "../support/pages.js";
+import { PAGES } from "../support/pages.js";
 import { randomness } from "../support/random.js";
 import { expect, test } from "../support/test.js";
 
@@ -27,7 +27,7 @@ test("1,000 operations in two browsers converge through crashes and offline peri
   const seed = Number(process.env["REMUDA_SEED"] ?? Date.now() % 1_000_000);
   console.log(`seed ${seed}`);
   const next = randomness(seed);
-  const pages = await provide({ writer: 0, pages: await buildPages() });
+  const pages = await provide({ writer: 0, pages: PAGES });
   const node = await provide({ writer: 0, batchMs: 50 });
   const open = async (name: string): Promise<Writer> => {
     const context = await browser.newContext();

@@ -1,7 +1,7 @@
 /** `remuda/yjs` without an editor: two browsers, one document. */
 import type { Page } from "@playwright/test";
 import type { Testing } from "../pages/document.js";
-import { buildPages } from "../support/pages.js";
+import { PAGES } from "../support/pages.js";
 import type { Provider } from "../support/provider.js";
 import { expect, test } from "../support/test.js";
 
@@ -30,7 +30,7 @@ class Document {
 }
 
 test("two browsers edit one document, and both have it when they come back", async ({ browser, provide, watch }) => {
-  const provider = await provide({ writer: 0, pages: await buildPages() });
+  const provider = await provide({ writer: 0, pages: PAGES });
   const [one, two] = await Promise.all([browser.newContext(), browser.newContext()]);
   for (const context of [one, two]) watch(context);
   const a = await Document.open(await one.newPage(), provider);

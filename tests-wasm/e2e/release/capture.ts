@@ -1,0 +1,70 @@
+/** Writes `fixtures/$REMUDA_RELEASE` with the code of this checkout. See `fixtures/README.md`. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type {} from "../pages/release/main.js";
+import { DEMO_PAGES, PAGES } from "../support/pages.js";
+import { ROOT } from "../support/root.js";
+import { expect, test } from "../support/test.js";
+import { Member, WIKI } from "../support/wiki.js";
+import { FIXTURES, SCENARIOS, type ScenarioName, saveFixture, WIKI_TEXT } from "./fixture.js";
+import { useTestKeys } from "./profile.js";
+
+const release = process.env.REMUDA_RELEASE;
+if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
+
+test.use({ serviceWorkers: "block" });
+
+for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
+  test(name, async ({ page, provide }) => {
+    const provider = await provide({
+      writer: 0,
+      control: true,
+      pages: await useTestKeys(page, PAGES),
+      more: SCENARIOS[name],
+    });
+    await page.exposeFunction("crashProvider", async () => {
+      await provider.end("SIGKILL");
+      await provider.start();
+    });
+    await page.goto(`${provider.url}/release.html`);
+    await page.evaluate((name) => window.release.write(name), name);
+    const expected = await page.evaluate((name) => window.release.read(name), name);
+    await saveFixture(join(FIXTURES, release, name), page, provider, expected);
+  });
+}
+
+test("wiki", async ({ context, page, provide }) => {
+  const provider = await provide({ ...WIKI, pages: await useTestKeys(page, DEMO_PAGES) });
+  const member = new Member(context, page);
+  await page.goto(`${provider.url}/wiki.html?name=Author&database=wiki`);
+  await member.connected();
+  await member.write(WIKI_TEXT.sent);
+  await member.verified();
+  await provider.control("link", { offline: true, cut: true });
+  await expect(member.part("badge")).not.toHaveAttribute("data-tone", "good");
+  await member.write(WIKI_TEXT.unsent);
+  // The page has no signal for "queued". The reload proves that the wait was long enough.
+  await page.waitForTimeout(2_000);
+  await page.reload();
+  await member.sees(WIKI_TEXT.unsent);
+  await saveFixture(join(FIXTURES, release, "wiki"), page, provider, {});
+});
+
+test("API report", () => {
+  const report = execFileSync(process.execPath, ["pkg/scripts/api-report.mjs", "pkg"], { cwd: ROOT });
+  writeFileSync(join(FIXTURES, release, "api.txt"), report, { flag: "wx" });
+});
+
+test("audit and evidence files", () => {
+  const honest = ["honest-fast", "honest-standard", "honest-group", "honest-snapshot"];
+  for (const name of [...honest, "two-receipts", "feed-equivocation", "broadcast-contradiction"]) {
+    const file = join(FIXTURES, release, "audits", `${name}.audit`);
+    cpSync(join(ROOT, "www/public/samples", `${name}.audit`), file, { errorOnExist: true, force: false });
+    const { stdout, status } = spawnSync(process.execPath, ["pkg/bin/remuda.mjs", "audit", file, "--json"], {
+      cwd: ROOT,
+    });
+    expect(status).toBe(honest.includes(name) ? 0 : 1);
+    writeFileSync(`${file}.json`, stdout);
+  }
+});

@@ -1,0 +1,43 @@
+/** Data written by each release opens whole with today's code, and work continues from it. */
+import { join } from "node:path";
+import type {} from "../pages/release/main.js";
+import { FIXTURES, releases, restoreFixture, SCENARIOS, type ScenarioName, WIKI_TEXT } from "../release/fixture.js";
+import { PAGES } from "../support/pages.js";
+import { expect } from "../support/test.js";
+import { Member, test, WIKI } from "../support/wiki.js";
+
+const RESUMED: Record<ScenarioName, unknown> = {
+  fast: ["unsent 1", "unsent 2", "new"],
+  encrypted: { replayed: ["acknowledged", "dead", "unsent"], leased: "unsent" },
+  yjs: "sent, unsent",
+  feed: ["6", "7"],
+  bps: ["first", "second", "third"],
+  topics: ["unacknowledged", "unsent"],
+};
+
+test.use({ serviceWorkers: "block" });
+
+for (const release of releases()) {
+  for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
+    test(`${release}: ${name} data reads the same offline and resumes online`, async ({ page, provide }) => {
+      const more = name === "feed" ? ["--feed-backlog", "7"] : SCENARIOS[name];
+      const options = { writer: 0, control: true, pages: PAGES, more };
+      const { provider, expected } = await restoreFixture(join(FIXTURES, release, name), page, provide, options);
+      await page.goto(`${provider.url}/release.html`);
+      expect(await page.evaluate((name) => window.release.read(name), name)).toMatchObject(expected);
+      expect(await page.evaluate((name) => window.release.resume(name), name)).toEqual(RESUMED[name]);
+    });
+  }
+
+  test(`${release}: the wiki shows its stored text and sends its offline edit`, async ({ context, page, provide }) => {
+    const { provider } = await restoreFixture(join(FIXTURES, release, "wiki"), page, provide, WIKI);
+    await provider.control("link", { offline: true });
+    const member = new Member(context, page);
+    await page.goto(`${provider.url}/wiki.html?name=Author&database=wiki`);
+    for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
+    await provider.control("link", { offline: false });
+    await page.reload();
+    await member.connected();
+    for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
+  });
+}
