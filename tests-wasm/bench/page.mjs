@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
+import { LAUNCH_OPTIONS } from "../support/machine.mjs";
 
 const ORIGIN = "http://bench.localhost";
 const TYPES = { ".js": "text/javascript", ".mjs": "text/javascript", ".wasm": "application/wasm" };
@@ -14,7 +15,6 @@ const glue = resolve(process.argv[2]);
 const here = dirname(fileURLToPath(import.meta.url));
 const root = resolve(here, "../..");
 const folders = { bench: here, glue: dirname(glue), node_modules: join(root, "node_modules") };
-const args = JSON.parse(readFileSync(join(root, "webdriver.json"), "utf8"))["goog:chromeOptions"].args;
 
 const libraries = Object.fromEntries(["@noble/curves/", "@noble/hashes/"].map((name) => [name, `/node_modules/${name}`]));
 const page = (imports) => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">
@@ -35,7 +35,7 @@ const page = (imports) => `<!doctype html><meta charset="utf-8"><link rel="icon"
 
 // A profile on the disk: without one a database is in memory, and durability costs nothing.
 const profile = mkdtempSync(join(tmpdir(), "remuda-bench-"));
-const browser = await chromium.launchPersistentContext(profile, { executablePath: process.env.CHROMIUM, args });
+const browser = await chromium.launchPersistentContext(profile, LAUNCH_OPTIONS);
 try {
   const tab = await browser.newPage();
   await tab.route(`${ORIGIN}/**`, (route) => {

@@ -1,19 +1,21 @@
 import { defineConfig } from "@playwright/test";
-import { CHROMIUM, CHROMIUM_ARGUMENTS } from "../support/machine.mjs";
+import { availableParallelism } from "node:os";
+import { LAUNCH_OPTIONS } from "../support/machine.mjs";
 
 export default defineConfig({
   testDir: "./tests",
+  globalSetup: "./support/global-setup.ts",
   outputDir: "../../test-results/e2e",
-  // Each test has a provider and a browser of its own, and some measure time.
-  workers: 1,
-  timeout: 60_000,
-  // A gate runs on shared machines: what passes only the second time is reported as flaky, not hidden.
-  retries: process.env.CI ? 1 : 0,
-  expect: { timeout: 15_000 },
+  // Each test has its own provider and browser context, and spends much of its time waiting.
+  fullyParallel: true,
+  workers: Math.min(availableParallelism() + 1, 8),
+  timeout: 120_000,
+  retries: 0,
+  expect: { timeout: 30_000 },
   forbidOnly: true,
   reporter: [["list"]],
   use: {
-    launchOptions: { executablePath: CHROMIUM, args: CHROMIUM_ARGUMENTS },
+    launchOptions: LAUNCH_OPTIONS,
     screenshot: "only-on-failure",
     trace: "off",
   },

@@ -1,4 +1,4 @@
-//! The bodies of the browser suites. A file in `tests` runs them in one mode: page, dedicated worker.
+//! The bodies of the browser suites. `tests/browser.rs` declares them as tests.
 #![cfg(target_arch = "wasm32")]
 
 pub mod clock;

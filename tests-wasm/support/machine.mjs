@@ -8,14 +8,24 @@ import { createInterface } from "node:readline";
 /** @typedef {{ program: string, arguments: string[], environment?: Record<string, string> }} Start */
 /** @typedef {{ process: import("node:child_process").ChildProcess, name: string }} Display */
 
-/** @type {readonly Engine[]} */
-export const ENGINES = ["chromium", "firefox", "webkit"];
+/** Whether this is `cargo xtask test --full`. */
+export const FULL = process.env["REMUDA_FULL"] === "1";
 
-/** @type {{ "goog:chromeOptions": { binary: string, args: string[] }, "moz:firefoxOptions": { prefs: object } }} */
+/** The engines of the cross-browser tests. */
+export const ENGINES = /** @type {readonly Engine[]} */ ((process.env["REMUDA_ENGINES"] ?? "chromium").split(","));
+
+/** @type {{ "goog:chromeOptions": { args: string[] }, "moz:firefoxOptions": { prefs: object } }} */
 const webdriver = JSON.parse(readFileSync(new URL("../../webdriver.json", import.meta.url), "utf8"));
 
-export const CHROMIUM = process.env["CHROMIUM"] ?? webdriver["goog:chromeOptions"].binary;
-export const CHROMIUM_ARGUMENTS = webdriver["goog:chromeOptions"].args;
+/** Chromium refuses to start as root with its sandbox on. */
+const chromiumSandbox = process.getuid?.() !== 0;
+
+/** `cargo xtask` finds the browser and sets the variable. */
+export const CHROMIUM = process.env["CHROMIUM"] ?? "";
+if (!CHROMIUM) throw new Error("Run the tests with `cargo xtask test`, or set CHROMIUM to the path of a Chrome-family browser.");
+export const CHROMIUM_ARGUMENTS = [...webdriver["goog:chromeOptions"].args, ...(chromiumSandbox ? [] : ["--no-sandbox"])];
+/** For Playwright, which turns the sandbox off by default. */
+export const LAUNCH_OPTIONS = { executablePath: CHROMIUM, args: CHROMIUM_ARGUMENTS, chromiumSandbox };
 
 /** @type {Record<Engine, (profile: string, url: string, display: string) => Start>} */
 const STARTS = {

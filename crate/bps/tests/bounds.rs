@@ -11,6 +11,9 @@ static HEAP: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 #[test]
 fn what_is_declared_and_not_there_is_not_allocated() {
+    if remuda_testkit::isolation::ran_in_own_process() {
+        return;
+    }
     // A field of 4 GiB, one of 2^63 bytes, and an unknown one.
     let declared: [&[u8]; 4] = [
         b"\x0a\xff\xff\xff\xff\x0f",

@@ -1,14 +1,12 @@
 //! A pair that contradicts itself is portable, and nothing else is one.
 
-mod support;
-
 use remuda_bps::evidence::{Claim, Equivocation};
 use remuda_bps::signature::LocalSigner;
 use remuda_bps::topic::KIND_DATA;
 use remuda_bps::BpsRefusal;
 use remuda_wire::Bytes32;
 
-use support::*;
+use crate::support::*;
 
 const LATER: Bytes32 = Bytes32([0xc2; 32]);
 

@@ -1,14 +1,12 @@
 //! What holds for any bytes.
 
-mod support;
-
+use crate::support::*;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use remuda_bps::bridge::{read_subscribed, Offer};
 use remuda_bps::broadcast::{judge, Gap, Judged};
 use remuda_bps::message::{Ack, Broadcast, Join};
 use remuda_bps::topic::KIND_DATA;
-use support::*;
 
 #[test]
 fn every_bit_of_a_broadcast_is_signed() {

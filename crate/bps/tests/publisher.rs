@@ -1,9 +1,8 @@
 //! The publisher: claims, order of events, deadlines, and that no index is ever sent twice, wherever it is killed.
 
-mod support;
-
 use std::collections::BTreeMap;
 
+use crate::support::*;
 use remuda_bps::broadcast::{judge, Judged};
 use remuda_bps::connection::{CloseReason, Dial, Transport, DEADLINE_MS};
 use remuda_bps::message::{Broadcast, Join, Status};
@@ -12,7 +11,6 @@ use remuda_bps::signature::LocalSigner;
 use remuda_bps::topic::{KIND_AUTH, KIND_DATA};
 use remuda_bps::BpsRefusal;
 use remuda_wire::Bytes32;
-use support::*;
 
 fn publisher(transport: Transport, next_index: u64) -> Publisher {
     let mut publisher = Publisher::new(PublisherConfig { cohort: cohort(), transport, next_index });

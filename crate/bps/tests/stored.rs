@@ -1,12 +1,10 @@
 //! What is stored comes back as it was verified.
 
-mod support;
-
 use remuda_bps::stored::{index_bytes, index_from_bytes, source_name, Side, StoredUpdate};
 use remuda_bps::subscriber::Delivery;
 use remuda_bps::{judge, Gap, Judged};
 
-use support::*;
+use crate::support::*;
 
 #[test]
 fn updates_come_back_and_verify_again() {

@@ -1,7 +1,6 @@
 //! The subscriber over both transports: what is delivered, dropped, reported, and when a broker is left.
 
-mod support;
-
+use crate::support::*;
 use remuda_bps::broadcast::Gap;
 use remuda_bps::connection::{CloseReason, Dial, Transport, DEADLINE_MS};
 use remuda_bps::message::{Broadcast, Join, Status};
@@ -10,7 +9,6 @@ use remuda_bps::subscriber::{Subscriber, SubscriberConfig, SubscriberOutput};
 use remuda_bps::topic::{KIND_AUTH, KIND_DATA};
 use remuda_bps::BpsRefusal;
 use remuda_wire::Bytes32;
-use support::*;
 
 fn config(transport: Transport, cursor: Option<u64>) -> SubscriberConfig {
     SubscriberConfig { cohort: cohort(), identity: IDENTITY, transport, cursor }

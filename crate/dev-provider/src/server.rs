@@ -37,6 +37,9 @@ pub struct BesideSettings {
     /// The backend of the streaming document.
     #[command(flatten)]
     pub backend: BackendSettings,
+    /// Shut down when standard input closes, so that the provider does not outlive the process that started it.
+    #[arg(long)]
+    pub stop_on_stdin_close: bool,
 }
 
 /// Serves until SIGTERM or SIGINT, then commits what is open and says so durably.
@@ -84,11 +87,23 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
     let told = [format!("remuda-dev-provider listening on http://{address}\n")].into_iter().chain(pages);
     // Whoever started it may have read enough and closed its end: that is no reason not to serve.
     let _ = std::io::stdout().write_all(told.collect::<String>().as_bytes());
-    stop_asked.await;
+    tokio::select! {
+        () = stop_asked => {}
+        () = stdin_closed(), if beside.stop_on_stdin_close => {}
+    }
     broker.close().await?;
     stop.send_replace(true);
     let _ = tokio::time::timeout(GRACE, serving).await;
     Ok(())
+}
+
+async fn stdin_closed() {
+    let (closed, wait) = tokio::sync::oneshot::channel();
+    // A plain thread, because the runtime waits for its own blocking tasks when it shuts down.
+    std::thread::spawn(move || closed.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink())));
+    if let Ok(Err(error)) = wait.await {
+        tracing::warn!(%error, "cannot read standard input");
+    }
 }
 
 /// Ends at the first SIGTERM or SIGINT after this call.

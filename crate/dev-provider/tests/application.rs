@@ -1,10 +1,8 @@
 //! The application's service: members, values and blobs, over real restarts.
 
-mod common;
-
-use common::keys::{batch, requests};
-use common::standard::{answered, append_request};
-use common::{bytes32, error_code, fresh_directory, holder, http, Provider, Session};
+use crate::common::keys::{batch, requests};
+use crate::common::standard::{answered, append_request};
+use crate::common::{bytes32, error_code, fresh_directory, holder, http, Provider, Session};
 use ed25519_dalek::SigningKey;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::preimage::{keccak256, key_batch_genesis};

@@ -1,14 +1,12 @@
 //! The broker: roles, bounds, deadlines and counters; and both machines over its sockets, honest and lying.
 
-mod common;
-
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::common::{bytes32, fresh_directory, Provider};
 use clap::ValueEnum;
-use common::{bytes32, fresh_directory, Provider};
 use remuda_bps::connection::{Dial, Moment, Transport};
 use remuda_bps::message::{Join, Status};
 use remuda_bps::publisher::{Publisher, PublisherConfig, PublisherOutput};

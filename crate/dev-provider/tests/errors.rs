@@ -1,12 +1,10 @@
 //! Every error code of §17 can be met: by what a client does, by what happens on the chain, or, for those that no request
 //! to a v1 broker can bring about, by name.
 
-mod common;
-
-use common::group::{ack, config, create, full_session, nack, Followed};
-use common::keys::{batch, requests};
-use common::standard::{answered, append, append_request, replay_request, standard_id};
-use common::{error_code, exchange, fresh_directory, holder, sign, Directory, Provider, Session};
+use crate::common::group::{ack, config, create, full_session, nack, Followed};
+use crate::common::keys::{batch, requests};
+use crate::common::standard::{answered, append, append_request, replay_request, standard_id};
+use crate::common::{error_code, exchange, fresh_directory, holder, sign, Directory, Provider, Session};
 use remuda_dev_provider::refusal::Code;
 use remuda_wire::frame::ClientMessage;
 use remuda_wire::group::GroupMode;

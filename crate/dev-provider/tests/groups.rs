@@ -1,10 +1,8 @@
 //! Consumer groups: every frame is judged by the verifier of the group's chain as it comes.
 
-mod common;
-
-use common::group::{ack, config, create, extend, full_session, nack, reject, Followed};
-use common::standard::{answered, append, standard_id};
-use common::{error_code, fresh_directory, Provider, Session};
+use crate::common::group::{ack, config, create, extend, full_session, nack, reject, Followed};
+use crate::common::standard::{answered, append, standard_id};
+use crate::common::{error_code, fresh_directory, Provider, Session};
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{DeliveryStateAction as Action, GroupMode, GroupMutableConfig, GroupStart};

@@ -1,8 +1,6 @@
 //! An honest provider verifies, in every mode, across restarts, under every credit.
 
-mod common;
-
-use common::{batches, fresh_directory, records, Event, Provider, Session, Socket, Subscriber};
+use crate::common::{batches, fresh_directory, records, Event, Provider, Session, Socket, Subscriber};
 use remuda_verify::fast::{FastState, Verification};
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::frame::ServerMessage;

@@ -1,10 +1,8 @@
 //! The key stream: staged batches become records at once, and every part of them verifies.
 
-mod common;
-
-use common::keys::{batch, key_session};
-use common::standard::{answered, append_request, standard_id};
-use common::{fresh_directory, holder, Provider, Session};
+use crate::common::keys::{batch, key_session};
+use crate::common::standard::{answered, append_request, standard_id};
+use crate::common::{fresh_directory, holder, Provider, Session};
 use remuda_verify::key_batch::KeyBatchPosition;
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
@@ -127,7 +125,7 @@ fn batches_that_do_not_belong_here() {
 fn an_encrypted_stream_takes_nonces_and_binds_hpke_keys() {
     let provider = Provider::start(&fresh_directory("encrypted"), &ENCRYPTED);
     let refused = Session::with_grant(&provider, holder(1), provider.grant(&holder(1), ""));
-    assert_eq!(common::error_code(&refused.err().expect("no HPKE key")), 3906);
+    assert_eq!(crate::common::error_code(&refused.err().expect("no HPKE key")), 3906);
     let grant = provider.grant(&holder(1), &format!(",\"hpkeKey\":\"{}\"", keccak256(b"member")));
     let mut session = Session::with_grant(&provider, holder(1), grant).unwrap_or_else(|frames| panic!("{frames:?}"));
     let lane = session.stream.lanes[0];

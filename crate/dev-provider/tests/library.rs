@@ -1,14 +1,12 @@
 //! The provider as a library: one connection without a socket, on a clock that a test moves.
 
-mod common;
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::group::{ack, config, create, Followed};
-use common::keys::{batch, requests};
-use common::standard::append_request;
-use common::{bytes32, holder, sign, Session, Stream};
+use crate::common::group::{ack, config, create, Followed};
+use crate::common::keys::{batch, requests};
+use crate::common::standard::append_request;
+use crate::common::{bytes32, holder, sign, Session, Stream};
 use ed25519_dalek::SigningKey;
 use remuda_dev_provider::demo;
 use remuda_dev_provider::exchange::Connection;

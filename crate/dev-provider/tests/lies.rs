@@ -1,12 +1,10 @@
 //! Every lie is caught with its code, after honest batches, and again by a client that comes back.
 
-mod common;
-
+use crate::common::group::{config, create, full_session, Followed};
+use crate::common::keys::{batch, key_session, requests};
+use crate::common::standard::{answered, append, append_request, judged, replay_request, Replayed};
+use crate::common::{batches, fresh_directory, Provider, Session, Stream, Subscriber};
 use clap::ValueEnum;
-use common::group::{config, create, full_session, Followed};
-use common::keys::{batch, key_session, requests};
-use common::standard::{answered, append, append_request, judged, replay_request, Replayed};
-use common::{batches, fresh_directory, Provider, Session, Stream, Subscriber};
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_verify::authentic::Authority;
 use remuda_verify::evidence::contradiction;

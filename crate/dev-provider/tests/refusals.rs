@@ -1,10 +1,8 @@
 //! What is refused, and with which code of §17.
 
-mod common;
-
 use std::sync::Arc;
 
-use common::{error_code, exchange, fresh_directory, holder, http, sign, Provider, Session};
+use crate::common::{error_code, exchange, fresh_directory, holder, http, sign, Provider, Session};
 use remuda_dev_provider::chain::{stream_config, Chain, Genesis};
 use remuda_dev_provider::grant::admit;
 use remuda_dev_provider::keys::DevKeys;

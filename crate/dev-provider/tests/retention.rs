@@ -1,10 +1,8 @@
 //! Retention: what is old enough goes, the floor is signed, and a reader behind it is told so with the anchor.
 
-mod common;
-
-use common::group::{config, create, full_session, Followed};
-use common::standard::{answered, append, replay_request, Replayed};
-use common::{batches, fresh_directory, records, Provider, Session, Subscriber};
+use crate::common::group::{config, create, full_session, Followed};
+use crate::common::standard::{answered, append, replay_request, Replayed};
+use crate::common::{batches, fresh_directory, records, Provider, Session, Subscriber};
 use remuda_verify::authentic::{Authority, OneKey};
 use remuda_verify::evidence::AuthenticatedObject;
 use remuda_verify::fast::{FastState, Verification};
@@ -90,7 +88,7 @@ fn a_reader_that_is_overtaken_is_told_which_subscription_ended() {
     let answer = session.request(RequestBody::OpenSubscription(request.clone()));
     assert!(matches!(&answer[..], [ServerMessage::Response(_)]));
     let error = loop {
-        match session.socket.as_mut().and_then(common::Socket::wait) {
+        match session.socket.as_mut().and_then(crate::common::Socket::wait) {
             Some(ServerMessage::Error(error)) => break error,
             None => {}
             other => panic!("{other:?}"),

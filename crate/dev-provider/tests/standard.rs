@@ -1,9 +1,7 @@
 //! A standard stream: durable before it is answered, appended once, replayed along its receipt chains.
 
-mod common;
-
-use common::standard::{answered, append, append_request as body, replay_request, sequence_of, Replayed};
-use common::{batches, error_code, fresh_directory, holder, records, Provider, Session, Subscriber};
+use crate::common::standard::{answered, append, append_request as body, replay_request, sequence_of, Replayed};
+use crate::common::{batches, error_code, fresh_directory, holder, records, Provider, Session, Subscriber};
 use remuda_verify::fast::{FastState, Verification};
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::frame::ServerMessage;

@@ -1,9 +1,7 @@
 //! The feed, pulled by the client's own machine: a long backlog, the ring buffer, rotations, paid epochs, and every lie.
 
-mod common;
-
+use crate::common::{fresh_directory, Provider};
 use clap::ValueEnum;
-use common::{fresh_directory, Provider};
 use remuda_dev_provider::time::Clock;
 use remuda_dev_provider::watchtower::actor::{Answer, FeedActor};
 use remuda_dev_provider::watchtower::lie::FeedLie;
@@ -176,7 +174,7 @@ fn paid_epochs_open_one_by_one() {
             Output::StreamAccessRequired { key_epoch } => {
                 asked.push((key_epoch, opened.len()));
                 let answer = provider.json("GET", &format!("/demo/watchtower/content-key?epoch={key_epoch}"), "");
-                let key = common::bytes32(answer["key"].as_str().expect("a key"));
+                let key = crate::common::bytes32(answer["key"].as_str().expect("a key"));
                 feed.give_key(key_epoch, SecretBytes::new(key.0));
             }
             Output::Store(batch) => {

@@ -1,10 +1,8 @@
 //! The canonical transport: the same frames, receipts and refusals as long-poll, pushed as credit allows.
 
-mod common;
-
 use std::time::Duration;
 
-use common::{
+use crate::common::{
     batches, bytes32, error_code, exchange, fresh_directory, holder, records, Event, Provider, Session, Socket,
     Subscriber,
 };

@@ -1,17 +1,15 @@
 //! The pair of sessions against a scripted provider: nothing lost, nothing over credit, commands beside held polls.
 
-mod support;
-
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::support::provider::Provider;
+use crate::support::{frames, SIGNATURE, T0};
 use proptest::prelude::*;
 use remuda_session::{
     ChannelConfig, ChannelOutput, CreditTarget, LongPollChannel, Output, PostId, RoutedFrame, SessionConfig, Slot,
     TransportError,
 };
 use remuda_wire::Bytes32;
-use support::provider::Provider;
-use support::{frames, SIGNATURE, T0};
 
 const TARGET: CreditTarget = CreditTarget { records: 8, bytes: 64 };
 

@@ -1,14 +1,12 @@
 //! The handshake: the way through, every refusal, and what the machine makes of each.
 
-mod support;
-
+use crate::support::{frames, Bench, SIGNATURE, T0};
 use remuda_session::{ApiMisuse, CloseCause, HandshakeConfig, Output, ProviderClock, SessionConfig, TransportError};
 use remuda_wire::context::SigningContext;
 use remuda_wire::frame::{ClientMessage, ServerMessage};
 use remuda_wire::key::HpkePublicKey;
 use remuda_wire::session::{SessionChallenge, SessionOpened};
 use remuda_wire::{Bytes32, Remedy};
-use support::{frames, Bench, SIGNATURE, T0};
 
 #[test]
 fn opens_a_session() {
@@ -191,7 +189,7 @@ fn a_signature_of_another_digest_is_ignored() {
     let ClientMessage::OpenSession(open) = remuda_wire::frame::ClientFrame::from_bytes(&body).unwrap().0 else {
         panic!("no OpenSession")
     };
-    session.handle_body(post, &support::batch(vec![frames::challenge(open.request_id, T0)]), T0);
+    session.handle_body(post, &crate::support::batch(vec![frames::challenge(open.request_id, T0)]), T0);
     let Some(Output::Sign { digest }) = session.poll_output() else { panic!("nothing to sign") };
     session.handle_signature(&Bytes32([1; 32]), SIGNATURE, T0);
     assert_eq!(session.poll_output(), None);

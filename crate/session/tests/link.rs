@@ -1,9 +1,9 @@
 //! The conversation over either transport against a scripted provider, over virtual time.
 
-mod support;
-
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::support::provider::Provider;
+use crate::support::{frames, SIGNATURE, T0};
 use proptest::prelude::*;
 use remuda_session::{
     ChannelConfig, ChannelOutput, CloseCause, CreditTarget, Link, Output, PostId, RoutedFrame, SessionConfig, Slot,
@@ -12,8 +12,6 @@ use remuda_session::{
 use remuda_wire::frame::{ServerFrame, ServerMessage};
 use remuda_wire::request::RequestBody;
 use remuda_wire::Bytes32;
-use support::provider::Provider;
-use support::{frames, SIGNATURE, T0};
 
 const TARGET: CreditTarget = CreditTarget { records: 8, bytes: 64 };
 

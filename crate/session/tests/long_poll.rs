@@ -1,13 +1,11 @@
 //! One open session over virtual time: one exchange at a time, answers, subscriptions, credit, faults, reconnects.
 
-mod support;
-
+use crate::support::{batch, frames, Bench, T0};
 use remuda_session::{ApiMisuse, CloseCause, CreditWindow, Output, RoutedFrame, SessionConfig, TransportError};
 use remuda_wire::frame::{ClientMessage, ServerMessage};
 use remuda_wire::request::{Credit, RequestBody, VerificationMode};
 use remuda_wire::response::{ResponseBody, SubscriptionState};
 use remuda_wire::Bytes32;
-use support::{batch, frames, Bench, T0};
 
 const HOUR_MS: u64 = 3_600_000;
 

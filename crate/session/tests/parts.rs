@@ -1,7 +1,5 @@
 //! Counters, credit, backoff, ids and errors on their own.
 
-mod support;
-
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;

@@ -8,6 +8,7 @@ pub mod evidence_audit;
 pub mod feed_scene;
 pub mod fuzz;
 pub mod honest;
+pub mod isolation;
 pub mod random;
 pub mod samples;
 pub mod topics;

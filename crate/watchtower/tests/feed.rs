@@ -1,7 +1,5 @@
 //! The machine against an honest actor: paging, cadence, rotation, lost places, paid payloads, pushes.
 
-mod support;
-
 use remuda_watchtower::content_key::ContentKeys;
 use remuda_watchtower::feed::{Cadence, Choice, Content, Feed, FeedConfig, Gap, Mode, Output, Start};
 use remuda_watchtower::filter::Filter;
@@ -9,7 +7,7 @@ use remuda_watchtower::transport::Request;
 use remuda_watchtower::verifier::Cursor;
 use remuda_watchtower::WatchtowerRefusal;
 
-use support::*;
+use crate::support::*;
 
 #[test]
 fn ten_thousand_messages_are_pulled_in_twenty_calls() {

@@ -1,9 +1,8 @@
 //! The known answers of `WATCHTOWER.md`, and what the publisher's side promises.
 
-mod support;
-
 use std::collections::BTreeMap;
 
+use crate::support::{epoch_key, stream_id, Author};
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_watchtower::content_key::{open, ContentKeys, MAX_EFFECTIVE_PLAINTEXT_BYTES};
 use remuda_watchtower::message::MAX_INLINE_PAYLOAD_BYTES;
@@ -11,7 +10,6 @@ use remuda_watchtower::publisher::{Draft, Publisher, Sealing};
 use remuda_watchtower::signing::{associated_data, sha256};
 use remuda_watchtower::{StreamId, Tag, WatchtowerRefusal};
 use remuda_wire::{Bytes24, Bytes32, Signature};
-use support::{epoch_key, stream_id, Author};
 
 fn known_draft() -> Draft {
     Draft {

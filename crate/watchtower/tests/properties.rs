@@ -1,7 +1,6 @@
 //! What holds for any bytes and any order of events.
 
-mod support;
-
+use crate::support::*;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use remuda_watchtower::cbor::{decode, Float64, Map, Value};
@@ -10,7 +9,6 @@ use remuda_watchtower::message::StreamMessage;
 use remuda_watchtower::schedule::{KeyEntry, KeySchedule};
 use remuda_watchtower::signing::Profile;
 use remuda_watchtower::verifier::{Cursor, Verifier};
-use support::*;
 
 fn values() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![

@@ -1,7 +1,6 @@
 //! What a dishonest actor or author is caught at, and that nothing of a refused answer counts.
 
-mod support;
-
+use crate::support::*;
 use remuda_watchtower::cbor::{map, Value};
 use remuda_watchtower::evidence::{Claim, Equivocation};
 use remuda_watchtower::feed::{Feed, Output, Start};
@@ -10,7 +9,6 @@ use remuda_watchtower::schedule::KeySchedule;
 use remuda_watchtower::transport::Request;
 use remuda_watchtower::verifier::Cursor;
 use remuda_watchtower::WatchtowerRefusal;
-use support::*;
 
 /// Lets a feed take three messages honestly, then answers its next pull with `body`.
 fn then(body: impl FnOnce(&Author) -> Vec<u8>) -> (Feed, Vec<Output>) {

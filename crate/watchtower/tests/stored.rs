@@ -1,14 +1,12 @@
 //! What is stored comes back as it was verified.
 
-mod support;
-
 use remuda_watchtower::feed::{Content, Gap, Start};
 use remuda_watchtower::stored::{source_name, Standing, StoredItem};
 use remuda_watchtower::verifier::Cursor;
 use remuda_watchtower::StreamId;
 use remuda_wire::Bytes32;
 
-use support::*;
+use crate::support::*;
 
 fn rows(batch: &remuda_watchtower::feed::Batch) -> Vec<StoredItem> {
     StoredItem::rows(batch).iter().map(|row| StoredItem::from_bytes(row).expect("a row of ours")).collect()

@@ -3,8 +3,6 @@
 //!
 //! One test, since the counter is shared by all threads.
 
-mod support;
-
 use std::alloc::System;
 
 use remuda_testkit::vector::op::decode::recode_as;
@@ -106,6 +104,9 @@ fn declared(length: usize, present: usize) -> Vec<u8> {
 
 #[test]
 fn claims_allocate_nothing() {
+    if remuda_testkit::isolation::ran_in_own_process() {
+        return;
+    }
     // The table of empty subtrees is computed once and kept.
     empty_subtree(0);
     over_the_bound_is_refused_unallocated();
@@ -156,7 +157,7 @@ fn a_frame_slot_over_the_bound_is_refused_unallocated() {
 /// Wherever the length fields of an object are: each window of four bytes is one of them in turn.
 fn any_four_bytes_of_any_object_may_claim_anything() {
     let mut tried = 0;
-    for accepted in support::accepted(640) {
+    for accepted in crate::support::accepted(640) {
         let mut bent = accepted.bytes.clone();
         for at in 0..bent.len().saturating_sub(3) {
             for claim in [[0xff; 4], [0, 0xff, 0xff, 0xff], [0, 0, 0xff, 0xff], [0, 0, 1, 0]] {

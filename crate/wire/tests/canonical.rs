@@ -1,7 +1,5 @@
 //! What decodes re-encodes to itself, so one value has one encoding, and no bit of an encoding is without meaning.
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -11,13 +9,13 @@ use remuda_wire::checkpoint::{bit, check_siblings, set_bits, LaneProof};
 use remuda_wire::preimage::empty_subtree;
 use remuda_wire::{Bytes32, Canonical, DecodeError, List};
 
-use support::Accepted;
+use crate::support::Accepted;
 
 const SMALL: usize = 2_048;
 
 fn corpus() -> &'static [Accepted] {
     static CORPUS: OnceLock<Vec<Accepted>> = OnceLock::new();
-    CORPUS.get_or_init(|| support::accepted(SMALL))
+    CORPUS.get_or_init(|| crate::support::accepted(SMALL))
 }
 
 /// Refused, or a value of exactly these bytes.

@@ -6,41 +6,63 @@ use std::process::Command;
 
 use anyhow::{ensure, Context, Result};
 
-use crate::glue::{Build, Glue, Host};
-use crate::process;
+use crate::glue::{Glue, Host};
 use crate::setup::Setup;
+use crate::step::timed;
+use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
+use crate::{process, stamp};
 
-/// The crates that ship as wasm, the folder of each in `pkg/generated`, what its files are called, and how it is compiled.
-const SHIPPED: [(&str, &str, &str, Build); 7] = [
-    ("remuda-wasm-client", "client", "remuda_client", Build::Release),
-    ("remuda-wasm-feeds", "feeds", "remuda_feeds", Build::Release),
-    ("remuda-wasm-inspect", "inspect", "remuda_inspect", Build::Release),
-    ("remuda-wasm-recovery", "recovery", "remuda_recovery", Build::Release),
-    ("remuda-wasm-testing", "testing", "remuda_testing", Build::Dev),
-    ("remuda-wasm-streaming", "streaming", "remuda_streaming", Build::Release),
-    ("remuda-wasm-verifier", "verifier", "remuda_verifier", Build::Small),
-];
+/// The modules that ship. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
+const SHIPPED: [&str; 7] = ["client", "feeds", "inspect", "recovery", "streaming", "testing", "verifier"];
+/// The modules that the demo pages import.
+const DEMO: [&str; 4] = ["client", "feeds", "inspect", "verifier"];
 
-/// Builds what is out of date, each as it ships.
-pub fn build(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    build_as(workspace, setup, None)
+/// Which modules to build, and how.
+#[derive(Clone, Copy)]
+pub enum Modules {
+    /// Development builds of the modules that the demo pages import.
+    Demo,
+    /// Development builds of all modules.
+    Dev,
+    /// All modules as they ship.
+    Release,
 }
 
-/// The same soon instead of small and fast: for whoever changes the client and wants to see it in a page.
-pub fn build_quickly(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    build_as(workspace, setup, Some(Build::Dev))
-}
-
-fn build_as(workspace: &Workspace, setup: &Setup, instead: Option<Build>) -> Result<()> {
-    for (package, folder, name, build) in SHIPPED {
-        let build = instead.unwrap_or(build);
-        if workspace.package(package).is_none() {
-            eprintln!("absent: {package}");
-            continue;
+/// Brings `pkg/generated` up to date.
+pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
+    match modules {
+        Modules::Demo => build_together(workspace, setup, Build::Dev, &DEMO),
+        Modules::Dev => build_together(workspace, setup, Build::Dev, &SHIPPED),
+        Modules::Release => {
+            // The shipped verifier has no standard library, so it cannot share features with the others.
+            let [others @ .., verifier] = SHIPPED;
+            build_together(workspace, setup, Build::Release, &others)?;
+            build_together(workspace, setup, Build::Small, &[verifier])
         }
-        let out = generated(workspace).join(folder);
-        Glue { package, name, build, host: Host::Package, out }.make(workspace, setup)?;
+    }
+}
+
+fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &[&str]) -> Result<()> {
+    let packages: Vec<_> = modules.iter().map(|module| format!("remuda-wasm-{module}")).collect();
+    let compiled =
+        wasm::compile(workspace, setup, build, &packages.iter().map(String::as_str).collect::<Vec<_>>(), &[])?;
+    modules.iter().zip(&packages).try_for_each(|(module, package)| {
+        let glue = Glue { name: &format!("remuda_{module}"), build, host: Host::Package };
+        let script = timed(&format!("glue of {module}"), || glue.make(workspace, setup, compiled.module(package)?))?;
+        install(script.parent().context("the glue has no folder")?, &generated(workspace).join(module))
+    })
+}
+
+/// Copies the files that differ. The others stay untouched, because a running test may be reading them.
+fn install(from: &Path, to: &Path) -> Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let name = entry?.file_name();
+        let (bytes, file) = (stamp::read(&from.join(&name))?, to.join(name));
+        if !file.exists() || stamp::read(&file)? != bytes {
+            fs::write(&file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
+        }
     }
     Ok(())
 }
@@ -48,7 +70,7 @@ fn build_as(workspace: &Workspace, setup: &Setup, instead: Option<Build>) -> Res
 /// Prints the raw and gzipped sizes of everything generated.
 pub fn print_sizes(workspace: &Workspace) -> Result<()> {
     let mut files = Vec::new();
-    for (_, folder, _, _) in SHIPPED {
+    for folder in SHIPPED {
         files.extend(shipped_files(&generated(workspace).join(folder))?);
     }
     ensure!(!files.is_empty(), "nothing is built yet: run `cargo xtask wasm` first");

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use serde_json::Value;
 
 use crate::process;
@@ -11,6 +11,8 @@ use crate::workspace::list;
 
 /// The output of one target of one package.
 pub struct Artifact {
+    /// The name of its crate.
+    pub package: String,
     /// The target's name: a crate's, a binary's or a test file's.
     pub name: String,
     /// Every file that it consists of.
@@ -29,7 +31,11 @@ impl Artifact {
         if message["reason"] != "compiler-artifact" {
             return None;
         }
+        // `SOURCE#NAME@VERSION`, or `PATH/NAME#VERSION`.
+        let (source, fragment) = message["package_id"].as_str()?.rsplit_once('#')?;
+        let package = fragment.split_once('@').map(|(name, _)| name).or(source.rsplit('/').next())?;
         Some(Self {
+            package: package.to_owned(),
             name: message["target"]["name"].as_str()?.to_owned(),
             files: list(&message["filenames"]).iter().filter_map(Value::as_str).map(PathBuf::from).collect(),
             executable: message["executable"].as_str().map(PathBuf::from),
@@ -45,12 +51,4 @@ pub fn build(cargo: &mut Command) -> Result<Vec<Artifact>> {
         Ok(())
     })?;
     Ok(artifacts)
-}
-
-/// Builds one program of the workspace for this machine.
-pub fn build_program(root: &std::path::Path, package: &str, arguments: &[&str]) -> Result<PathBuf> {
-    let mut cargo = Command::new("cargo");
-    cargo.current_dir(root).args(["build", "-p", package]).args(arguments);
-    let mut artifacts = build(&mut cargo)?.into_iter();
-    artifacts.find_map(|artifact| artifact.executable).with_context(|| format!("{package} has no program"))
 }

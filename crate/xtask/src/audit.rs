@@ -6,11 +6,8 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::artifact;
+use crate::native;
 use crate::workspace::Workspace;
-
-/// The crate whose program `audit` it is.
-const PACKAGE: &str = "remuda-testkit";
 
 /// What to judge.
 #[derive(clap::Args)]
@@ -24,7 +21,7 @@ pub struct Request {
 
 /// Becomes the program, whose exit code is the verdict: 0 consistent, 1 violations, 2 undecodable, 3 not judged.
 pub fn run(workspace: &Workspace, request: &Request) -> Result<()> {
-    let program = artifact::build_program(&workspace.root, PACKAGE, &["--bin", "audit"])?;
+    let program = native::build(workspace, "audit", "dev")?;
     let mut command = Command::new(program);
     command.arg(&request.file).args(request.json.then_some("--json"));
     Err(anyhow::Error::new(command.exec()).context("the auditor could not be started"))

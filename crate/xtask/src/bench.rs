@@ -6,10 +6,11 @@ use std::process::Command;
 
 use anyhow::{ensure, Result};
 
-use crate::glue::{Build, Glue, Host};
-use crate::setup::{Engine, Setup};
+use crate::glue::{Glue, Host};
+use crate::setup::Setup;
+use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-use crate::{pages, process};
+use crate::{playwright, process};
 
 /// The crate whose program `bench` measures natively.
 const NATIVE: &str = "remuda-testkit";
@@ -50,7 +51,7 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     let [native, node, chromium] = &mut sides;
     if is_wanted(Side::Native) {
         let mut cargo = Command::new("cargo");
-        cargo.current_dir(&workspace.root).args(["run", "--release", "-p", NATIVE, "--bin", "bench"]);
+        cargo.current_dir(&workspace.root).args(["run", "--locked", "--release", "-p", NATIVE, "--bin", "bench"]);
         *native = measure("native", &mut cargo)?;
     }
     if is_wanted(Side::Node) {
@@ -58,12 +59,13 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     }
     if is_wanted(Side::Chromium) {
         let mut page = wasm(workspace, setup, Host::Web, "page.mjs")?;
-        page.env("CHROMIUM", setup.browser(Engine::Chromium)?.program);
+        page.env("CHROMIUM", setup.chromium()?);
         *chromium = measure("wasm in Chromium", &mut page)?;
     }
     let mut package = Vec::new();
     if is_wanted(Side::Package) {
-        package = measure("the package in Chromium", &mut pages::bench(workspace, setup, request.file.as_deref())?)?;
+        package =
+            measure("the package in Chromium", &mut playwright::bench(workspace, setup, request.file.as_deref())?)?;
     }
     print_table(&sides);
     println!();
@@ -73,12 +75,8 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
 
 /// The program that measures in wasm on one host.
 fn wasm(workspace: &Workspace, setup: &Setup, host: Host, script: &str) -> Result<Command> {
-    let folder = match host {
-        Host::Node => "glue/bench",
-        Host::Web | Host::Package => "glue/bench-page",
-    };
-    let out = setup.wasm_toolchain()?.target_dir(workspace).join(folder);
-    let glue = Glue { package: WASM, name: "bench", build: Build::Release, host, out }.make(workspace, setup)?;
+    let compiled = wasm::compile(workspace, setup, Build::Release, &[WASM], &[])?;
+    let glue = Glue { name: "bench", build: Build::Release, host }.make(workspace, setup, compiled.module(WASM)?)?;
     let mut node = Command::new("node");
     node.current_dir(&workspace.root).arg(format!("tests-wasm/bench/{script}")).arg(glue);
     Ok(node)

@@ -1,12 +1,10 @@
 //! What is generated and checked in. What comes from the .proto file is written by a program of its own, so that nobody else
 //! builds what it depends on.
 
-use std::process::Command;
-
 use anyhow::Result;
 
 use crate::workspace::Workspace;
-use crate::{package_facts, process};
+use crate::{native, package_facts, process};
 
 /// The program that writes it.
 const PACKAGE: &str = "remuda-codegen";
@@ -14,8 +12,7 @@ const PACKAGE: &str = "remuda-codegen";
 /// Writes it, or only says whether it is up to date.
 pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
     package_facts::run(workspace, check)?;
-    let mut command = Command::new("cargo");
-    command.current_dir(&workspace.root).args(["run", "-p", PACKAGE, "--"]);
+    let mut command = native::program(workspace, PACKAGE)?;
     if check {
         command.arg("--check");
     }

@@ -6,32 +6,37 @@ mod artefacts;
 mod artifact;
 mod audit;
 mod bench;
-mod browser_suites;
 mod check;
 mod codegen;
+mod demo;
 mod fuzz;
 mod glue;
+mod native;
 mod pack;
 mod package_facts;
 mod pages;
-mod peer;
+mod playwright;
 mod process;
 mod samples;
 mod setup;
 mod simulate;
 mod stamp;
+mod step;
 mod suites;
 mod tally;
 mod validation;
 mod vectors;
+mod wasm;
 mod workspace;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+use crate::artefacts::Modules;
 use crate::process::ChildFailed;
 use crate::setup::{Engine, Setup};
+use crate::suites::Selection;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
 
@@ -52,8 +57,8 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Run every suite and close with the number of tests that passed and failed.
-    Test,
+    /// Run the tests: every suite, or one suite, or one file.
+    Test(suites::Request),
     /// Formatting, layers, clippy, documentation, purity, TypeScript's types.
     Check,
     /// Only the check that crates name what they may.
@@ -88,12 +93,12 @@ enum Command {
     Fuzz(fuzz::Request),
     /// Build the wasm that ships, with its glue, into pkg/generated.
     Wasm {
-        /// Build it soon rather than small: for trying a change in a page. What ships and what is tested is never this.
+        /// Use the development build, which compiles quickly and is larger.
         #[arg(long)]
         quick: bool,
     },
-    /// Run the wasm test suites in headless Chromium, Firefox and WebKit.
-    Browser(browser_suites::Request),
+    /// Run the wasm test suites in a headless browser.
+    Browser(Selection),
     /// Drive the pages in headless Chromium against a real provider.
     E2e {
         /// Passed on to the test runner.
@@ -131,13 +136,10 @@ fn run(command: Command) -> anyhow::Result<()> {
     let setup = &Setup::new(workspace);
     let tally = &mut Tally::default();
     match command {
-        Command::Setup => Setup::everything(workspace, &Engine::ALL),
-        Command::Demo { arguments } => {
-            Setup::everything(workspace, &[Engine::Chromium])?;
-            pages::demo(workspace, setup, &arguments)
-        }
-        Command::Test => suites::run(workspace),
-        Command::Check => check::run(workspace, setup),
+        Command::Setup => setup.everything(&Engine::ALL),
+        Command::Demo { arguments } => demo::run(workspace, setup, &arguments),
+        Command::Test(request) => suites::run(workspace, setup, &request),
+        Command::Check => check::run(workspace, setup, &[], tally),
         Command::Layers => check::layers::run(workspace),
         Command::Purity => check::purity::run(workspace, setup),
         Command::Validation { check } => validation::run(workspace, check),
@@ -148,19 +150,16 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Simulate(request) => simulate::run(workspace, &request, tally),
         Command::Fuzz(request) => fuzz::run(workspace, &request, tally),
         Command::Wasm { quick } => {
-            if quick {
-                artefacts::build_quickly(workspace, setup)?;
-            } else {
-                artefacts::build(workspace, setup)?;
-            }
+            artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
         }
-        Command::Browser(request) => browser_suites::run(workspace, setup, &request, tally),
-        Command::E2e { arguments } => pages::e2e(workspace, setup, &arguments, tally),
-        Command::Pictures => pages::pictures(workspace, setup, tally),
+        Command::Browser(selection) => playwright::browser(workspace, setup, &selection, tally),
+        Command::E2e { arguments } => {
+            playwright::e2e(workspace, setup, &Selection { filters: arguments, ..Selection::default() }, tally)
+        }
+        Command::Pictures => playwright::pictures(workspace, setup, tally),
         Command::Pack { names } => {
-            let names: Vec<_> = names.iter().map(String::as_str).collect();
-            pack::run(workspace, setup, &names, tally)
+            pack::run(workspace, setup, &Selection { full: true, engine: None, filters: names }, tally)
         }
         Command::Bench(request) => bench::run(workspace, setup, &request),
         Command::Size => artefacts::print_sizes(workspace),

@@ -9,7 +9,7 @@ use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
 
 /// The crate whose test it is.
-pub const PACKAGE: &str = "remuda-testkit";
+const PACKAGE: &str = "remuda-testkit";
 /// The crate of the positions of topics.
 const TOPICS: &str = "remuda-position";
 /// The tests that run schedules begin with this.
@@ -29,7 +29,7 @@ pub struct Request {
     pub topics: u64,
 }
 
-/// What every gate runs: topics have schedules among their own tests.
+/// What `cargo xtask test --full` runs: topics have schedules among their own tests.
 impl Default for Request {
     fn default() -> Self {
         Self { schedules: SCHEDULES, topics: 0 }
@@ -38,11 +38,23 @@ impl Default for Request {
 
 /// Runs them with a test's assertions at the speed of a release.
 pub fn run(workspace: &Workspace, request: &Request, tally: &mut Tally) -> Result<()> {
-    for (package, test, schedules) in [(PACKAGE, "simulation", request.schedules), (TOPICS, "topics", request.topics)] {
+    for (package, schedules) in [(PACKAGE, request.schedules), (TOPICS, request.topics)] {
         if schedules > 0 {
             let mut cargo = Command::new("cargo");
             cargo.current_dir(&workspace.root).env("REMUDA_SCHEDULES", schedules.to_string());
-            cargo.args(["test", "--profile", "simulation", "-p", package, "--test", test, "--", "--nocapture", TESTS]);
+            cargo.args([
+                "test",
+                "--locked",
+                "--profile",
+                "simulation",
+                "-p",
+                package,
+                "--test",
+                "integration",
+                "--",
+                "--nocapture",
+                TESTS,
+            ]);
             process::run_watched(&mut cargo, |line| tally.read(Runner::Cargo, line))?;
         }
     }

@@ -58,3 +58,29 @@ pub fn write(file: &Path, text: &str) -> Result<()> {
     }
     fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))
 }
+
+/// Removes a folder if it exists.
+pub fn remove_dir(dir: &Path) -> Result<()> {
+    match fs::remove_dir_all(dir) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(error).with_context(|| format!("cannot remove {}", dir.display()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A fingerprint of a file, or of the names and contents in a folder. Entries named in `skipped` are ignored.
+pub fn fingerprint_tree(path: &Path, skipped: &[&str]) -> Result<String> {
+    if !path.is_dir() {
+        return Ok(fingerprint(&read(path)?));
+    }
+    let mut entries = Vec::new();
+    for entry in fs::read_dir(path).with_context(|| format!("cannot list {}", path.display()))? {
+        let name = entry?.file_name();
+        if !skipped.iter().any(|it| name == *it) {
+            entries.push((fingerprint_tree(&path.join(&name), skipped)?, name));
+        }
+    }
+    entries.sort();
+    Ok(fingerprint(&entries))
+}

@@ -1,146 +1,149 @@
-//! `cargo xtask test`: every suite, the cheapest first, each with its duration, and one closing line of counts.
+//! `cargo xtask test`: runs the suites and closes with their durations and one line of counts.
 
-use std::process::Command;
 use std::time::Instant;
 
-use anyhow::{bail, Result};
+use anyhow::{ensure, Result};
+use clap::ValueEnum;
 
+use crate::artefacts::Modules;
 use crate::setup::{Engine, Setup};
+use crate::step::{join, timed};
 use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
-use crate::{browser_suites, check, fuzz, pack, pages, process, simulate, vectors};
+use crate::{check, fuzz, native, pack, pages, playwright, process, simulate, vectors};
 
-/// One suite.
-struct Suite {
-    name: &'static str,
-    /// What it consists of. While one of these is not written yet, the suite is named as absent.
-    parts: &'static [Part],
-    /// Whether it counts tests; one that does and ran none has failed.
-    counted: bool,
-    run: fn(&Workspace, &Setup, &mut Tally) -> Result<()>,
+/// Arguments of `cargo xtask test`.
+#[derive(clap::Args)]
+pub struct Request {
+    /// Run only this suite.
+    suite: Option<Suite>,
+    #[command(flatten)]
+    selection: Selection,
 }
 
-/// Something that a suite needs to exist.
-enum Part {
-    Crate(&'static str),
-    /// An npm workspace with a script `test`.
-    Npm(&'static str),
+/// Which tests of a suite run.
+#[derive(clap::Args, Default)]
+pub struct Selection {
+    /// Add 10,000 schedules, long kill runs, Firefox, WebKit and all bundlers.
+    #[arg(long)]
+    pub full: bool,
+    /// Run the cross-browser tests in this engine only.
+    #[arg(long)]
+    pub engine: Option<Engine>,
+    /// File or test names, passed to the suite's runner. Put the runner's own flags after `--`.
+    pub filters: Vec<String>,
 }
 
-const SUITES: [Suite; 10] = [
-    Suite { name: "check", parts: &[], counted: false, run: |workspace, setup, _| check::run(workspace, setup) },
-    Suite { name: "rust", parts: &[], counted: true, run: rust_tests },
-    Suite {
-        name: "simulate",
-        parts: &[Part::Crate(simulate::PACKAGE)],
-        counted: true,
-        run: |workspace, _, tally| simulate::run(workspace, &simulate::Request::default(), tally),
-    },
-    Suite {
-        name: "vectors",
-        parts: &[Part::Crate(vectors::NATIVE)],
-        counted: true,
-        run: |workspace, setup, tally| vectors::run(workspace, setup, &vectors::Request::default(), tally),
-    },
-    Suite {
-        name: "fuzz --smoke",
-        parts: &[Part::Crate(fuzz::PACKAGE)],
-        counted: true,
-        run: |workspace, _, tally| fuzz::run(workspace, &fuzz::Request { smoke: true, ..Default::default() }, tally),
-    },
-    Suite {
-        name: "vectors --wasm",
-        parts: &[Part::Crate(vectors::WASM)],
-        counted: true,
-        run: |workspace, setup, tally| {
-            vectors::run(workspace, setup, &vectors::Request { wasm: true, ..Default::default() }, tally)
-        },
-    },
-    Suite {
-        name: "browser",
-        parts: &[Part::Crate(browser_suites::PACKAGE)],
-        counted: true,
-        run: |workspace, setup, tally| {
-            browser_suites::run(workspace, setup, &browser_suites::Request::default(), tally)
-        },
-    },
-    Suite { name: "npm", parts: &[Part::Npm("pkg")], counted: true, run: pages::unit_tests },
-    Suite {
-        name: "pack",
-        parts: &[Part::Crate(pages::PROVIDER), Part::Npm("pkg")],
-        counted: true,
-        run: |workspace, setup, tally| pack::run(workspace, setup, &pack::ESSENTIAL, tally),
-    },
-    Suite {
-        name: "e2e",
-        parts: &[Part::Crate(pages::PROVIDER), Part::Npm(pages::E2E)],
-        counted: true,
-        run: |workspace, setup, tally| pages::e2e(workspace, setup, &[], tally),
-    },
-];
-
-/// Runs them all, going on after a failure so that one run shows everything.
-pub fn run(workspace: &Workspace) -> Result<()> {
-    Setup::everything(workspace, &Engine::ALL)?;
-    let setup = Setup::new(workspace);
-    let mut total = Tally::default();
-    let mut report = Vec::new();
-    for (index, suite) in SUITES.iter().enumerate() {
-        let heading = format!("{}/{} {}", index + 1, SUITES.len(), suite.name);
-        if let Some(missing) = suite.parts.iter().find_map(|part| part.missing(workspace, &setup)) {
-            println!("\n=== {heading}: absent: {missing}");
-            report.push(format!("absent  {} ({missing})", suite.name));
-            continue;
+impl Selection {
+    /// The engines of the cross-browser tests.
+    pub fn engines(&self) -> &[Engine] {
+        match &self.engine {
+            Some(engine) => std::slice::from_ref(engine),
+            None if self.full => &Engine::ALL,
+            None => &[Engine::Chromium],
         }
-        println!("\n=== {heading}");
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Suite {
+    /// Native Rust tests, including 100 simulated schedules.
+    Rust,
+    /// Conformance vectors, natively and in wasm.
+    Vectors,
+    /// A short fuzzing run.
+    Fuzz,
+    /// Formatting, lints, layers, generated files, rustdoc and types.
+    Check,
+    /// Unit tests of the npm package and the pages, size budgets and the API report.
+    Npm,
+    /// The packed package in small projects.
+    Pack,
+    /// Rust tests in a browser page and a worker.
+    Browser,
+    /// End-to-end tests, including the release fixtures.
+    E2e,
+    /// 10,000 simulated schedules. Runs by name or with `--full`.
+    Simulate,
+}
+
+impl Suite {
+    fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
+        let filters = &selection.filters;
+        match self {
+            Self::Rust => {
+                // One test of the provider runs a client written in JavaScript.
+                setup.node()?;
+                let mut cargo = native::cargo(workspace, "test");
+                cargo.args(["--no-fail-fast", "--"]).args(filters);
+                process::run_watched(&mut cargo, |line| tally.read(Runner::Cargo, line))
+            }
+            Self::Vectors => [false, true].into_iter().try_for_each(|wasm| {
+                let files = filters.iter().map(Into::into).collect();
+                vectors::run(workspace, setup, &vectors::Request { wasm, json: false, files }, tally)
+            }),
+            Self::Fuzz => {
+                let seconds = (!selection.full).then_some(5);
+                fuzz::run(workspace, &fuzz::Request { smoke: true, seconds, targets: filters.clone() }, tally)
+            }
+            Self::Check => check::run(workspace, setup, filters, tally),
+            Self::Npm => {
+                let mut npm = pages::build_package(workspace, setup, Modules::Release)?.npm();
+                npm.args(["test", "-w", "pkg", "-w", "www", "--"]).args(filters);
+                // A filter usually matches in only one of the two workspaces.
+                npm.args((!filters.is_empty()).then_some("--passWithNoTests"));
+                process::run_watched(&mut npm, |line| tally.read(Runner::Vitest, line))
+            }
+            Self::Pack => pack::run(workspace, setup, selection, tally),
+            Self::Browser => playwright::browser(workspace, setup, selection, tally),
+            Self::E2e => playwright::e2e(workspace, setup, selection, tally),
+            Self::Simulate => simulate::run(workspace, &simulate::Request::default(), tally),
+        }
+    }
+
+    /// Runs the suite and returns its counts and its line of the report. A suite that ran no test has failed.
+    fn report(self, workspace: &Workspace, setup: &Setup, selection: &Selection) -> (Tally, String) {
+        let name = format!("{self:?}").to_lowercase();
+        println!("\n=== {name}");
         let started = Instant::now();
         let mut tally = Tally::default();
-        let outcome = (suite.run)(workspace, &setup, &mut tally).and_then(|()| {
-            if suite.counted && tally.passed == 0 {
-                bail!("no test ran");
-            }
+        let outcome = self.run(workspace, setup, selection, &mut tally).and_then(|()| {
+            ensure!(tally.passed > 0, "no test ran");
             Ok(())
         });
-        let verdict = match outcome {
-            Ok(()) => "passed",
-            Err(error) => {
-                println!("error: {error:#}");
-                // A suite that fails before or beside its tests has failed all the same.
-                tally.failed = tally.failed.max(1);
-                "FAILED"
-            }
-        };
-        let counts = if suite.counted || tally.failed > 0 { format!(": {tally}") } else { String::new() };
-        let line = format!("{verdict}  {}{counts} ({:.1} s)", suite.name, started.elapsed().as_secs_f64());
+        if let Err(error) = outcome {
+            println!("error: {error:#}");
+            tally.failed = tally.failed.max(1);
+        }
+        let verdict = if tally.failed > 0 { "FAILED" } else { "passed" };
+        let line = format!("{verdict}  {name}: {tally} ({} s)", started.elapsed().as_secs());
         println!("=== {line}");
-        report.push(line);
+        (tally, line)
+    }
+}
+
+/// Runs the requested suites. It continues after a failure, so one run shows every failure.
+pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, selection }: &Request) -> Result<()> {
+    let reports = match suite {
+        Some(suite) => vec![suite.report(workspace, setup, selection)],
+        None => run_all(workspace, setup, selection)?,
+    };
+    let mut total = Tally::default();
+    println!();
+    for (tally, line) in reports {
+        println!("{line}");
         total.add(tally);
     }
-    println!("\n{}\n\n{total}", report.join("\n"));
-    if total.failed > 0 {
-        bail!("a suite failed");
-    }
+    println!("\n{total}");
+    ensure!(total.failed == 0, "a suite failed");
     Ok(())
 }
 
-impl Part {
-    fn missing(&self, workspace: &Workspace, setup: &Setup) -> Option<String> {
-        match self {
-            Self::Crate(name) => workspace.package(name).is_none().then(|| format!("crate {name}")),
-            Self::Npm(folder) => {
-                let there = setup.node().is_ok_and(|node| node.has_script(folder, "test"));
-                (!there).then(|| format!("script `test` of {folder}"))
-            }
-        }
-    }
-}
-
-/// All that cargo tests natively, documentation examples included.
-fn rust_tests(workspace: &Workspace, _: &Setup, tally: &mut Tally) -> Result<()> {
-    let mut cargo = Command::new("cargo");
-    cargo.current_dir(&workspace.root).args(["test", "--workspace", "--no-fail-fast"]);
-    for package in workspace.packages.iter().filter(|package| package.is_wasm_only()) {
-        cargo.args(["--exclude", &package.name]);
-    }
-    process::run_watched(&mut cargo, |line| tally.read(Runner::Cargo, line))
+fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<(Tally, String)>> {
+    join(
+        || timed("native build", || process::run(native::cargo(workspace, "test").arg("--no-run"))),
+        || setup.everything(selection.engines()),
+    )?;
+    let suites = Suite::value_variants().iter().filter(|suite| selection.full || **suite != Suite::Simulate);
+    Ok(suites.map(|suite| suite.report(workspace, setup, selection)).collect())
 }

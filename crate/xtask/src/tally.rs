@@ -79,9 +79,8 @@ impl Tally {
             return;
         };
         match what {
-            // A test that passed only when tried again has passed.
-            "passed" | "flaky" => self.passed += number,
-            "failed" | "interrupted" => self.failed += number,
+            "passed" => self.passed += number,
+            "failed" | "flaky" | "interrupted" => self.failed += number,
             "ignored" | "skipped" | "todo" | "not run" | "did not run" => self.skipped += number,
             _ => {}
         }
@@ -140,7 +139,7 @@ mod tests {
     #[test]
     fn playwright() {
         let text = "  ✓  1 a.spec.ts:3:1 › adds (12ms)\n  1 failed\n    a.spec.ts:9:1 › loses\n  1 flaky\n  2 skipped\n  3 did not run\n  7 passed (4.2s)\n";
-        assert_eq!(read(Runner::Playwright, text), (8, 1, 5));
+        assert_eq!(read(Runner::Playwright, text), (7, 2, 5));
     }
 
     #[test]

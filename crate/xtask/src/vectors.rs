@@ -5,16 +5,12 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::glue::{Build, Glue, Host};
-use crate::process;
+use crate::glue::{Glue, Host};
 use crate::setup::Setup;
 use crate::tally::{Runner, Tally};
+use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-
-/// The crate whose program `vectors` runs them natively.
-pub const NATIVE: &str = "remuda-testkit";
-/// The crate that runs them in wasm.
-pub const WASM: &str = "remuda-tests-wasm-vectors";
+use crate::{native, process};
 
 /// What to run.
 #[derive(clap::Args, Default)]
@@ -36,23 +32,17 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request, tally: &mut 
         // The runners start in another folder than the one that the names were given in.
         named => named.iter().map(std::path::absolute).collect::<Result<_, _>>()?,
     };
-    let mut command = if request.wasm { in_wasm(workspace, setup)? } else { natively(workspace) };
+    let mut command = if request.wasm { in_wasm(workspace, setup)? } else { native::program(workspace, "vectors")? };
     if request.json {
         command.arg("--json");
     }
     process::run_watched(command.args(files), |line| tally.read(Runner::Vectors, line))
 }
 
-fn natively(workspace: &Workspace) -> Command {
-    let mut command = Command::new("cargo");
-    command.current_dir(&workspace.root).args(["run", "-p", NATIVE, "--bin", "vectors", "--"]);
-    command
-}
-
 fn in_wasm(workspace: &Workspace, setup: &Setup) -> Result<Command> {
-    let out = setup.wasm_toolchain()?.target_dir(workspace).join("glue/vectors");
-    let glue =
-        Glue { package: WASM, name: "vectors", build: Build::Dev, host: Host::Node, out }.make(workspace, setup)?;
+    let compiled = wasm::compile_tests(workspace, setup)?;
+    let glue = Glue { name: "vectors", build: Build::Dev, host: Host::Node };
+    let glue = glue.make(workspace, setup, compiled.module(wasm::VECTORS)?)?;
     let mut command = Command::new("node");
     command.current_dir(&workspace.root).arg("tests-wasm/vectors/run.mjs").arg(glue);
     Ok(command)

@@ -13,7 +13,7 @@ use crate::process;
 pub struct Workspace {
     /// The folder of the workspace's `Cargo.toml`.
     pub root: PathBuf,
-    /// Cargo's target folder for native builds.
+    /// Cargo's target folder.
     pub target: PathBuf,
     /// The member crates.
     pub packages: Vec<Package>,
@@ -66,13 +66,6 @@ impl Workspace {
     /// The member crate of that name, if there is one.
     pub fn package(&self, name: &str) -> Option<&Package> {
         self.packages.iter().find(|package| package.name == name)
-    }
-
-    /// The target folder of wasm builds: a compiler of its own must not share one with the native builds.
-    pub fn wasm_target(&self) -> PathBuf {
-        let mut name = self.target.file_name().unwrap_or_default().to_os_string();
-        name.push("-wasm");
-        self.target.with_file_name(name)
     }
 
     /// The folder that npm installs into.

@@ -17,13 +17,11 @@ async function probe(): Promise<void> {
     request.onupgradeneeded = () => request.result.createObjectStore("rows");
     request.onsuccess = () => resolve(request.result);
   });
-  // Some ask their user, who is not here. The time begins with the question.
-  const asked = () => new Promise<string>((resolve) => setTimeout(resolve, 500, "yes"));
   const found = {
     commits: database.transaction("rows", "readwrite", { durability: "strict" }).durability === "strict" ? "yes" : "no",
     holder: await holderKey().then(() => "yes", failed),
     member: await memberKey().then(({ privateKey }) => ("wrappingKey" in privateKey ? "wrapped" : "yes"), failed),
-    persistence: await Promise.race([persistStorage().then((answer) => (answer === "unsupported" ? "`unsupported`" : "yes")), asked()]),
+    persistence: await persistStorage().then((answer) => (answer === "unsupported" ? "`unsupported`" : "yes")),
     freezing: "onfreeze" in document ? "at once" : "within the lease",
   };
   await fetch("/found", { method: "POST", body: JSON.stringify(found) });

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ENGINES, Machine } from "../../support/machine.mjs";
+import { ENGINES, FULL, Machine } from "../../support/machine.mjs";
 import { randomness } from "../support/random.js";
 import { expect, test } from "../support/test.js";
 import { World } from "../support/world.js";
 
 /** Kills in each engine; `REMUDA_KILLS` says how many in all of them. */
-const KILLS = { chromium: 20, firefox: 4, webkit: 4 };
+const KILLS = { chromium: FULL ? 20 : 4, firefox: 4, webkit: 4 };
 /** Records that a life appends, if it lives long enough. */
 const APPENDS = 12;
 

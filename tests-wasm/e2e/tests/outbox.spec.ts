@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { FULL } from "../../support/machine.mjs";
 import { MortalBrowser } from "../support/browser.js";
 import { Lanes, expect, test } from "../support/test.js";
 
-const ROUNDS = 4;
+const ROUNDS = FULL ? 4 : 2;
 const LOCAL_STORAGE_MS = 8_000;
 
 test("what is queued offline outlives the browser and becomes one record each, in order", async ({ provide, watch }) => {

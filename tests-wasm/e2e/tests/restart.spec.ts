@@ -2,16 +2,17 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { FULL } from "../../support/machine.mjs";
 import { MortalBrowser } from "../support/browser.js";
 import { randomness } from "../support/random.js";
 import type { Exported } from "../support/test.js";
 import { Lanes, expect, expectWhole, firstDifference, test } from "../support/test.js";
 
-const KILLS = 10;
+const KILLS = FULL ? 10 : 3;
 /** From the start of loading to the kill, at most. */
 const LIVES_MS = 2_500;
 
-test("the browser is killed ten times: nothing lost, nothing repeated", async ({ provide, watch }) => {
+test("the browser is killed repeatedly: nothing lost, nothing repeated", async ({ provide, watch }) => {
   test.setTimeout(300_000);
   const seed = Number(process.env["REMUDA_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
   console.log(`kill -9 of the browser, REMUDA_SEED=${seed}`);

@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ENGINES } from "../../support/machine.mjs";
 import { Line } from "../support/line.js";
 import { expect, test } from "../support/test.js";
 import type { Tab } from "../support/webdriver.js";
@@ -47,7 +48,7 @@ class Writer {
   }
 }
 
-for (const engine of ["firefox", "webkit"] as const) {
+for (const engine of ENGINES.filter((name) => name !== "chromium")) {
   test(`in ${engine}, through whatever the provider does, nothing that two members wrote is lost, and the badge says how it stands`, async ({ provide }) => {
     test.setTimeout(180_000);
     const provider = await provide(WIKI);

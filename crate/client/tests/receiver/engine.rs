@@ -28,8 +28,8 @@ use remuda_testkit::builder::rows::{group, prefix, topic};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
 
-use crate::backend::{topics_of, Backend, Sent, FAULTS, HEADERS};
-use crate::simulation::{config, now};
+use super::backend::{topics_of, Backend, Sent, FAULTS, HEADERS};
+use super::simulation::{config, now};
 
 /// What a payload says after its group: `r` is rejected, `i` needs the identity update at the place that follows, `x` removes us,
 /// `j` joins the group whose number follows. Everything else is a message, and a second copy of one is rejected.

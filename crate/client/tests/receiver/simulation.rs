@@ -22,7 +22,7 @@ use remuda_streaming::{proto, Bytes, SequenceId, Topic};
 use remuda_testkit::builder::rows::group;
 use remuda_wire::Bytes32;
 
-use crate::backend::{topics_of, Backend, Fault, Sent, FAULTS, HEADERS};
+use super::backend::{topics_of, Backend, Fault, Sent, FAULTS, HEADERS};
 
 pub fn now<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {

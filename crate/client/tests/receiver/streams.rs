@@ -6,8 +6,8 @@ use remuda_streaming::grpc_web::request_body;
 use remuda_streaming::{proto, Topic, TopicKind};
 use remuda_testkit::builder::rows::{group, keepalive, messages, row, started};
 
-use crate::backend::{topics_of, HEADERS};
-use crate::simulation::{config, decode};
+use super::backend::{topics_of, HEADERS};
+use super::simulation::{config, decode};
 
 fn topic(number: u16) -> Topic {
     Topic::new(TopicKind::Group, &number.to_be_bytes().repeat(8)).expect("a group")

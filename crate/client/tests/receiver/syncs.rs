@@ -6,7 +6,7 @@ use remuda_position::topic::processor::Block;
 use remuda_streaming::Topic;
 use remuda_testkit::builder::rows::group;
 
-use crate::backend::Backend;
+use super::backend::Backend;
 
 fn backend(rows: &[u8]) -> Backend {
     let mut backend = Backend::default();

@@ -9,7 +9,7 @@ use remuda_streaming::static_stream::StaticEvent;
 use remuda_streaming::{GrpcCode, StreamRefused};
 use tokio::time::timeout;
 
-use crate::reader::{group, serve, Read, Served};
+use super::reader::{group, serve, Read, Served};
 
 fn faulty(fault: Fault) -> Served {
     let settings =

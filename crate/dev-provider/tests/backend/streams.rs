@@ -7,7 +7,7 @@ use remuda_streaming::static_stream::StaticEvent;
 use remuda_streaming::GrpcCode;
 use tokio::time::Instant;
 
-use crate::reader::{group, serve, Read};
+use super::reader::{group, serve, Read};
 
 #[tokio::test(start_paused = true)]
 async fn started_comes_first_with_fixed_targets_then_history_then_news() {

@@ -9,7 +9,7 @@ use remuda_streaming::query::{NewestQuery, OrderedQuery};
 use remuda_streaming::{Bytes, GrpcCode, Topic};
 use std::time::Duration;
 
-use crate::reader::{group, message, serve, Served};
+use super::reader::{group, message, serve, Served};
 
 use prost::Message;
 

@@ -12,7 +12,7 @@ use remuda_position::StoreError;
 use remuda_testkit::builder::rows::group;
 use remuda_wire::Bytes32;
 
-use crate::support::{
+use super::support::{
     message, now, receive_rows, stable_id, step, store, store_with_groups, FailingStore, Fault, DATABASE,
 };
 

@@ -9,8 +9,8 @@ use remuda_position::topic::suite::{self, TopicDatabase};
 use remuda_testkit::topics::crash::survive_every_step;
 use remuda_testkit::topics::model::{play, Check};
 
-use crate::redb::RedbStore;
-use crate::support::now;
+use super::redb::RedbStore;
+use super::support::now;
 
 /// Without `cargo xtask simulate`.
 const FEW: u64 = 2_000;

@@ -9,7 +9,7 @@ use remuda_position::StoreError;
 use remuda_streaming::{Target, Topic};
 use remuda_testkit::builder::rows::group;
 
-use crate::support::{identity, now, place, places, receive_rows, step, store, store_with_groups, Fault, Script};
+use super::support::{identity, now, place, places, receive_rows, step, store, store_with_groups, Fault, Script};
 
 fn applied(sequence_id: u64, messages: usize) -> Step {
     Step::Applied { sequence_id: place(sequence_id), messages }

@@ -10,7 +10,7 @@ use remuda_position::StoreError;
 use remuda_streaming::{OrderedPrefix, TopicKind};
 use remuda_testkit::builder::rows::{group, prefix, topic};
 
-use crate::support::{
+use super::support::{
     identity, now, places, receive_one, receive_rows, small_limits, step, store, store_with_groups, welcome, Fault,
 };
 

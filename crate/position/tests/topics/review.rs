@@ -9,7 +9,7 @@ use remuda_position::topic::receipt::ReceiptRefused;
 use remuda_position::topic::sending::{enqueue, next_send, outcome, NextSend, SendOutcome};
 use remuda_testkit::builder::rows::{group, prefix};
 
-use crate::support::{
+use super::support::{
     identity, now, place, places, receive_one, receive_rows, small_limits, step, store_with_groups, welcome, Script,
 };
 

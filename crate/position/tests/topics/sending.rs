@@ -12,7 +12,7 @@ use remuda_position::StoreError;
 use remuda_streaming::publish::Published;
 use remuda_testkit::builder::rows::group;
 
-use crate::support::{now, place, receive_rows, step, store, store_with_groups, FailingStore, Fault, Script};
+use super::support::{now, place, receive_rows, step, store, store_with_groups, FailingStore, Fault, Script};
 
 fn next(store: &impl TopicStore) -> NextSend {
     now(next_send(store, &Script::default(), &group(1))).expect("a store")

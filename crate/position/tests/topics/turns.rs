@@ -6,7 +6,7 @@ use remuda_position::topic::turns::ProcessingTurns;
 use remuda_streaming::{Topic, TopicKind};
 use remuda_testkit::builder::rows::group;
 
-use crate::support::{places, receive_rows, step, store_with_groups};
+use super::support::{places, receive_rows, step, store_with_groups};
 
 #[test]
 fn a_thousand_ready_topics_are_each_attempted_once_before_any_is_again() {

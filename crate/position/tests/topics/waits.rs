@@ -4,7 +4,7 @@ use remuda_position::topic::dependency::{Dependency, DependencyRequests, Referen
 use remuda_position::topic::limits::{IDENTITY_REFERENCE_WAIT_MS, MAX_DEPENDENCY_REQUESTS};
 use remuda_position::topic::processor::IdentityReference;
 
-use crate::support::{identity, place};
+use super::support::{identity, place};
 
 fn need(number: u8) -> Dependency {
     Dependency { topic: identity(number), through: place(1) }

@@ -10,7 +10,7 @@ use remuda_position::StoreError;
 use remuda_streaming::Target;
 use remuda_testkit::builder::rows::group;
 
-use crate::support::{now, place, places, receive_rows, step, store, store_with_groups, welcome, Fault, Script};
+use super::support::{now, place, places, receive_rows, step, store, store_with_groups, welcome, Fault, Script};
 
 fn open(store: &impl TopicStore, sequence_id: u64, now_ms: u64) -> Step {
     let script = Script { transient: true };

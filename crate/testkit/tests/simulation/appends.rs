@@ -7,7 +7,7 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes, Bytes24, Bytes32};
 
-use crate::world::{now, Input, World};
+use super::world::{now, Input, World};
 
 impl World {
     /// Appends by a tab: the request is sealed, and in the database when this returns. Gives the number of its entry.

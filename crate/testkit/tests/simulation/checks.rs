@@ -11,7 +11,7 @@ use remuda_wire::record::FastRecordId;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Canonical;
 
-use crate::world::{now, World};
+use super::world::{now, World};
 
 impl World {
     /// Whether every append has its outcome and every subscription of `client` has everything that is durable.

@@ -6,9 +6,9 @@ use remuda_position::outbox::OutboxState;
 use remuda_session::Transports;
 use remuda_wire::scope::LaneScope;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::world::simulate;
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::world::simulate;
 
 pub const HOUR_MS: i64 = 3_600_000;
 const WRONG: [i64; 4] = [-20 * HOUR_MS, -HOUR_MS, HOUR_MS, 20 * HOUR_MS];

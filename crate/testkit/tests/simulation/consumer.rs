@@ -13,8 +13,8 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::request::{CreateGroupRequest, RequestBody};
 use remuda_wire::Bytes32;
 
-use crate::provider::settings;
-use crate::world::World;
+use super::provider::settings;
+use super::world::World;
 
 pub const BOTH: [Transports; 2] = [Transports::LongPoll, Transports::WebSocket];
 

@@ -14,11 +14,11 @@ use remuda_wire::record::StandardRecordId;
 use remuda_wire::request::{RedriveRequest, RequestBody};
 use remuda_wire::{Bytes32, ProviderEpoch};
 
-use crate::consumer::{clear, config, fill, lasting, Application, BOTH};
-use crate::schedules::{disturb, run_all, share, transports_of};
-use crate::standard::{keyring, standard};
-use crate::weather::Weather;
-use crate::world::{simulate, CrashAt, World};
+use super::consumer::{clear, config, fill, lasting, Application, BOTH};
+use super::schedules::{disturb, run_all, share, transports_of};
+use super::standard::{keyring, standard};
+use super::weather::Weather;
+use super::world::{simulate, CrashAt, World};
 
 fn letters(world: &World, key: PositionKey) -> Vec<StoredDeadLetter> {
     let letter = |item: remuda_position::StoredItem| match item.body {

@@ -3,12 +3,12 @@
 use remuda_client::{Event, SubscriptionSpec, SubscriptionState};
 use remuda_session::Transports;
 
-use crate::clocks::HOUR_MS;
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::schedules::{run_all, share, transports_of};
-use crate::weather::Weather;
-use crate::world::{simulate, CrashAt, World};
+use super::clocks::HOUR_MS;
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::schedules::{run_all, share, transports_of};
+use super::weather::Weather;
+use super::world::{simulate, CrashAt, World};
 
 /// Lets a world that was through anything come to rest, and checks what it kept. Gives how many appends are repeated.
 async fn settle_and_check(world: &mut World, client: usize, specs: &[SubscriptionSpec]) -> usize {

@@ -6,9 +6,9 @@ use remuda_position::outbox::OutboxState;
 use remuda_session::Transports;
 use remuda_wire::request::{ListLanesRequest, RequestBody};
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::world::{simulate, World};
 
 const MINUTE_MS: u64 = 60_000;
 

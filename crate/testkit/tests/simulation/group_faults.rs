@@ -9,10 +9,10 @@ use remuda_dev_provider::settings::Settings;
 use remuda_position::Boundary;
 use remuda_session::Transports;
 
-use crate::consumer::{clear, config, create, fill, lasting, Application, BOTH};
-use crate::schedules::{disturb, run_all, share, transports_of};
-use crate::weather::Weather;
-use crate::world::{simulate, CrashAt, World};
+use super::consumer::{clear, config, create, fill, lasting, Application, BOTH};
+use super::schedules::{disturb, run_all, share, transports_of};
+use super::weather::Weather;
+use super::world::{simulate, CrashAt, World};
 
 #[test]
 fn a_provider_that_lost_the_receipts_of_a_group_is_found_out() {

@@ -10,9 +10,9 @@ use remuda_wire::group::DeliveryStateAction as Action;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::request::{DeleteGroupRequest, RedriveRequest, RequestBody};
 
-use crate::consumer::{clear, config, fill, Application, BOTH};
-use crate::standard::{keyring, standard};
-use crate::world::{simulate, World};
+use super::consumer::{clear, config, fill, Application, BOTH};
+use super::standard::{keyring, standard};
+use super::world::{simulate, World};
 
 #[test]
 fn each_record_is_settled_as_the_application_says() {

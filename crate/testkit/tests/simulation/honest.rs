@@ -4,8 +4,8 @@ use remuda_client::{BatchSummary, Connection, Event, SubscriptionSpec, Subscript
 use remuda_position::outbox::OutboxState;
 use remuda_session::{Transport, Transports};
 
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::provider::settings;
+use super::world::{simulate, World};
 
 /// A subscription of the first three of six lanes, and the key of its position.
 pub fn three_lanes(world: &World) -> SubscriptionSpec {

@@ -10,9 +10,9 @@ use remuda_wire::frame::{ServerFrameBatch, ServerMessage};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::Bytes32;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::world::{simulate, World};
 
 fn caught(lie: Lie) {
     [Transports::LongPoll, Transports::WebSocket].into_iter().for_each(|transports| caught_over(transports, lie));

@@ -5,10 +5,10 @@ use remuda_position::outbox::OutboxState;
 use remuda_position::{StoredItemBody, StoredTransition};
 use remuda_wire::transition::TransitionKind;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::weather::Weather;
-use crate::world::{simulate, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::weather::Weather;
+use super::world::{simulate, World};
 
 const HOUR_MS: u64 = 3_600_000;
 

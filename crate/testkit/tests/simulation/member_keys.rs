@@ -24,10 +24,10 @@ use remuda_wire::preimage::{keccak256, key_stream_id};
 use remuda_wire::record::RecordHeader;
 use remuda_wire::scope::LaneScope;
 
-use crate::provider::settings;
-use crate::schedules::{run_all, share};
-use crate::weather::Weather;
-use crate::world::{now, simulate, Stream, World};
+use super::provider::settings;
+use super::schedules::{run_all, share};
+use super::weather::Weather;
+use super::world::{now, simulate, Stream, World};
 
 pub const MAIN: usize = 0;
 pub const KEYS: usize = 1;

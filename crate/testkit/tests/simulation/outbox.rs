@@ -8,9 +8,9 @@ use remuda_session::Transports;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes, Bytes32};
 
-use crate::provider::settings;
-use crate::weather::Weather;
-use crate::world::{simulate, CrashAt, World};
+use super::provider::settings;
+use super::weather::Weather;
+use super::world::{simulate, CrashAt, World};
 
 const HOUR_MS: u64 = 3_600_000;
 const CLASSES: [Class; 2] = [Class::Standard, Class::Fast];

@@ -35,7 +35,7 @@ use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::sockets::Peer;
+use super::sockets::Peer;
 
 /// A provider that can be killed, stopped and started again on the same store.
 pub struct Provider {

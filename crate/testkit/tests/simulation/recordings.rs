@@ -7,9 +7,9 @@ use remuda_session::Transports;
 use remuda_verify::audit::{audit, AuditReport, AuditVerdict};
 use remuda_wire::scope::LaneScope;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::world::{simulate, World};
 
 const ROOMY: usize = 8 << 20;
 

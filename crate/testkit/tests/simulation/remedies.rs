@@ -12,8 +12,8 @@ use remuda_session::Transports;
 use remuda_wire::request::{ListLanesRequest, RequestBody};
 use remuda_wire::scope::LaneScope;
 
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::provider::settings;
+use super::world::{simulate, World};
 
 const HOUR_MS: u64 = 3_600_000;
 /// Frames in an hour of what is tried again and again, at the slowest pace of the backoff: nothing is faster.

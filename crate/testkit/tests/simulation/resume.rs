@@ -8,10 +8,10 @@ use remuda_wire::request::SubscriptionSource;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Canonical;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::standard::{keyring, standard};
-use crate::world::simulate;
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::standard::{keyring, standard};
+use super::world::simulate;
 
 #[test]
 fn whoever_has_a_position_never_asks_without_it() {
@@ -70,7 +70,7 @@ fn a_provider_that_lost_what_it_acknowledged_is_found_out() {
             world.run_for(200).await;
         }
         world.crash(client);
-        let failed = |world: &mut crate::world::World| {
+        let failed = |world: &mut super::world::World| {
             *world.clients[client].engine.subscriptions()[&key].state() == SubscriptionState::Failed
         };
         assert!(world.run_until(120_000, failed).await, "{:?}", world.failures(client));

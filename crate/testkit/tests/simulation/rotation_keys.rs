@@ -6,9 +6,9 @@ use remuda_dev_provider::lie::Lie;
 use remuda_dev_provider::settings::Class;
 use remuda_position::memory::MemoryStore;
 
-use crate::consumer::BOTH;
-use crate::member_keys::{encrypted, open, publish, publish_under, Member, KEYS, MAIN};
-use crate::world::{simulate, World};
+use super::consumer::BOTH;
+use super::member_keys::{encrypted, open, publish, publish_under, Member, KEYS, MAIN};
+use super::world::{simulate, World};
 
 const BOTH_MEMBERS: &[&str] = &["alice", "bob"];
 

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use remuda_session::Transports;
 
-use crate::world::World;
+use super::world::World;
 
 const FEW: u64 = 100;
 /// A line is printed after so many.

@@ -9,8 +9,8 @@ use remuda_verify::secret::SecretBytes;
 use remuda_wire::record::RecordHeader;
 use remuda_wire::scope::LaneScope;
 
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::provider::settings;
+use super::world::{simulate, World};
 
 fn spec(class: Class) -> SubscriptionSpec {
     match class {

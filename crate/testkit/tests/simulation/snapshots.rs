@@ -14,9 +14,9 @@ use remuda_wire::record::RecordId;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes, Bytes32, Signature, Signed};
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::world::{simulate, CrashAt, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::world::{simulate, CrashAt, World};
 
 fn application() -> SigningKey {
     SigningKey::from_bytes(&[77; 32])

@@ -6,9 +6,9 @@ use remuda_session::TransportError;
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::provider::Provider;
-use crate::random::Random;
-use crate::weather::Weather;
+use super::provider::Provider;
+use super::random::Random;
+use super::weather::Weather;
 
 /// What comes of a connection, in order.
 pub enum SocketEvent {

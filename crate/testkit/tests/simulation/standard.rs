@@ -14,10 +14,10 @@ use remuda_wire::request::{CloseLaneRequest, CreateLaneRequest, ListLanesRequest
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical};
 
-use crate::provider::settings;
-use crate::schedules::{disturb, run_all, share};
-use crate::weather::Weather;
-use crate::world::{now, simulate, World};
+use super::provider::settings;
+use super::schedules::{disturb, run_all, share};
+use super::weather::Weather;
+use super::world::{now, simulate, World};
 
 const DATA_KEY: [u8; 32] = [5; 32];
 

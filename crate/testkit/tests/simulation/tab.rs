@@ -7,8 +7,8 @@ use remuda_session::{PostId, Slot, SocketId};
 use remuda_wire::frame::{ClientFrame, ClientMessage};
 use remuda_wire::request::{OpenSubscriptionRequest, RequestBody};
 
-use crate::sockets::Socket;
-use crate::world::Input;
+use super::sockets::Socket;
+use super::world::Input;
 
 /// Which of the two streams an engine is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,10 +6,10 @@ use remuda_session::Transports;
 use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::scope::LaneScope;
 
-use crate::honest::three_lanes;
-use crate::provider::settings;
-use crate::weather::Weather;
-use crate::world::{simulate, World};
+use super::honest::three_lanes;
+use super::provider::settings;
+use super::weather::Weather;
+use super::world::{simulate, World};
 
 /// What a tail painted, in order.
 fn painted(world: &World, client: usize, tail: TailKey) -> Vec<FastRecordId> {

@@ -4,8 +4,8 @@ use remuda_client::{Event, SubscriptionSpec, VoidPolicy};
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 
-use crate::provider::settings;
-use crate::world::{simulate, World};
+use super::provider::settings;
+use super::world::{simulate, World};
 
 /// What the application was given, question by question.
 fn asked(world: &World, client: usize) -> Vec<Vec<u64>> {

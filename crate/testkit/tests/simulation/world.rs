@@ -33,12 +33,12 @@ use remuda_wire::{Bytes32, Signature};
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
 use tokio::time::Instant;
 
-use crate::provider::Provider;
-use crate::random::Random;
-use crate::sockets::{Socket, SocketEvent};
-pub use crate::tab::{Client, Stream};
-use crate::watchdog::Watched;
-use crate::weather::Weather;
+use super::provider::Provider;
+use super::random::Random;
+use super::sockets::{Socket, SocketEvent};
+pub use super::tab::{Client, Stream};
+use super::watchdog::Watched;
+use super::weather::Weather;
 
 /// When the simulation begins, in milliseconds since 1970.
 const BEGIN_MS: u64 = 1_800_000_000_000;

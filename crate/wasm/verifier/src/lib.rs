@@ -2,8 +2,10 @@
 //!
 //! Everything crosses as bytes, numbers and strings, so that the module needs nothing of its host: no object is built
 //! in JavaScript and nothing is thrown.
+//!
+//! Only the release build omits the standard library. The development build shares its dependencies with the other modules.
 
-#![cfg_attr(all(target_arch = "wasm32", not(test)), no_std)]
+#![cfg_attr(all(target_arch = "wasm32", not(debug_assertions)), no_std)]
 extern crate alloc;
 
 use alloc::borrow::ToOwned;
@@ -19,7 +21,7 @@ use remuda_wire::key::SigningPublicKey;
 use remuda_wire::{Bytes32, Canonical, DecodeError, Refusal, Signature};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-#[cfg(all(target_arch = "wasm32", not(test)))]
+#[cfg(all(target_arch = "wasm32", not(debug_assertions)))]
 mod host {
     //! What the standard library would bring: an allocator, and what is left to do after a panic.
 

@@ -15,7 +15,7 @@ use super::invariants;
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 22] = [
+const MAY_NAME: [(&str, &[&str]); 23] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("verify", &["wire"]),
@@ -40,6 +40,7 @@ const MAY_NAME: [(&str, &[&str]); 22] = [
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
     ("codegen", &[]),
+    ("compile-fail", &["wire", "verify", "position", "session", "streaming"]),
     (
         "tests-wasm",
         &["wire", "verify", "position", "session", "client", "web", "streaming", "watchtower", "bps", "testkit"],

@@ -4,15 +4,18 @@ mod invariants;
 pub mod layers;
 mod module;
 pub mod purity;
+mod test_modules;
 
 use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{bail, Result};
 
+use crate::artefacts::Modules;
 use crate::setup::Setup;
+use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{codegen, pages, process, validation};
+use crate::{codegen, native, pages, process, validation};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
 const PURE: [&str; 8] = [
@@ -26,34 +29,36 @@ const PURE: [&str; 8] = [
     "remuda-bps",
 ];
 
-/// The one cdylib without the standard library.
-const VERIFIER: &str = "remuda-wasm-verifier";
-
-/// Runs every check, going on after a failure so that one run shows everything.
-pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
+/// Runs the named checks, or all. It continues after a failure, so one run shows every failure.
+pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut Tally) -> Result<()> {
     type Check = fn(&Workspace, &Setup) -> Result<()>;
-    let checks: [(&str, Check); 9] = [
-        ("format", |workspace, _| process::run(cargo(workspace).args(["fmt", "--all", "--check"]))),
+    let checks: [(&str, Check); 10] = [
+        ("format", |workspace, _| {
+            process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
+        }),
+        ("lint", |_, setup| process::run(setup.node()?.npm().args(["run", "lint"]))),
         ("layers", |workspace, _| layers::run(workspace)),
+        ("test-modules", |workspace, _| test_modules::run(workspace)),
         ("codegen", |workspace, _| codegen::run(workspace, true)),
         ("validation", |workspace, _| validation::run(workspace, true)),
-        ("clippy", |workspace, _| {
-            process::run(cargo(workspace).args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
-        }),
-        ("clippy for wasm32", clippy_for_wasm),
-        ("docs", |workspace, _| {
-            process::run(cargo(workspace).args(["doc", "--workspace", "--no-deps"]).env("RUSTDOCFLAGS", "-D warnings"))
-        }),
+        ("clippy", clippy),
+        ("docs", docs),
         ("purity", purity::run),
         ("types", types),
     ];
+    if let Some(unknown) = names.iter().find(|name| !checks.iter().any(|(known, _)| known == name)) {
+        bail!("there is no check {unknown:?}: use {}", checks.map(|(name, _)| name).join(", "));
+    }
     let mut failed = Vec::new();
-    for (name, check) in checks {
+    for (name, check) in checks.into_iter().filter(|(name, _)| names.is_empty() || names.iter().any(|it| it == name)) {
         let started = Instant::now();
         println!("--- {name}");
         if let Err(error) = check(workspace, setup) {
             println!("error: {error:#}");
             failed.push(name);
+            tally.failed += 1;
+        } else {
+            tally.passed += 1;
         }
         println!("--- {name} ({:.1} s)", started.elapsed().as_secs_f64());
     }
@@ -63,47 +68,31 @@ pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
     bail!("failed: {}", failed.join(", "))
 }
 
-fn cargo(workspace: &Workspace) -> Command {
-    let mut command = Command::new("cargo");
-    command.current_dir(&workspace.root);
-    command
+/// `cargo SUBCOMMAND` for every crate that has code for wasm32 only.
+fn wasm_cargo(workspace: &Workspace, setup: &Setup, subcommand: &str) -> Result<Command> {
+    let mut cargo = setup.wasm_toolchain()?.cargo(workspace, subcommand);
+    let packages = workspace.packages.iter().filter(|package| package.is_for_wasm());
+    cargo.args(packages.flat_map(|package| ["-p", &package.name]));
+    Ok(cargo)
 }
 
-/// What the native clippy does not see: code that is compiled only for wasm32. In few calls, since each call compiles what
-/// it depends on with features of its own.
-fn clippy_for_wasm(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let toolchain = setup.wasm_toolchain()?;
+fn clippy(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    process::run(native::cargo(workspace, "clippy").args(["--all-targets", "--", "-D", "warnings"]))?;
     // The lints of another compiler than everyone's are advice.
-    let warnings = if toolchain.is_active() { "-D" } else { "-W" };
-    let for_wasm = || workspace.packages.iter().filter(|package| package.is_for_wasm());
-    let (whole, libraries): (Vec<_>, Vec<_>) = for_wasm().partition(|package| package.is_wasm_only());
-    // One that brings a panic handler of its own must not meet the standard library that others ask for.
-    let (alone, together): (Vec<_>, Vec<_>) = whole.into_iter().partition(|package| package.name == VERIFIER);
-    for (packages, targets) in [(together, "--all-targets"), (alone, "--all-targets"), (libraries, "--lib")] {
-        if packages.is_empty() {
-            continue;
-        }
-        let mut clippy = toolchain.cargo(workspace, "clippy");
-        for package in packages {
-            clippy.args(["-p", &package.name]);
-        }
-        process::run(clippy.args([targets, "--", warnings, "warnings"]))?;
-    }
-    Ok(())
+    let warnings = if setup.wasm_toolchain()?.is_active() { "-D" } else { "-W" };
+    process::run(wasm_cargo(workspace, setup, "clippy")?.args(["--lib", "--test", "*", "--", warnings, "warnings"]))
 }
 
-/// The script `check` of each npm workspace that has one, over the real generated declarations.
+fn docs(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    let mut native = native::cargo(workspace, "doc");
+    native.args(["--lib", native::TEST_FEATURES]);
+    [native, wasm_cargo(workspace, setup, "doc")?]
+        .iter_mut()
+        .try_for_each(|cargo| process::run(cargo.arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings")))
+}
+
+/// Type-checks the sources against the declarations that wasm-bindgen generated.
 fn types(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let node = setup.node()?;
-    let folders: Vec<_> =
-        ["pkg", "www", pages::E2E].into_iter().filter(|folder| node.has_script(folder, "check")).collect();
-    if folders.is_empty() {
-        println!("absent: no npm workspace has a script `check`");
-        return Ok(());
-    }
-    pages::build_package(workspace, setup)?;
-    for folder in folders {
-        process::run(node.npm().args(["run", "check", "-w", folder]))?;
-    }
-    Ok(())
+    let node = pages::build_package(workspace, setup, Modules::Release)?;
+    process::run(node.npm().args(["run", "check", "-w", "pkg", "-w", "www"]))
 }

@@ -1,9 +1,9 @@
 //! The pure crates need nothing of their host: linked for wasm32, their import section is empty.
 //!
 //! A module links in what is reachable from its exports, and pure crates export nothing, so an ordinary link would
-//! prove little. Here code is generated for everything that is not generic, used or not, the whole of every archive is
-//! linked, and nothing is removed as unreachable.
+//! prove little. Here the whole of every archive is linked, and nothing is removed as unreachable.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -12,31 +12,26 @@ use anyhow::{ensure, Result};
 use super::{module, PURE};
 use crate::setup::Setup;
 use crate::workspace::Workspace;
-use crate::{artifact, process, stamp};
+use crate::{process, stamp, wasm};
 
-/// Builds the pure crates that exist, links them and all that they depend on, and reads the imports.
+/// Builds the pure crates, links them and all that they depend on, and reads the imports.
 pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let pure: Vec<_> = PURE.iter().filter(|name| workspace.package(name).is_some()).collect();
     let toolchain = setup.wasm_toolchain()?;
-    let mut cargo = toolchain.cargo(workspace, "build");
-    cargo.arg("--lib");
-    pure.iter().for_each(|name| {
-        cargo.args(["-p", name]);
-    });
-    // What no pure crate switches on for another is pure as well.
-    cargo.args(["--features", "remuda-watchtower/recovery"]);
-    // Optimising all of a curve, used or not, takes minutes, and changes no import.
-    cargo.args(["--config", "profile.dev.package.k256.opt-level=0"]);
-    // With flags of its own, and therefore a folder of its own.
-    let dir = toolchain.target_dir(workspace).join("purity");
-    cargo.env("CARGO_TARGET_DIR", &dir);
-    cargo.env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS", "-C link-dead-code");
-    let built = artifact::build(&mut cargo)?;
+    let mut tree = toolchain.cargo(workspace, "tree");
+    tree.args(["--edges", "normal,no-proc-macro", "--prefix", "none", "--features", "remuda-watchtower/recovery"]);
+    let tree = process::output(tree.args(PURE.iter().flat_map(|name| ["-p", name])))?;
+    let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
+    // The wasm tests depend on every pure crate, so their build has all the archives.
+    let compiled = wasm::compile_tests(workspace, setup)?;
     // What is built for this machine (build scripts, macros) is in other folders.
-    let for_wasm = dir.join("wasm32-unknown-unknown");
-    let archives: Vec<_> =
-        built.iter().filter_map(|artifact| artifact.file("rlib")).filter(|file| file.starts_with(&for_wasm)).collect();
-    ensure!(archives.len() >= pure.len(), "cargo built {} archives for {} pure crates", archives.len(), pure.len());
+    let dir = toolchain.target_dir(workspace).join("wasm32-unknown-unknown");
+    let mut archives = Vec::new();
+    for name in crates {
+        let own = compiled.0.iter().filter(|artifact| artifact.package == name);
+        let before = archives.len();
+        archives.extend(own.filter_map(|artifact| artifact.file("rlib")).filter(|file| file.starts_with(&dir)));
+        ensure!(archives.len() > before, "cargo built no wasm32 archive of {name}");
+    }
 
     let source = dir.join("empty.rs");
     let wasm = dir.join("empty.wasm");
@@ -52,6 +47,6 @@ pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
     process::run(&mut rustc)?;
     let imports = module::imports(&stamp::read(&wasm)?)?;
     ensure!(imports.is_empty(), "pure crates need of their host: {}", imports.join(", "));
-    println!("{} pure crates in {} archives, no import", pure.len(), archives.len());
+    println!("{} pure crates in {} archives, no import", PURE.len(), archives.len());
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! wasm-bindgen's command line tools, at exactly the version of the library that the workspace locks.
 //!
-//! They are built from `tools/wasm-bindgen`, outside the workspace, and installed into the per-user cache, so that a
+//! A matching version on `PATH` is used as it is.
+//! Otherwise they are built from `tools/wasm-bindgen`, outside the workspace, and installed into the per-user cache, so that a
 //! second clone finds them there.
 
 use std::fs;
@@ -9,23 +10,16 @@ use std::process::Command;
 
 use anyhow::{ensure, Context, Result};
 
+use super::browser::on_path;
 use super::{cache, Step};
-use crate::{process, stamp};
+use crate::{artifact, process, stamp};
 
-const NAMES: [&str; 2] = ["wasm-bindgen", "wasm-bindgen-test-runner"];
-
-/// Where the two programs are.
-pub struct BindgenTools {
-    /// Writes the JavaScript glue of a `.wasm` file.
-    pub wasm_bindgen: PathBuf,
-    /// Runs the tests in a `.wasm` file.
-    pub test_runner: PathBuf,
-    /// The version of both.
-    pub version: String,
-}
+pub(super) const GENERATOR: &str = "wasm-bindgen";
+pub(super) const TEST_RUNNER: &str = "wasm-bindgen-test-runner";
 
 pub(super) struct Bindgen<'a> {
     pub root: &'a Path,
+    pub program: &'static str,
 }
 
 impl Bindgen<'_> {
@@ -48,37 +42,44 @@ impl Bindgen<'_> {
     }
 
     /// The installed programs' folder. What they do depends on their sources and not on the compiler that built them.
-    fn installed(&self, version: &str) -> Result<PathBuf> {
+    fn installed(&self, program: &str) -> Result<PathBuf> {
+        let version = self.version()?;
         let files = ["Cargo.toml", "Cargo.lock", "src/bin/wasm-bindgen.rs", "src/bin/wasm-bindgen-test-runner.rs"];
         let sources = files.iter().map(|file| stamp::read(&self.sources().join(file))).collect::<Result<Vec<_>>>()?;
         let fingerprint = stamp::fingerprint(&sources);
         let (os, arch) = (std::env::consts::OS, std::env::consts::ARCH);
-        Ok(cache::dir()?.join(format!("wasm-bindgen-{version}-{arch}-{os}-{fingerprint}")))
+        Ok(cache::dir()?.join(format!("{program}-{version}-{arch}-{os}-{fingerprint}")))
     }
 }
 
 impl Step for Bindgen<'_> {
-    type Tool = BindgenTools;
-    const NAME: &'static str = "wasm-bindgen tools";
-    const WORK: &'static str = "compiling them (3 to 4 minutes, once per user)";
+    type Tool = PathBuf;
+    const NAME: &'static str = "wasm-bindgen";
+    const WORK: &'static str = "compiling it (about a minute, once per user)";
 
-    fn find(&self) -> Result<Option<BindgenTools>> {
+    fn find(&self) -> Result<Option<PathBuf>> {
         let version = self.version()?;
-        let dir = self.installed(&version)?;
-        let [wasm_bindgen, test_runner] = NAMES.map(|name| dir.join(name));
-        let there = wasm_bindgen.is_file() && test_runner.is_file();
-        Ok(there.then_some(BindgenTools { wasm_bindgen, test_runner, version }))
+        let has_version = |program: &PathBuf| {
+            let printed = process::output(Command::new(program).arg("--version"));
+            printed.is_ok_and(|text| text.split_whitespace().nth(1) == Some(&version))
+        };
+        // The test runner's build includes the generator.
+        let cached = [self.installed(TEST_RUNNER)?, self.installed(GENERATOR)?].map(|dir| dir.join(self.program));
+        Ok(on_path(self.program).filter(has_version).or(cached.into_iter().find(|file| file.is_file())))
     }
 
-    fn make(&self) -> Result<BindgenTools> {
-        cache::install(&self.installed(&self.version()?)?, |staged, build| {
+    fn make(&self) -> Result<PathBuf> {
+        cache::install(&self.installed(self.program)?, |staged, build| {
             let mut cargo = Command::new("cargo");
-            cargo.current_dir(self.sources()).args(["build", "--release", "--locked", "--manifest-path"]);
-            process::run(cargo.arg(self.sources().join("Cargo.toml")).arg("--target-dir").arg(build))?;
-            NAMES.iter().try_for_each(|name| {
-                let from = build.join("release").join(name);
-                fs::copy(&from, staged.join(name)).map(drop).with_context(|| format!("cannot copy {}", from.display()))
-            })
+            cargo.current_dir(self.sources()).args(["build", "--release", "--locked", "--target-dir"]).arg(build);
+            cargo.args((self.program == TEST_RUNNER).then_some("--all-features"));
+            for built in artifact::build(&mut cargo)? {
+                if let Some(from) = built.executable {
+                    fs::copy(&from, staged.join(built.name))
+                        .with_context(|| format!("cannot copy {}", from.display()))?;
+                }
+            }
+            Ok(())
         })?;
         self.find()?.context("the tools were built but are not where they were put")
     }

@@ -36,23 +36,25 @@ pub struct Browser {
     pub driver: PathBuf,
 }
 
-/// Chromium, whose driver must be of the same version.
+/// A Chrome-family browser. Playwright drives it, so it needs no WebDriver server.
 pub(super) struct Chromium;
 
 impl Step for Chromium {
-    type Tool = Browser;
+    type Tool = PathBuf;
     const NAME: &'static str = "Chromium";
-    const WORK: &'static str = "apt-get install chromium chromium-driver (about a minute)";
+    const WORK: &'static str = "apt-get install chromium (about a minute)";
 
-    fn find(&self) -> Result<Option<Browser>> {
-        let names = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
-        let (program, driver) = (locate("CHROMIUM", &names)?, locate("CHROMEDRIVER", &["chromedriver"])?);
-        Ok(program.zip(driver).map(|(program, driver)| Browser { program, driver }))
+    fn find(&self) -> Result<Option<PathBuf>> {
+        let names =
+            ["google-chrome", "google-chrome-stable", "chromium", "chromium-browser", "chrome", "microsoft-edge"];
+        let macos = ["Google Chrome", "Chromium", "Microsoft Edge"]
+            .map(|name| PathBuf::from(format!("/Applications/{name}.app/Contents/MacOS/{name}")));
+        Ok(locate("CHROMIUM", &names)?.or(macos.into_iter().find(|file| is_program(file))))
     }
 
-    fn make(&self) -> Result<Browser> {
-        let advice = "install Chromium and chromedriver of the same version, and put both on PATH or name them by CHROMIUM and CHROMEDRIVER";
-        apt_install(&["chromium", "chromium-driver"]).context(advice)?;
+    fn make(&self) -> Result<PathBuf> {
+        let advice = "install Chrome, Chromium or Edge, and put it on PATH or set CHROMIUM to its path";
+        apt_install(&["chromium"]).context(advice)?;
         self.find()?.context(advice)
     }
 }
@@ -107,24 +109,21 @@ impl Step for Firefox {
 /// WebKit's own browser for tests. It needs a display: one that nobody sees is made for it.
 pub(super) struct Webkit;
 
-/// Makes a display and runs a program on it.
-pub const DISPLAY: &str = "xvfb-run";
-
 impl Step for Webkit {
     type Tool = Browser;
     const NAME: &'static str = "WebKit";
-    const WORK: &'static str = "apt-get install webkit2gtk-driver xvfb xauth (about a minute)";
+    const WORK: &'static str = "apt-get install webkit2gtk-driver xvfb (about a minute)";
 
     fn find(&self) -> Result<Option<Browser>> {
         let program = locate("WEBKIT", &["MiniBrowser"])?.or_else(mini_browser);
         let driver = locate("SAFARIDRIVER", &["WebKitWebDriver"])?;
         let browser = program.zip(driver).map(|(program, driver)| Browser { program, driver });
-        Ok(browser.filter(|_| on_path(DISPLAY).is_some() && on_path("xauth").is_some()))
+        Ok(browser.filter(|_| on_path("Xvfb").is_some()))
     }
 
     fn make(&self) -> Result<Browser> {
-        let advice = "install WebKitGTK's MiniBrowser and WebKitWebDriver, or name them by WEBKIT and SAFARIDRIVER, and put xvfb-run and xauth on PATH";
-        apt_install(&["webkit2gtk-driver", "xvfb", "xauth"]).context(advice)?;
+        let advice = "install WebKitGTK's MiniBrowser and WebKitWebDriver, or name them by WEBKIT and SAFARIDRIVER, and put Xvfb on PATH";
+        apt_install(&["webkit2gtk-driver", "xvfb"]).context(advice)?;
         self.find()?.context(advice)
     }
 }
@@ -168,7 +167,7 @@ fn locate(variable: &str, names: &[&str]) -> Result<Option<PathBuf>> {
     Ok(names.iter().find_map(|name| on_path(name)))
 }
 
-fn on_path(name: &str) -> Option<PathBuf> {
+pub(super) fn on_path(name: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH")?;
     env::split_paths(&path).map(|dir| dir.join(name)).find(|file| is_program(file))
 }

@@ -9,14 +9,14 @@ mod cache;
 mod node;
 mod wasm_target;
 
-use std::time::Instant;
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 
-pub use self::bindgen::BindgenTools;
-pub use self::browser::{Browser, Engine, DISPLAY};
+pub use self::browser::{Browser, Engine};
 pub use self::node::NodeTools;
 pub use self::wasm_target::WasmToolchain;
+use crate::step::timed;
 use crate::workspace::Workspace;
 
 /// One tool that has to be available.
@@ -46,80 +46,60 @@ impl<'a> Setup<'a> {
         Self { workspace }
     }
 
-    /// Makes everything available, with a progress line for each step; of the browsers, these.
-    pub fn everything(workspace: &'a Workspace, engines: &[Engine]) -> Result<()> {
-        let started = Instant::now();
-        let total = 3 + engines.len();
-        let mut number = 0;
-        let mut label = || {
-            number += 1;
-            Label { numbered: Some((number, total)) }
-        };
-        label().ready(&wasm_target::WasmTarget { root: &workspace.root })?;
-        label().ready(&bindgen::Bindgen { root: &workspace.root })?;
-        label().ready(&node::NodePackages { root: &workspace.root })?;
-        for engine in engines {
-            label().browser(*engine)?;
-        }
-        eprintln!("[setup] everything is there ({:.1} s)", started.elapsed().as_secs_f64());
-        Ok(())
+    /// Makes every tool available, with the browsers of these engines.
+    pub fn everything(&self, engines: &[Engine]) -> Result<()> {
+        self.wasm_toolchain()?;
+        self.node()?;
+        engines.iter().try_for_each(|engine| match engine {
+            Engine::Chromium => self.chromium().map(drop),
+            Engine::Firefox => self.firefox().map(drop),
+            Engine::Webkit => self.webkit().map(drop),
+        })?;
+        self.bindgen_test_runner()?;
+        self.bindgen().map(drop)
     }
 
     /// A compiler that builds for wasm32.
     pub fn wasm_toolchain(&self) -> Result<WasmToolchain> {
-        Label::PARTIAL.ready(&wasm_target::WasmTarget { root: &self.workspace.root })
+        ready(&wasm_target::WasmTarget { root: &self.workspace.root })
     }
 
-    /// `wasm-bindgen` and its test runner.
-    pub fn bindgen(&self) -> Result<BindgenTools> {
-        Label::PARTIAL.ready(&bindgen::Bindgen { root: &self.workspace.root })
+    /// The path of `wasm-bindgen`.
+    pub fn bindgen(&self) -> Result<PathBuf> {
+        ready(&bindgen::Bindgen { root: &self.workspace.root, program: bindgen::GENERATOR })
+    }
+
+    /// The path of `wasm-bindgen-test-runner`.
+    pub fn bindgen_test_runner(&self) -> Result<PathBuf> {
+        ready(&bindgen::Bindgen { root: &self.workspace.root, program: bindgen::TEST_RUNNER })
     }
 
     /// Node.js and the installed npm packages.
     pub fn node(&self) -> Result<NodeTools> {
-        Label::PARTIAL.ready(&node::NodePackages { root: &self.workspace.root })
+        ready(&node::NodePackages { root: &self.workspace.root })
     }
 
-    /// A browser and its driver.
-    pub fn browser(&self, engine: Engine) -> Result<Browser> {
-        Label::PARTIAL.browser(engine)
+    /// The path of a Chrome-family browser.
+    pub fn chromium(&self) -> Result<PathBuf> {
+        ready(&browser::Chromium)
+    }
+
+    /// Firefox and its driver.
+    pub fn firefox(&self) -> Result<Browser> {
+        ready(&browser::Firefox)
+    }
+
+    /// WebKitGTK and its driver.
+    pub fn webkit(&self) -> Result<Browser> {
+        ready(&browser::Webkit)
     }
 }
 
-/// How a step's progress lines begin.
-struct Label {
-    numbered: Option<(usize, usize)>,
-}
-
-impl Label {
-    /// For the steps that one command needs: silent where the tool is there.
-    const PARTIAL: Self = Self { numbered: None };
-
-    fn browser(&self, engine: Engine) -> Result<Browser> {
-        match engine {
-            Engine::Chromium => self.ready(&browser::Chromium),
-            Engine::Firefox => self.ready(&browser::Firefox),
-            Engine::Webkit => self.ready(&browser::Webkit),
-        }
+fn ready<S: Step>(step: &S) -> Result<S::Tool> {
+    let context = || format!("setting up: {}", S::NAME);
+    if let Some(tool) = step.find().with_context(context)? {
+        return Ok(tool);
     }
-
-    fn ready<S: Step>(&self, step: &S) -> Result<S::Tool> {
-        let name = S::NAME;
-        let prefix = match self.numbered {
-            Some((number, total)) => format!("[setup {number}/{total}] {name} …"),
-            None => format!("[setup] {name} …"),
-        };
-        let context = || format!("setting up: {name}");
-        if let Some(tool) = step.find().with_context(context)? {
-            if self.numbered.is_some() {
-                eprintln!("{prefix} done (cached)");
-            }
-            return Ok(tool);
-        }
-        eprintln!("{prefix} {}", S::WORK);
-        let started = Instant::now();
-        let tool = step.make().with_context(context)?;
-        eprintln!("{prefix} done ({:.0} s)", started.elapsed().as_secs_f64());
-        Ok(tool)
-    }
+    eprintln!("[setup] {}: {}", S::NAME, S::WORK);
+    timed(S::NAME, || step.make().with_context(context))
 }

@@ -24,12 +24,9 @@ impl NodeTools {
     pub fn npm(&self) -> Command {
         let mut command = Command::new("npm");
         command.current_dir(&self.root).env("PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD", "1");
+        // Test counts are parsed from the output.
+        command.env("NO_COLOR", "1").env_remove("FORCE_COLOR");
         command
-    }
-
-    /// Whether a workspace's package.json has a script of that name.
-    pub fn has_script(&self, folder: &str, name: &str) -> bool {
-        manifest(&self.root, folder).is_ok_and(|manifest| manifest["scripts"][name].is_string())
     }
 
     /// A program that an npm package installed.

@@ -19,10 +19,10 @@ pub struct WasmToolchain {
 }
 
 impl WasmToolchain {
-    /// `cargo SUBCOMMAND --target wasm32-unknown-unknown` at the workspace's root, with a target folder of its own: one compiler, one folder.
+    /// `cargo SUBCOMMAND --target wasm32-unknown-unknown` at the workspace's root.
     pub fn cargo(&self, workspace: &Workspace, subcommand: &str) -> Command {
         let mut command = Command::new("cargo");
-        command.current_dir(&workspace.root).args([subcommand, "--target", TARGET]);
+        command.current_dir(&workspace.root).args([subcommand, "--locked", "--target", TARGET]);
         command.env("CARGO_TARGET_DIR", self.target_dir(workspace));
         self.select(&mut command);
         command
@@ -36,13 +36,13 @@ impl WasmToolchain {
         command
     }
 
-    /// Where [`Self::cargo`] puts what it builds.
+    /// Where [`Self::cargo`] puts what it builds. Two compilers must not share a folder.
     pub fn target_dir(&self, workspace: &Workspace) -> PathBuf {
-        let dir = workspace.wasm_target();
+        let dir = workspace.target.clone();
         if self.is_active() {
             dir
         } else {
-            dir.join("local")
+            dir.join("wasm-local")
         }
     }
 

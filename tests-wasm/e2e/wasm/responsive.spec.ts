@@ -17,7 +17,7 @@ const WORKER = `
 
 test("a frame of 512 lanes and 256 siblings each is judged in a worker while the page goes on", async ({ page }) => {
   const glue = process.env["REMUDA_VECTORS_GLUE"];
-  if (glue === undefined) throw new Error("REMUDA_VECTORS_GLUE names no glue: run `cargo xtask e2e`");
+  if (glue === undefined) throw new Error("REMUDA_VECTORS_GLUE names no glue: run `cargo xtask test browser`");
   await page.route(`${ORIGIN}/**`, (route) => {
     const path = new URL(route.request().url()).pathname;
     if (path === "/") return route.fulfill({ contentType: "text/html", body: "<!doctype html><link rel=icon href='data:,'>" });

@@ -1,0 +1,5 @@
+//! The crate's integration tests, linked as one binary.
+
+mod chain_quorum;
+mod member_keys;
+mod receiver;

@@ -1,0 +1,18 @@
+//! The crate's integration tests, linked as one binary.
+
+mod application;
+mod backend;
+mod bps;
+mod common;
+mod control;
+mod errors;
+mod groups;
+mod honest;
+mod keys;
+mod library;
+mod lies;
+mod refusals;
+mod retention;
+mod standard;
+mod watchtower;
+mod websocket;

@@ -1,0 +1,3 @@
+//! The crate's integration tests, linked as one binary.
+
+mod folding;

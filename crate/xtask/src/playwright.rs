@@ -1,0 +1,88 @@
+//! Everything that Playwright runs: the wasm browser tests, the end-to-end tests and the package benchmarks.
+
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::artefacts::Modules;
+use crate::glue::{Glue, Host};
+use crate::setup::{Engine, Setup};
+use crate::suites::Selection;
+use crate::tally::{Runner, Tally};
+use crate::wasm::{self, Build};
+use crate::workspace::Workspace;
+use crate::{native, pages, process};
+
+/// The npm workspace of these tests.
+const E2E: &str = "tests-wasm/e2e";
+/// Where the end-to-end tests put their screenshots.
+const SCREENS: &str = "test-results/screens";
+
+/// Runs the `wasm-bindgen-test` binary, and the other tests that need a test build of the Rust crates.
+pub fn browser(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
+    let compiled = wasm::compile_tests(workspace, setup)?;
+    let vectors = Glue { name: "vectors", build: Build::Dev, host: Host::Web };
+    let mut command = script(workspace, setup, selection, "test:wasm")?;
+    command.env("REMUDA_VECTORS_GLUE", vectors.make(workspace, setup, compiled.module(wasm::VECTORS)?)?);
+    command.env("REMUDA_WASM_TESTS", compiled.module(wasm::BROWSER_TESTS)?);
+    command.env("REMUDA_WASM_RUNNER", setup.bindgen_test_runner()?);
+    command.env("REMUDA_WASM_FILTER", selection.filters.join(" "));
+    process::run_watched(&mut command, |line| tally.read(Runner::Playwright, line))
+}
+
+/// Drives the pages and the package against the provider. A filtered run uses the development build, unless it is `--full`.
+pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
+    let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Dev };
+    pages::build_pages(workspace, setup, modules)?;
+    let mut command = script(workspace, setup, selection, "test")?;
+    process::run_watched(command.args(&selection.filters), |line| tally.read(Runner::Playwright, line))
+}
+
+/// Takes the README's screenshots from the end-to-end tests.
+pub fn pictures(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Result<()> {
+    let filters = ["tests/stream.spec.ts", "tests/wiki.spec.ts", "-g", "a picture at desktop|two members and two tabs"];
+    e2e(workspace, setup, &Selection { filters: filters.map(String::from).into(), ..Selection::default() }, tally)?;
+    for (seen, picture) in [("lanes-1280x800.png", "lanes.png"), ("wiki.png", "wiki.png")] {
+        let (from, to) = (workspace.root.join(SCREENS).join(seen), workspace.root.join("docs").join(picture));
+        std::fs::copy(&from, &to).with_context(|| format!("{} was not taken", from.display()))?;
+    }
+    Ok(())
+}
+
+/// The command that benchmarks the package: all files, or those whose name contains `file`.
+pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result<Command> {
+    pages::build_pages(workspace, setup, Modules::Release)?;
+    let mut command = script(workspace, setup, &Selection::default(), "bench")?;
+    // An unoptimised provider would take processor time from the measured page.
+    command.args(file).env("REMUDA_DEV_PROVIDER", native::build(workspace, native::PROVIDER, "simulation")?);
+    Ok(command)
+}
+
+fn script(workspace: &Workspace, setup: &Setup, selection: &Selection, name: &str) -> Result<Command> {
+    let mut command = setup.node()?.npm();
+    command.args(["run", name, "-w", E2E, "--"]);
+    set_environment(&mut command, workspace, setup, selection)?;
+    Ok(command)
+}
+
+/// Passes the browsers, the provider and the test depth to tests in Node.js.
+pub fn set_environment(
+    command: &mut Command,
+    workspace: &Workspace,
+    setup: &Setup,
+    selection: &Selection,
+) -> Result<()> {
+    command.env("CHROMIUM", setup.chromium()?);
+    for engine in selection.engines() {
+        let (browser, program, driver) = match engine {
+            Engine::Chromium => continue,
+            Engine::Firefox => (setup.firefox()?, "FIREFOX", "GECKODRIVER"),
+            Engine::Webkit => (setup.webkit()?, "WEBKIT", "SAFARIDRIVER"),
+        };
+        command.env(program, browser.program).env(driver, browser.driver);
+    }
+    let engines: Vec<_> = selection.engines().iter().map(|engine| format!("{engine:?}").to_lowercase()).collect();
+    command.env("REMUDA_ENGINES", engines.join(",")).env("REMUDA_FULL", if selection.full { "1" } else { "" });
+    command.env("REMUDA_DEV_PROVIDER", native::build(workspace, native::PROVIDER, "dev")?);
+    Ok(())
+}

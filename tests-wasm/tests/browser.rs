@@ -1,0 +1,52 @@
+//! The browser tests, linked as one binary. `e2e/wasm/browser.spec.ts` runs each module in a page or a worker.
+#![cfg(target_arch = "wasm32")]
+
+mod network {
+    use remuda_tests_wasm::{clock_cases, fetch_cases, transport_cases};
+
+    clock_cases!();
+    fetch_cases!();
+    transport_cases!();
+}
+
+mod store {
+    remuda_tests_wasm::store_cases!();
+}
+
+mod topics {
+    remuda_tests_wasm::cases!(
+        topics: a_hundred_more_schedules_hold,
+        a_page_that_is_killed_at_any_step_loses_and_repeats_nothing,
+        two_connections_process_each_envelope_once,
+    );
+}
+
+mod schedules {
+    remuda_tests_wasm::cases!(topics: a_thousand_schedules_hold);
+}
+
+mod vectors {
+    remuda_tests_wasm::families! {
+        decoding = "decode",
+        preimages = "preimage",
+        endpoints = "endpoint",
+        grants = "grant",
+        retention = "retention",
+        bps = "bps",
+        streaming = "streaming",
+        watchtower = "watchtower",
+        large_batches = "fast-large",
+        signatures = "signature",
+        trees = "tree",
+        scoped_checkpoints = "fast-scoped",
+        full_checkpoints = "fast-full",
+        transitions = "transition",
+        sessions = "session",
+        append_chains = "append",
+        groups = "group",
+        keys = "keys",
+        evidence = "evidence",
+        snapshots = "snapshot",
+        audits = "audit",
+    }
+}
