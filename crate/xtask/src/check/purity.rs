@@ -18,9 +18,12 @@ use crate::{process, stamp, wasm};
 pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
     let toolchain = setup.wasm_toolchain()?;
     let mut tree = toolchain.cargo(workspace, "tree");
-    tree.args(["--edges", "normal,no-proc-macro", "--prefix", "none", "--features", "remuda-watchtower/recovery"]);
-    let tree = process::output(tree.args(PURE.iter().flat_map(|name| ["-p", name])))?;
-    let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
+    tree.args(["--edges", "normal,no-proc-macro", "--prefix", "none", "--no-dedupe"]);
+    // Selecting the tests too resolves the features, and so the optional dependencies, of their build.
+    let selected = PURE.iter().chain(&[wasm::BROWSER_TESTS, wasm::VECTORS]);
+    let trees = process::output(tree.args(selected.flat_map(|name| ["-p", name])))?;
+    let pure = trees.split("\n\n").filter(|tree| tree.split(' ').next().is_some_and(|root| PURE.contains(&root)));
+    let crates: BTreeSet<_> = pure.flat_map(str::lines).filter_map(|line| line.split(' ').next()).collect();
     // The wasm tests depend on every pure crate, so their build has all the archives.
     let compiled = wasm::compile_tests(workspace, setup)?;
     // What is built for this machine (build scripts, macros) is in other folders.
