@@ -4,22 +4,38 @@ import { openTopics, topicOf } from "remuda/streaming";
 import { openFeed } from "remuda/watchtower";
 import { ALL_BYTES, json, type Network, originOf, type Scenario, take, text, until, utf8 } from "./scenario.js";
 
-async function feedOf(network: Network) {
-  const { streamId } = await json<{ streamId: string }>("/demo/watchtower");
-  return openFeed({ endpoint: originOf(network), allowLoopback: true, stream: streamId, start: 0n });
+function feedOf(network: Network, storage: "durable" | "memory" = "durable") {
+  const [endpoint, stream] = [originOf(network), localStorage.feed];
+  return openFeed({ endpoint, allowLoopback: true, stream, storage, start: 0n, mode: "push-with-pull-fallback" });
 }
 
+/** The provider makes a new feed at every start, so the fixture carries its own next messages. */
 export const feed: Scenario = {
   async write() {
-    await using source = await feedOf("online");
+    localStorage.feed = (await json<{ streamId: string }>("/demo/watchtower")).streamId;
+    const source = await feedOf("online");
     await take(source.items(), 5);
+    await source.close();
+    for (const text of ["sixth", "seventh"]) {
+      await fetch("/demo/watchtower/publish", {
+        method: "POST",
+        headers: { "content-type": "application/json" },
+        body: JSON.stringify({ text }),
+      });
+    }
+    await using all = await feedOf("online", "memory");
+    localStorage.next = JSON.stringify((await take(all.items({ after: 5n }), 2)).map(({ signed }) => [...signed]));
   },
   async read() {
     await using source = await feedOf("offline");
     return { standing: await source.standing(), items: await source.read(0n, ALL_BYTES) };
   },
   async resume() {
-    await using source = await feedOf("online");
+    await using source = await feedOf("offline");
+    // A feed drops a push while a request is in flight.
+    while ((await source.standing()).lastItem < 7n) {
+      for (const message of JSON.parse(localStorage.next)) await source.push(Uint8Array.from(message));
+    }
     return (await take(source.items({ after: 5n }), 2)).map((item) =>
       "sequence" in item ? String(item.sequence) : "gap",
     );
