@@ -1,12 +1,12 @@
 /** `remuda/bps` in browsers. */
-import { bpsApi } from "./feeds/bps-api.js";
+import { bpsApi } from "./bps/api.js";
 import { load } from "./feeds/load.js";
 
-export { RemudaError } from "./error.js";
-export type * from "./feeds/bps-types.js";
-export type { Publisher, Subscriber } from "./feeds/cohort.js";
-export type { SourceEvents } from "./feeds/source.js";
-export type * from "./feeds/types.js";
+export { RemudaError } from "./common/error.js";
+export type * from "./bps/types.js";
+export type { Publisher, Subscriber } from "./bps/cohort.js";
+export type { SourceEvents } from "./runtime/source.js";
+export type * from "./runtime/source-types.js";
 
 export const { openSubscriber, openPublisher, checkUpdate, evidence, checkEvidence, chunkAddress, socAddress, singleOwnerChunk, ownerOf } =
   bpsApi(load);

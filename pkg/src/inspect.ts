@@ -1,12 +1,11 @@
-/// <reference path="./inspect-generated.d.ts" />
 /** `remuda/inspect` in browsers: what an audit file holds, for people to look at. It decodes and judges nothing. */
 import init, * as glue from "../generated/inspect/remuda_inspect.js";
-import { inspectApi } from "./inspect-api.js";
-import { compile } from "./wasm.js";
+import { inspectApi } from "./inspect/inspect-api.js";
+import { compile } from "./common/wasm.js";
 
-export type { AuditSource } from "./audit-core.js";
-export type * from "./inspect-types.js";
-export { CommonError as RemudaError } from "./common-error.js";
+export type { AuditSource } from "./verify/audit-core.js";
+export type * from "./inspect/inspect-types.js";
+export { CommonError as RemudaError } from "./common/common-error.js";
 
 export const { outline, items, describe, portableEvidence } = inspectApi(async () => {
   await init({ module_or_path: await compile(new URL("../generated/inspect/remuda_inspect_bg.wasm", import.meta.url)) });

@@ -1,6 +1,6 @@
 /** `remuda/observe`: what a client does, as counters, as marks of the browser's profiler, and for OpenTelemetry. */
-import type { Remuda, RemudaEvents } from "./remuda.js";
-import type { AppendEvent } from "./types.js";
+import type { Remuda, RemudaEvents } from "./cbqs/remuda.js";
+import type { AppendEvent } from "./cbqs/types.js";
 
 /** What was counted since the observation began. */
 export interface Counters {

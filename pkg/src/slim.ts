@@ -1,9 +1,9 @@
 /** `remuda/slim`: the client without a reference to its WebAssembly, for whoever serves `remuda/client.wasm` in a way of their own. */
-import { clientApi } from "./entry.js";
+import { clientApi } from "./cbqs/entry.js";
 
-export * from "./client-exports.js";
+export * from "./cbqs/client-exports.js";
 
-export const { init, connect, memberKey, generateMemberKey } = clientApi(
+export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(
   null,
   () => new Worker(new URL("./worker.js", import.meta.url), { type: "module" }),
 );

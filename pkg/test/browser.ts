@@ -1,10 +1,10 @@
 /** A browser with one database: each page that is opened in it has a real host, over a client that is a fake. */
-import type { FromWorker } from "../src/protocol.js";
-import type { WorkerLike } from "../src/link.js";
-import { Remuda } from "../src/remuda.js";
-import type { AppendEvent, Item } from "../src/types.js";
+import type { FromWorker } from "../src/runtime/service.js";
+import type { WorkerLike } from "../src/runtime/supervisor.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import type { AppendEvent, Item } from "../src/cbqs/types.js";
 import type { FakeClient } from "./fakes.js";
-import { OPTIONS, Origin, Tab } from "./fakes.js";
+import { CONNECT, noWasm, Origin, Tab } from "./fakes.js";
 
 export class Browser {
   readonly origin = new Origin();
@@ -12,8 +12,7 @@ export class Browser {
   readonly #open: Remuda[] = [];
 
   async open(): Promise<Remuda> {
-    const { key: _, renewsGrant: __, ...options } = OPTIONS;
-    const remuda = new Remuda(() => this.#worker(), options, async () => new Uint8Array(64));
+    const remuda = new Remuda(() => this.#worker(), CONNECT, noWasm);
     this.#open.push(remuda);
     await remuda.open();
     return remuda;
@@ -39,7 +38,7 @@ export class Browser {
   }
 
   #worker(): WorkerLike {
-    const tab = new Tab(this.origin, `tab-${this.tabs.length}`);
+    const tab = new Tab(this.origin);
     this.tabs.push(tab);
     const worker: WorkerLike = {
       onmessage: null,

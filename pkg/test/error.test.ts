@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { generateHolderKey } from "../src/holder-key.js";
-import { CommonError } from "../src/common-error.js";
-import { RemudaError, errorData } from "../src/error.js";
-import { lockName, tabLockName } from "../src/protocol.js";
+import { generateHolderKey } from "../src/keys/holder-key.js";
+import { CommonError } from "../src/common/common-error.js";
+import { RemudaError, errorData } from "../src/common/error.js";
+import { lockName } from "../src/runtime/locks.js";
 
 describe("RemudaError", () => {
   test("takes code, remedy, meaning and rule of what the client throws", () => {
@@ -52,10 +52,9 @@ describe("RemudaError", () => {
   });
 });
 
-test("lock names tell databases, streams and tabs apart", () => {
-  const names = [lockName("a", "b"), lockName("a", "c"), lockName("x", "b"), tabLockName("a", "b", "1"), tabLockName("a", "b", "2")];
+test("lock names tell databases, users and streams apart", () => {
+  const names = [lockName("a", "b", "c"), lockName("a:b", "c"), lockName("a", "b:c"), lockName("a", null, "c"), lockName("a", "null", "c")];
   expect(new Set(names).size).toBe(names.length);
-  expect(names[0]).toBe("remuda:a:b");
 });
 
 test("a holder key signs and cannot be read", async () => {

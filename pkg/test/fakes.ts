@@ -1,13 +1,17 @@
 /** The browser's parts that workers share, in one process: locks, channels, and a database with one network behind it. */
-import type { Client, ClientEvent, ClientFactory, DatedRecord, Enqueued, OpenOptions } from "../src/glue.js";
-import type { Channel, Surroundings } from "../src/host.js";
-import { Host } from "../src/host.js";
-import type { Locks } from "../src/ownership.js";
-import type { AnySpec, BetweenTabs, Call, CallName, Calls, FromWorker, WorkerOptions } from "../src/protocol.js";
-import type { Decision, DeliveryState, GroupMutation, GroupName, GroupSettings, NewGroup, Redrive, Redriven } from "../src/group-types.js";
-import { FORGETFUL } from "../src/member-vault.js";
-import { UNKNOWN } from "../src/protocol.js";
-import type { ExpectedGeneration, Hydrated, Place, SnapshotDraft, SnapshotPart } from "../src/snapshots.js";
+import type { Environment } from "../src/cbqs/environment.js";
+import type { ClientEvent, Enqueued } from "../src/cbqs/events.js";
+import type { AnySpec, WorkerOptions } from "../src/cbqs/options.js";
+import { streamService } from "../src/cbqs/service.js";
+import { Host } from "../src/runtime/host.js";
+import type { BetweenTabs, Channel } from "../src/runtime/leader.js";
+import type { Locks } from "../src/runtime/locks.js";
+import { Caller } from "../src/runtime/rpc.js";
+import type { FromWorker } from "../src/runtime/service.js";
+import type { Decision, DeliveryState, GroupMutation, GroupName, GroupSettings, NewGroup, Redrive, Redriven } from "../src/cbqs/group-types.js";
+import { FORGETFUL } from "../src/keys/member-vault.js";
+import { UNKNOWN } from "../src/cbqs/options.js";
+import type { ExpectedGeneration, Hydrated, Place, SnapshotDraft, SnapshotPart } from "../src/cbqs/snapshots.js";
 import type {
   AppendEvent,
   AppendRecord,
@@ -21,7 +25,7 @@ import type {
   Recording,
   Status,
   SubscriptionSpec,
-} from "../src/types.js";
+} from "../src/cbqs/types.js";
 
 export const LANE = "11".repeat(32);
 export const STREAM = "22".repeat(32);
@@ -66,6 +70,7 @@ export class Origin {
   locks(tab: { isDead: boolean; releases: (() => void)[] }): Locks {
     return {
       request: async (name, options, whileHeld) => {
+        if (options.mode === "shared") return whileHeld({ name });
         if (options.steal) {
           this.thefts.get(name)?.();
         } else if (this.held.has(name)) {
@@ -139,7 +144,7 @@ interface Hydration {
   reject(error: unknown): void;
 }
 
-export class FakeClient implements Client {
+export class FakeClient {
   readonly open = new Set<string>();
   /** How often it was told to look into the outbox. */
   looks = 0;
@@ -151,7 +156,7 @@ export class FakeClient implements Client {
   #ended!: { resolve(): void; reject(error: unknown): void };
   constructor(
     readonly origin: Origin,
-    readonly options: OpenOptions,
+    readonly options,
   ) {}
   run(): Promise<void> {
     this.isRunning = true;
@@ -160,8 +165,14 @@ export class FakeClient implements Client {
   fail(error: unknown): void {
     this.#ended.reject(error);
   }
-  async subscribe(spec: AnySpec): Promise<string> {
-    const key = "group" in spec ? `${spec.verification}:${spec.lane}:${spec.group}` : `${spec.verification}:${spec.lanes}`;
+  async claim(): Promise<bigint> {
+    return 1n;
+  }
+  key(spec: AnySpec): string {
+    return "group" in spec ? `${spec.verification}:${spec.lane}:${spec.group}` : `${spec.verification}:${spec.lanes}`;
+  }
+  subscribe(spec: AnySpec): string {
+    const key = this.key(spec);
     this.open.add(key);
     return key;
   }
@@ -179,7 +190,7 @@ export class FakeClient implements Client {
   }
   hydrations: Hydration[] = [];
   async hydrate(spec: SubscriptionSpec, generation: ExpectedGeneration): Promise<Hydrated> {
-    const key = await this.subscribe(spec);
+    const key = this.subscribe(spec);
     return new Promise((resolve, reject) => this.hydrations.push({ key, generation, resolve, reject }));
   }
   async draftSnapshots(_: string, lastItem: bigint, parts: readonly SnapshotPart[]): Promise<SnapshotDraft> {
@@ -209,7 +220,7 @@ export class FakeClient implements Client {
     if (!last) return null;
     return { brokerEpoch: 0n, sequence: last.item, checkpoint: null, lastItem: last.item, revision: 1n, anchor: "provider" };
   }
-  async enqueue({ lane, payload, messageId = "44".repeat(32), expiresAtMs = 0n, createdAtMs }: DatedRecord): Promise<Enqueued> {
+  async enqueue({ lane, payload, messageId = "44".repeat(32), expiresAtMs = 0n, createdAtMs }): Promise<Enqueued> {
     await this.stall;
     const entry = BigInt(this.origin.outbox.length + 1);
     const rest = { record: null, failure: null, createdAtMs, sealed: null };
@@ -281,7 +292,7 @@ export class FakeClient implements Client {
   addDataKey(generation: bigint): void {
     this.dataKeys.push(generation);
   }
-  async publishKeyBatch({ generation, sign }: Parameters<Client["publishKeyBatch"]>[0]): Promise<Uint8Array> {
+  async publishKeyBatch({ generation, sign }): Promise<Uint8Array> {
     return sign(new Uint8Array(32).fill(Number(generation)));
   }
   /** How often it read the kept data keys. */
@@ -323,47 +334,38 @@ export class Tab {
   client!: FakeClient;
   channel!: FakeChannel;
   onPost: ((message: FromWorker) => void) | null = null;
-  #ids = 0;
-  readonly #waiting = new Map<number, { resolve(value: never): void; reject(error: unknown): void }>();
+  readonly #calls = new Caller((call) => this.host.receive(call));
 
   constructor(
     readonly origin: Origin,
-    name: string,
-    over: Partial<Surroundings> = {},
+    over: Partial<Environment> = {},
   ) {
-    const factory: ClientFactory = {
-      open: async (options) => (this.client = new FakeClient(origin, options)),
-    };
-    this.host = new Host({
-      load: async () => factory,
-      locks: origin.locks(this.life),
-      channel: () => (this.channel = new FakeChannel(origin)),
-      post: (message) => this.#took(structuredClone(message)),
+    const service = streamService({
+      load: async () => ({ open: async (options) => (this.client = new FakeClient(origin, options)) }),
+      networkChanged: () => undefined,
       sign: async () => new Uint8Array(64),
       agree: async () => new Uint8Array(32),
       vault: async () => FORGETFUL,
-      tab: name,
+      transferKey: async () => TRANSFER_KEY,
       ...over,
     });
+    const shared = { locks: origin.locks(this.life), channel: () => (this.channel = new FakeChannel(origin)) };
+    this.host = new Host(service, shared, (message) => this.#took(structuredClone(message)));
   }
 
-  call<Name extends CallName>(name: Name, parameters: Calls[Name]["arguments"]): Promise<Calls[Name]["result"]> {
-    const id = this.#ids++;
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      this.host.receive({ type: "call", id, name, ...parameters } as unknown as Call);
-    });
+  call(name: string, ...args: unknown[]) {
+    return this.#calls.call(name, args);
   }
 
   open(over: Partial<WorkerOptions> = {}) {
-    return this.call("open", { options: { ...OPTIONS, ...over } });
+    return this.call("open", { ...OPTIONS, ...over });
   }
 
   /** As when a tab is killed: its worker says nothing any more, and the browser lets its locks go. */
   kill(): void {
     this.life.isDead = true;
     this.origin.channels.delete(this.channel);
-    this.channel.postMessage = () => undefined;
+    if (this.channel) this.channel.postMessage = () => undefined;
     for (const release of this.life.releases.splice(0)) release();
   }
 
@@ -374,13 +376,13 @@ export class Tab {
   #took(message: FromWorker): void {
     this.posted.push(message);
     this.onPost?.(message);
-    if (message.type === "result") this.#waiting.get(message.id)?.resolve(message.value as never);
-    if (message.type === "error") this.#waiting.get(message.id)?.reject(message.error);
+    if (message.type === "result" || message.type === "error") this.#calls.receive(message);
   }
 }
 
 export const OPTIONS = {
   database: "d",
+  user: "u",
   storage: "durable" as const,
   context: "",
   streamId: STREAM,
@@ -396,3 +398,7 @@ export const OPTIONS = {
   returnsVoid: false,
   reseals: false,
 };
+
+export const CONNECT = { database: "d", context: "", streamId: STREAM, node: "https://node.example", grant: new Uint8Array(1), signer: async () => new Uint8Array(64) };
+export const noWasm = () => Promise.reject(new Error("a fake client has no WebAssembly"));
+const TRANSFER_KEY = await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);

@@ -1,56 +1,39 @@
 /** The two sides of a source's worker, with a source that is told what to do. */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { RemudaError } from "../src/error.js";
-import type { FeedsModule, WasmSource } from "../src/feeds/glue.js";
-import { Feed } from "../src/feeds/feed.js";
-import { FeedHost, POLL_MS } from "../src/feeds/host.js";
-import type { FromFeedWorker, ToFeedWorker } from "../src/feeds/protocol.js";
-import type { FeedWorkerLike, Spawn } from "../src/feeds/source.js";
-import { Publisher } from "../src/feeds/cohort.js";
-import type { Locks } from "../src/ownership.js";
+import { RemudaError } from "../src/common/error.js";
+import { Feed } from "../src/watchtower/feed.js";
+import { feedsService } from "../src/feeds/service.js";
+import { Host } from "../src/runtime/host.js";
+import { LEASE_MS, POLL_MS } from "../src/runtime/leader.js";
+import type { FromWorker, ToWorker } from "../src/runtime/service.js";
+import type { Spawn, WorkerLike } from "../src/runtime/supervisor.js";
+import { Publisher } from "../src/bps/cohort.js";
+import { FakeChannel, Origin as Tabs } from "./fakes.js";
 
 afterEach(() => vi.useRealTimers());
 
-/** Locks of one origin: a name is held by one, the others wait in line. */
-class FakeLocks implements Locks {
-  readonly #tails = new Map<string, Promise<void>>();
-  readonly #held = new Set<string>();
-
-  async request(name: string, options: { ifAvailable?: boolean; signal?: AbortSignal }, whileHeld: (lock: object | null) => Promise<void>) {
-    if (options.ifAvailable && this.#held.has(name)) return whileHeld(null);
-    const before = this.#tails.get(name) ?? Promise.resolve();
-    const mine = before.then(async () => {
-      if (options.signal?.aborted) throw options.signal.reason;
-      this.#held.add(name);
-      await whileHeld({}).finally(() => this.#held.delete(name));
-    });
-    this.#tails.set(name, mine.catch(() => undefined));
-    return mine;
-  }
-}
-
 /** A database, and the sources that are open on it. */
 class Origin {
-  readonly locks = new FakeLocks();
+  readonly tabs = new Tabs();
   readonly rows: bigint[] = [];
   readonly sources: FakeSource[] = [];
 
   /** A worker that is no thread: the host behind messages that arrive a little later. */
   readonly spawn: Spawn = () => {
-    const worker: FeedWorkerLike = {
-      postMessage: (message: ToFeedWorker) => queueMicrotask(() => host.receive(structuredClone(message))),
+    const worker: WorkerLike = {
+      postMessage: (message: ToWorker) => queueMicrotask(() => host.receive(structuredClone(message))),
       onmessage: null,
       onerror: null,
       terminate: () => undefined,
     };
-    const post = (message: FromFeedWorker) => queueMicrotask(() => worker.onmessage?.({ data: structuredClone(message) }));
+    const post = (message: FromWorker) => queueMicrotask(() => worker.onmessage?.({ data: structuredClone(message) }));
     const open = async (options: { onEvent(event: unknown): void; sign?: (bytes: Uint8Array) => Promise<Uint8Array> }) => {
       const source = new FakeSource(this, options);
       this.sources.push(source);
-      return source as unknown as WasmSource;
+      return source;
     };
-    const module = { Feed: { open }, Subscriber: { open }, Publisher: { open } } as unknown as FeedsModule;
-    const host = new FeedHost({ load: async () => module, locks: this.locks, post });
+    const module = { Feed: { open }, Subscriber: { open }, Publisher: { open } };
+    const host = new Host(feedsService(async () => module), { locks: this.tabs.locks({ isDead: false, releases: [] }), channel: () => new FakeChannel(this.tabs) }, post);
     return worker;
   };
 
@@ -179,6 +162,32 @@ describe("a feed", () => {
     expect(origin.sources[1]!.isRunning).toBe(true);
   });
 
+  test("a frozen owner is replaced, and follows with a new worker", async () => {
+    vi.useFakeTimers();
+    const origin = new Origin();
+    const [one, two] = [await origin.feed(), await origin.feed()];
+    origin.tabs.loses = "alive";
+    await vi.advanceTimersByTimeAsync(LEASE_MS + 1_000);
+    expect([one.role, two.role, origin.sources.length]).toEqual(["follower", "owner", 3]);
+  });
+
+  test("a trap restarts the worker, and its iterators continue", async () => {
+    const origin = new Origin();
+    const next = (await origin.feed()).items().next();
+    origin.sources[0]!.fail!(new WebAssembly.RuntimeError("unreachable"));
+    await expect.poll(() => origin.sources[1]?.isRunning, { timeout: 30_000 }).toBe(true);
+    origin.sources[1]!.store(1n);
+    expect((await next).value).toMatchObject({ item: 1n });
+  });
+
+  test("a follower's iterator ends with the owner's failure", async () => {
+    const origin = new Origin();
+    await origin.feed();
+    const next = (await origin.feed()).items().next();
+    origin.sources[0]!.tell("failed", { code: "watchtower/gap", remedy: "re-enter-at-boundary", rule: "", meaning: "a gap", atMs: 0 });
+    await expect(next).rejects.toMatchObject({ code: "watchtower/gap" });
+  });
+
   test("a database that fails stops it for good, with its code", async () => {
     const origin = new Origin();
     const feed = await origin.feed();
@@ -193,7 +202,7 @@ describe("a feed", () => {
 
   test("nothing but what it can is called", async () => {
     const feed = await new Origin().feed();
-    const call = (feed as unknown as { call(method: string): Promise<unknown> }).call.bind(feed);
+    const call = (name: string) => feed.supervisor.call(name, []);
     await expect(call("run")).rejects.toBeInstanceOf(RemudaError);
     await expect(call("constructor")).rejects.toMatchObject({ code: "client/invalid-argument" });
   });

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { RemudaError } from "../src/error.js";
-import type { DeadLetterRecord, DeliveryEvent, DeliveryState, NewGroup } from "../src/group-types.js";
-import { Delivery, GroupIterator, Groups, UNDECRYPTABLE } from "../src/group.js";
-import type { FromWorker } from "../src/protocol.js";
-import type { WorkerLike } from "../src/link.js";
-import { Remuda } from "../src/remuda.js";
-import type { Item } from "../src/types.js";
-import { LANE, OPTIONS, Origin, Tab, deliveryState, settle, status } from "./fakes.js";
+import { RemudaError } from "../src/common/error.js";
+import type { DeadLetterRecord, DeliveryEvent, DeliveryState, NewGroup } from "../src/cbqs/group-types.js";
+import { Delivery, GroupIterator, Groups, UNDECRYPTABLE } from "../src/cbqs/group.js";
+import type { FromWorker } from "../src/runtime/service.js";
+import type { WorkerLike } from "../src/runtime/supervisor.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import type { Item } from "../src/cbqs/types.js";
+import { LANE, CONNECT, noWasm, Origin, Tab, deliveryState, settle, status } from "./fakes.js";
 
 const GROUP = { lane: LANE, group: "88".repeat(32) };
 const SPEC = { ...GROUP, verification: "group" } as const;
@@ -35,12 +35,11 @@ function delivery(number: number): DeliveryEvent {
 
 /** A page over a real host, whose worker is a fake. */
 class Page {
-  readonly tab = new Tab(new Origin(), "tab");
+  readonly tab = new Tab(new Origin());
   readonly remuda: Remuda;
 
   constructor() {
-    const { key: _, renewsGrant: __, ...options } = OPTIONS;
-    this.remuda = new Remuda(() => this.#worker(), options, async () => new Uint8Array(64));
+    this.remuda = new Remuda(() => this.#worker(), CONNECT, noWasm);
   }
 
   #worker(): WorkerLike {
@@ -263,18 +262,17 @@ describe("a group", () => {
 
   test("hands each delivery to one of its tabs, whichever holds the connection", async () => {
     const origin = new Origin();
-    const [owner, follower, other] = [new Tab(origin, "a"), new Tab(origin, "b"), new Tab(origin, "c")];
+    const [owner, follower, other] = [new Tab(origin), new Tab(origin), new Tab(origin)];
     for (const tab of [owner, follower, other]) await tab.open();
-    await owner.call("subscribe", { spec: SPEC });
-    await follower.call("subscribe", { spec: SPEC });
+    await owner.call("subscribe", SPEC);
+    await follower.call("subscribe", SPEC);
     await settle();
     for (const number of [1, 2, 3, 4]) owner.client.emit(delivery(number));
     await settle();
     const given = (tab: Tab) => tab.events("delivery").map((event) => (event as DeliveryEvent).sequence);
     expect([given(owner), given(follower), given(other)]).toEqual([[1n, 3n], [2n, 4n], []]);
     // What a tab decides that does not hold the connection is decided by the one that does.
-    const argument = { key: KEY, lease: lease(2), decision: { action: "ack" } } as const;
-    expect(await follower.call("request", { request: { name: "decide", argument } })).toMatchObject({ action: "ack" });
+    expect(await follower.call("decide", KEY, lease(2), { action: "ack" })).toMatchObject({ action: "ack" });
     expect(owner.client.decided).toEqual([[lease(2), { action: "ack" }]]);
   });
 });

@@ -1,16 +1,12 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { POLL_MS } from "../src/host.js";
-import { TAKE_MS } from "../src/owner-requests.js";
-import { LEASE_MS } from "../src/ownership.js";
-import type { Request } from "../src/protocol.js";
+import { LEASE_MS, POLL_MS, TAKE_MS } from "../src/runtime/leader.js";
 import { DURABLE, FAILED, LANE, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
 
 const RECORD = { lane: LANE, payload: new Uint8Array([1]) };
-const NEW_LANE: Request = { name: "createLane", argument: {} };
 
 async function tabs(count: number): Promise<{ origin: Origin; tabs: Tab[] }> {
   const origin = new Origin();
-  const all = Array.from({ length: count }, (_, index) => new Tab(origin, `tab-${index}`));
+  const all = Array.from({ length: count }, () => new Tab(origin));
   for (const tab of all) await tab.open();
   return { origin, tabs: all };
 }
@@ -26,7 +22,7 @@ describe("ownership", () => {
 
   test("the lock passes when the owner closes", async () => {
     const { tabs: [first, second] } = await tabs(2);
-    await first!.call("close", {});
+    await first!.call("close");
     await settle();
     expect(second!.client.isRunning).toBe(true);
     expect(second!.posted).toContainEqual({ type: "role", role: "owner" });
@@ -41,7 +37,7 @@ describe("ownership", () => {
 
   test("a tab that closes while it follows leaves the queue", async () => {
     const { tabs: [first, second, third] } = await tabs(3);
-    await second!.call("close", {});
+    await second!.call("close");
     first!.kill();
     await settle();
     expect([second!.client.isRunning, third!.client.isRunning]).toEqual([false, true]);
@@ -77,22 +73,21 @@ describe("ownership", () => {
 
   test("a trap that no promise carries breaks the worker", async () => {
     const { tabs: [first] } = await tabs(1);
-    first!.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    first!.host.report(new WebAssembly.RuntimeError("unreachable"));
     expect(first!.posted.at(-1)).toMatchObject({ type: "broken", error: { code: "client/trap" } });
-    await expect(first!.call("boundary", { key: "k" })).rejects.toMatchObject({ code: "client/closed" });
   });
 
   test("an uncaught error that is no trap is reported, not swallowed", async () => {
     const { tabs: [first] } = await tabs(1);
-    first!.host.uncaught(new TypeError("odd"));
-    expect(first!.events("failure")[0]).toMatchObject({ failure: { code: "client/unexpected", meaning: expect.stringContaining("odd") } });
+    first!.host.report(new TypeError("odd"));
+    expect(first!.posted.at(-1)).toMatchObject({ type: "failure", error: { code: "client/unexpected", details: expect.stringContaining("odd") } });
   });
 });
 
 describe("subscriptions", () => {
   test("the owner opens what a follower subscribes to, and drops it when the follower is gone", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
-    const key = await follower!.call("subscribe", { spec: SPEC });
+    const key = await follower!.call("subscribe", SPEC);
     await settle();
     expect(owner!.client.open).toContain(key);
     follower!.kill();
@@ -102,19 +97,19 @@ describe("subscriptions", () => {
 
   test("what another tab still wants stays open", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
-    const key = await owner!.call("subscribe", { spec: SPEC });
-    await follower!.call("subscribe", { spec: SPEC });
+    const key = await owner!.call("subscribe", SPEC);
+    await follower!.call("subscribe", SPEC);
     await settle();
-    await owner!.call("unsubscribe", { key });
+    await owner!.call("unsubscribe", key);
     expect(owner!.client.open).toContain(key);
-    await follower!.call("unsubscribe", { key });
+    await follower!.call("unsubscribe", key);
     await settle();
     expect(owner!.client.open).not.toContain(key);
   });
 
   test("a new owner opens what its followers want", async () => {
     const { tabs: [first, second, third] } = await tabs(3);
-    const key = await third!.call("subscribe", { spec: SPEC });
+    const key = await third!.call("subscribe", SPEC);
     first!.kill();
     await settle();
     expect(second!.client.open).toContain(key);
@@ -122,28 +117,27 @@ describe("subscriptions", () => {
 
   test("as many unsubscriptions as subscriptions", async () => {
     const { tabs: [owner] } = await tabs(1);
-    const key = await owner!.call("subscribe", { spec: SPEC });
-    await owner!.call("subscribe", { spec: SPEC });
-    await owner!.call("unsubscribe", { key });
+    const key = await owner!.call("subscribe", SPEC);
+    await owner!.call("subscribe", SPEC);
+    await owner!.call("unsubscribe", key);
     expect(owner!.client.open).toContain(key);
-    await owner!.call("unsubscribe", { key });
+    await owner!.call("unsubscribe", key);
     expect(owner!.client.open).not.toContain(key);
   });
 
   test("subscribing again while unsubscribing ends subscribed", async () => {
     const { tabs: [owner] } = await tabs(1);
-    const key = await owner!.call("subscribe", { spec: SPEC });
-    const again = [owner!.call("unsubscribe", { key }), owner!.call("subscribe", { spec: SPEC })];
+    const key = await owner!.call("subscribe", SPEC);
+    const again = [owner!.call("unsubscribe", key), owner!.call("subscribe", SPEC)];
     await Promise.all(again);
     expect(owner!.client.open).toContain(key);
   });
 });
 
 describe("followers", () => {
-  test("see the owner's events and status, with their own storage", async () => {
+  test("see the owner's events and status", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
-    follower!.client.emit({ type: "status", status: status({ connection: "idle", storage: "quota" }) });
-    owner!.client.emit({ type: "status", status: status() });
+    owner!.client.emit({ type: "status", status: status({ storage: "quota" }) });
     owner!.client.emit({ type: "transition", key: "k", transition: "void", fromEpoch: 0n, toEpoch: 1n, discarded: 3, returned: 0 });
     await settle();
     expect(follower!.events("status").at(-1)).toMatchObject({ status: { connection: "open", storage: "quota" } });
@@ -153,7 +147,7 @@ describe("followers", () => {
   test("learn the status when they come late", async () => {
     const { origin, tabs: [owner] } = await tabs(1);
     owner!.client.emit({ type: "status", status: status() });
-    const late = new Tab(origin, "late");
+    const late = new Tab(origin);
     await late.open();
     await settle();
     expect(late.events("status").at(-1)).toMatchObject({ status: { connection: "open" } });
@@ -163,7 +157,7 @@ describe("followers", () => {
     vi.useFakeTimers();
     const { origin, tabs: [, follower] } = await tabs(2);
     origin.isDeaf = true;
-    const key = await follower!.call("subscribe", { spec: SPEC });
+    const key = await follower!.call("subscribe", SPEC);
     origin.commit(key, [record(1n)]);
     await vi.advanceTimersByTimeAsync(POLL_MS + 1);
     expect(follower!.events("committed")).toEqual([{ type: "committed", key, lastItem: 1n }]);
@@ -173,7 +167,7 @@ describe("followers", () => {
 
   test("append into the database by themselves, and tell the owner", async () => {
     const { origin, tabs: [owner, follower] } = await tabs(2);
-    const { entry } = await follower!.call("append", { record: RECORD });
+    const { entry } = await follower!.call("append", RECORD);
     expect(origin.outbox).toMatchObject([{ entry, state: "queued", lane: LANE }]);
     await settle();
     expect([owner!.client.looks, follower!.client.looks]).toEqual([1, 0]);
@@ -186,8 +180,8 @@ describe("followers", () => {
     vi.useFakeTimers();
     const { origin, tabs: [owner, follower] } = await tabs(2);
     origin.isDeaf = true;
-    const { entry } = await follower!.call("append", { record: RECORD });
-    const { entry: gone } = await follower!.call("append", { record: RECORD });
+    const { entry } = await follower!.call("append", RECORD);
+    const { entry: gone } = await follower!.call("append", RECORD);
     origin.isDeaf = false;
     await vi.advanceTimersByTimeAsync(POLL_MS + 1);
     expect(owner!.client.looks, "the owner learns of it late").toBeGreaterThan(0);
@@ -196,12 +190,12 @@ describe("followers", () => {
     owner!.client.dismiss(gone);
     await vi.advanceTimersByTimeAsync(POLL_MS * 4);
     expect(follower!.events("append"), "once").toMatchObject([{ entry, ...FAILED }]);
-    expect(follower!.posted.filter(({ type }) => type === "forgotten")).toEqual([{ type: "forgotten", entry: gone }]);
+    expect(follower!.events("forgotten")).toEqual([{ type: "forgotten", entry: gone }]);
   });
 
   test("what the dead owner settled and did not tell is found by the next", async () => {
     const { origin, tabs: [owner, follower] } = await tabs(2);
-    const { entry } = await follower!.call("append", { record: RECORD });
+    const { entry } = await follower!.call("append", RECORD);
     origin.advance(entry, DURABLE);
     owner!.kill();
     await settle();
@@ -211,36 +205,34 @@ describe("followers", () => {
 
   test("dismiss a failure through the owner", async () => {
     const { origin, tabs: [owner, follower] } = await tabs(2);
-    const { entry } = await follower!.call("append", { record: RECORD });
+    const { entry } = await follower!.call("append", RECORD);
     owner!.client.emit(origin.advance(entry, FAILED));
-    await follower!.call("dismiss", { entry });
+    await follower!.call("dismiss", entry);
     await settle();
-    expect(await follower!.call("outbox", { after: 0n, maxBytes: 100 })).toEqual([]);
+    expect(await follower!.call("outbox", 0n, 100)).toEqual([]);
   });
 
   test("ask by the owner, and get its errors with their codes", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
     owner!.client.laneAnswer = () =>
       Promise.reject(Object.assign(new Error(), { code: "provider/LaneLimit", remedy: "surface", meaning: "m" }));
-    await expect(follower!.call("request", { request: NEW_LANE })).rejects.toMatchObject({ code: "provider/LaneLimit", remedy: "surface" });
+    await expect(follower!.call("createLane", {})).rejects.toMatchObject({ code: "provider/LaneLimit", remedy: "surface" });
   });
 
   test("lanes are made, closed and listed by the owner; a data key reaches every tab", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
-    const ask = (request: Request) => follower!.call("request", { request });
-    expect(await ask({ name: "createLane", argument: {} })).toMatchObject({ lane: LANE, status: "active" });
-    expect(await ask({ name: "closeLane", argument: LANE })).toMatchObject({ lane: LANE, status: "closed" });
-    expect(await ask({ name: "listLanes", argument: { after: null, limit: 2 } })).toMatchObject({ lanes: [{ lane: LANE }], nextAfter: null });
+    expect(await follower!.call("createLane", {})).toMatchObject({ lane: LANE, status: "active" });
+    expect(await follower!.call("closeLane", LANE)).toMatchObject({ lane: LANE, status: "closed" });
+    expect(await follower!.call("listLanes", null, 2)).toMatchObject({ lanes: [{ lane: LANE }], nextAfter: null });
     expect(owner!.client.lanes).toHaveLength(1);
-    await follower!.call("addDataKey", { dataKey: { generation: 3n, key: new Uint8Array(32) } });
-    await settle();
-    expect([owner!.client.dataKeys, follower!.client.dataKeys]).toEqual([[3n], [3n]]);
+    await follower!.call("addDataKey", { generation: 3n, key: new Uint8Array(32) });
+    await expect.poll(() => [owner!.client.dataKeys, follower!.client.dataKeys]).toEqual([[3n], [3n]]);
   });
 
   test("a request that the dead owner took has no known outcome; it is not made again", async () => {
     const { tabs: [owner, follower] } = await tabs(2);
     owner!.client.laneAnswer = () => new Promise(() => undefined);
-    const answer = follower!.call("request", { request: NEW_LANE });
+    const answer = follower!.call("createLane", {});
     answer.catch(() => undefined);
     await settle();
     owner!.kill();
@@ -251,7 +243,7 @@ describe("followers", () => {
   test("a request that no owner took is made by the next one", async () => {
     const { origin, tabs: [owner, follower] } = await tabs(2);
     origin.isDeaf = true;
-    const answer = follower!.call("request", { request: NEW_LANE });
+    const answer = follower!.call("createLane", {});
     await settle();
     origin.isDeaf = false;
     owner!.kill();
@@ -262,8 +254,8 @@ describe("followers", () => {
   test("a request that no owner takes in time is given back", async () => {
     vi.useFakeTimers();
     const { origin, tabs: [, follower] } = await tabs(2);
-    origin.loses = "request";
-    const answer = follower!.call("request", { request: NEW_LANE });
+    origin.loses = "call";
+    const answer = follower!.call("createLane", {});
     answer.catch(() => undefined);
     await vi.advanceTimersByTimeAsync(TAKE_MS + 1);
     await expect(answer).rejects.toMatchObject({ code: "client/owner-unreachable", remedy: "retry" });
@@ -273,17 +265,17 @@ describe("followers", () => {
 test("a signer that is a function is asked in the page", async () => {
   const { tabs: [tab] } = await tabs(1);
   tab!.onPost = (message) => {
-    if (message.type === "ask") tab!.host.receive({ type: "told", id: message.id, answer: new Uint8Array([7]) });
+    if (message.type === "call") tab!.host.receive({ type: "result", id: message.id, value: new Uint8Array([7]) });
   };
   expect(await tab!.client.options.sign(new Uint8Array(32))).toEqual(new Uint8Array([7]));
   tab!.onPost = (message) => {
-    if (message.type !== "ask") return;
-    tab!.host.receive({ type: "untold", id: message.id, error: { code: "client/unexpected", remedy: "surface", meaning: "no" } });
+    if (message.type !== "call") return;
+    tab!.host.receive({ type: "error", id: message.id, error: { code: "client/unexpected", remedy: "surface", meaning: "no" } });
   };
   await expect(tab!.client.options.sign(new Uint8Array(32))).rejects.toMatchObject({ code: "client/unexpected" });
 });
 
 test("a refusal to open is the caller's error", async () => {
-  const tab = new Tab(new Origin(), "t", { load: () => Promise.reject(new Error("404")) });
+  const tab = new Tab(new Origin(), { load: () => Promise.reject(new Error("404")) });
   await expect(tab.open()).rejects.toMatchObject({ code: "client/unexpected", details: expect.stringContaining("404") });
 });

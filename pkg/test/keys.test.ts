@@ -1,19 +1,19 @@
 import { createPrivateKey, createPublicKey, diffieHellman } from "node:crypto";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import type { KeyStore } from "../src/key-store.js";
-import type { MemberKey, SoftwareX25519 } from "../src/agreement.js";
-import { agree } from "../src/agreement.js";
+import type { KeyStore } from "../src/keys/key-store.js";
+import type { MemberKey, SoftwareX25519 } from "../src/keys/agreement.js";
+import { agree } from "../src/keys/agreement.js";
 import { generateMemberKey } from "../src/index.js";
-import { keptMemberKey } from "../src/member-key.js";
-import type { Vault } from "../src/member-vault.js";
-import { openVault } from "../src/member-vault.js";
-import type { BetweenTabs } from "../src/protocol.js";
-import type { WorkerLike } from "../src/link.js";
-import { Remuda } from "../src/remuda.js";
-import type { KeyBatch, KeyEvent } from "../src/types.js";
-import type { Wrapped } from "../src/wrapping.js";
-import { unwrap, wrap, wrappingKey } from "../src/wrapping.js";
-import { OPTIONS, Origin, Tab, settle } from "./fakes.js";
+import { keptMemberKey } from "../src/keys/member-key.js";
+import type { Vault } from "../src/keys/member-vault.js";
+import { openVault } from "../src/keys/member-vault.js";
+import type { BetweenTabs } from "../src/runtime/leader.js";
+import type { WorkerLike } from "../src/runtime/supervisor.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import type { KeyBatch, KeyEvent } from "../src/cbqs/types.js";
+import type { Wrapped } from "../src/keys/wrapping.js";
+import { unwrap, wrap, wrappingKey } from "../src/keys/wrapping.js";
+import { CONNECT, OPTIONS, noWasm, Origin, Tab, settle } from "./fakes.js";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -183,14 +183,14 @@ describe("a host with a key stream", () => {
         return openVault(name, async () => shelf);
       },
     };
-    const tabs = [new Tab(origin, "tab-0", around), new Tab(origin, "tab-1", around)];
+    const tabs = [new Tab(origin, around), new Tab(origin, around)];
     return { tabs, keyStream, asked, vaults, shelf };
   }
 
   test("agrees by the member's key, keeps what it is given, and has the other tabs read it", async () => {
     const { tabs: [owner, follower], keyStream, asked, vaults } = await pair();
     for (const tab of [owner!, follower!]) await tab.open({ keyStream });
-    expect(vaults).toEqual([`d:${OPTIONS.streamId}`, `d:${OPTIONS.streamId}`]);
+    expect(vaults).toEqual([`["d","u"]:${OPTIONS.streamId}`, `["d","u"]:${OPTIONS.streamId}`]);
     const members = owner!.client.options.members!;
     expect([members.publicKey, members.grant]).toEqual([keyStream.memberKey.publicKey, new Uint8Array([7])]);
     const other = await generateMemberKey();
@@ -206,8 +206,8 @@ describe("a host with a key stream", () => {
     const secret = crypto.getRandomValues(new Uint8Array(40));
     await members.keep(new Uint8Array(secret));
     await settle();
-    expect([owner!.client.restored, follower!.client.restored]).toEqual([0, 1]);
-    expect(heard).toEqual([{ type: "keysKept", from: "tab-0" }]);
+    expect([owner!.client.restored, follower!.client.restored]).toEqual([1, 2]);
+    expect(heard.filter(({ type }) => type !== "alive")).toEqual([{ type: "service", message: { type: "keys-stored" }, from: owner!.host.tab }]);
     expect(await follower!.client.options.members!.load()).toEqual(secret);
   });
 
@@ -215,9 +215,9 @@ describe("a host with a key stream", () => {
     const { tabs: [tab], keyStream } = await pair();
     await tab!.open({ keyStream });
     const grant = tab!.client.options.members!.renewGrant!();
-    expect(tab!.posted.at(-1)).toMatchObject({ type: "ask", question: { name: "renewKeyGrant" } });
+    expect(tab!.posted.at(-1)).toMatchObject({ type: "call", name: "renewKeyGrant" });
     const { id } = tab!.posted.at(-1) as { id: number };
-    tab!.host.receive({ type: "told", id, answer: new Uint8Array([8]) });
+    tab!.host.receive({ type: "result", id, value: new Uint8Array([8]) });
     expect(await grant).toEqual(new Uint8Array([8]));
     const { tabs: [another] } = await pair();
     await another!.open({ keyStream: { ...keyStream, renewsGrant: false } });
@@ -239,7 +239,7 @@ describe("a host with a key stream", () => {
     const { privateKey: rotationKey } = (await crypto.subtle.generateKey("Ed25519", false, ["sign", "verify"])) as CryptoKeyPair;
     const argument: KeyBatch = { generation: 3n, recipients: [], dataKey: new Uint8Array(32), rotationKey };
     for (const tab of [owner!, follower!]) {
-      expect(await tab.call("request", { request: { name: "publishKeyBatch", argument } })).toEqual(new Uint8Array(64));
+      expect(await tab.call("publishKeyBatch", argument)).toEqual(new Uint8Array(64));
     }
   });
 
@@ -255,12 +255,11 @@ describe("a host with a key stream", () => {
 
 test("a page gives the grants of the key stream, and hears of keys", async () => {
   const memberKey = await generateMemberKey();
-  const { key: _, renewsGrant: __, ...rest } = OPTIONS;
   const origin = new Origin();
   let tab!: Tab;
   const remuda = new Remuda(
     () => {
-      tab = new Tab(origin, "tab-0");
+      tab = new Tab(origin);
       const worker: WorkerLike = {
         onmessage: null,
         onerror: null,
@@ -270,10 +269,8 @@ test("a page gives the grants of the key stream, and hears of keys", async () =>
       tab.onPost = (data) => queueMicrotask(() => worker.onmessage?.({ data }));
       return worker;
     },
-    { ...rest, keyStream: { memberKey, grant: new Uint8Array([1]), renewsGrant: true } },
-    async () => new Uint8Array(64),
-    null,
-    async () => new Uint8Array([2]),
+    { ...CONNECT, keyStream: { memberKey, grant: new Uint8Array([1]), renewGrant: async () => new Uint8Array([2]) } },
+    noWasm,
   );
   await remuda.open();
   expect(await tab.client.options.members!.renewGrant!()).toEqual(new Uint8Array([2]));

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import type { ItemSource } from "../src/items.js";
-import { LiveIterator, MOST_PAINTED, Paint } from "../src/live.js";
-import type { LiveItem } from "../src/live.js";
-import type { PushListener } from "../src/pushed.js";
-import { TailIterator } from "../src/tail.js";
-import type { Boundary, Item, PaintedRecord, TransitionItem } from "../src/types.js";
+import type { ItemSource } from "../src/runtime/items.js";
+import { LiveIterator, MOST_PAINTED, Paint } from "../src/cbqs/live.js";
+import type { LiveItem } from "../src/cbqs/live.js";
+import type { PushListener } from "../src/runtime/pushed.js";
+import { TailIterator } from "../src/cbqs/tail.js";
+import type { Boundary, Item, PaintedRecord, TransitionItem } from "../src/cbqs/types.js";
 import { record, settle } from "./fakes.js";
 
 const message = (sequence: bigint) => (sequence + 1n).toString(16).padStart(64, "0");
@@ -104,6 +104,17 @@ describe("painted, then confirmed", () => {
     await settle();
     expect(came.filter((line) => line.startsWith("withdrawn"))).toEqual(["withdrawn-record 1 void"]);
     expect(came.at(-1)).toBe("transition");
+  });
+
+  test("a clean transition withdraws later painted records as unconfirmed", async () => {
+    const stream = new Stream();
+    const came = follow(stream.live());
+    await settle();
+    for (const record of [painted(0n), painted(1n)]) stream.listener!.pushed(record);
+    stream.commit([record(1n)]);
+    await settle();
+    stream.commit([transition(2n, "clean", 1n)], 1n);
+    await expect.poll(() => came.filter((line) => line.startsWith("withdrawn"))).toEqual(["withdrawn-record 1 unconfirmed"]);
   });
 
   test("what the verified history went past is withdrawn, also where nothing is stored for it", async () => {

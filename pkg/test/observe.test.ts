@@ -1,11 +1,10 @@
 import { expect, test, vi } from "vitest";
 import { observe, redact } from "../src/observe.js";
-import { Remuda } from "../src/remuda.js";
-import { DURABLE, FAILED, OPTIONS, status } from "./fakes.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import { DURABLE, FAILED, CONNECT, noWasm, status } from "./fakes.js";
 
 function client() {
-  const { key: _, renewsGrant: __, ...options } = OPTIONS;
-  const remuda = new Remuda(() => ({ postMessage: () => undefined, onmessage: null, onerror: null, terminate: () => undefined }), options, async () => new Uint8Array());
+  const remuda = new Remuda(() => ({ postMessage: () => undefined, onmessage: null, onerror: null, terminate: () => undefined }), CONNECT, noWasm);
   const emit = (type: string, detail: object) => remuda.dispatchEvent(new CustomEvent(type, { detail }));
   return { remuda, emit };
 }

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { PAGE_BYTES } from "../src/items.js";
-import type { FromWorker } from "../src/protocol.js";
-import type { WorkerLike } from "../src/link.js";
-import { Remuda } from "../src/remuda.js";
-import type { Item } from "../src/types.js";
-import { DURABLE, FAILED, LANE, OPTIONS, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
+import { PAGE_BYTES } from "../src/runtime/items.js";
+import type { FromWorker } from "../src/runtime/service.js";
+import type { WorkerLike } from "../src/runtime/supervisor.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import type { Item } from "../src/cbqs/types.js";
+import { DURABLE, FAILED, LANE, CONNECT, noWasm, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
 
 const KEY = `scoped-proofs:${LANE}`;
 
@@ -21,8 +21,7 @@ class Page {
     signer: (digest: Uint8Array) => Promise<Uint8Array> = async () => new Uint8Array(64),
     renewGrant: (() => Promise<Uint8Array>) | null = null,
   ) {
-    const { key: _, renewsGrant: __, ...options } = OPTIONS;
-    this.remuda = new Remuda(() => this.#worker(), options, signer, renewGrant);
+    this.remuda = new Remuda(() => this.#worker(), { ...CONNECT, signer, renewGrant }, noWasm);
   }
 
   get tab(): Tab {
@@ -30,13 +29,13 @@ class Page {
   }
 
   #worker(): WorkerLike {
-    const tab = new Tab(this.origin, `tab-${this.workers.length}`);
+    const tab = new Tab(this.origin);
     this.workers.push(tab);
     const worker: WorkerLike = {
       onmessage: null,
       onerror: null,
       postMessage: (message) => {
-        if (message.type === "call" && message.name === "read") this.reads.push(message.after);
+        if (message.type === "call" && message.name === "read") this.reads.push(message.args[1]);
         const clone = structuredClone(message);
         queueMicrotask(() => tab.life.isDead || tab.host.receive(clone));
       },
@@ -226,7 +225,7 @@ describe("a worker that breaks", () => {
     const items = p.remuda.subscribe(SPEC)[Symbol.asyncIterator]();
     const waiting = items.next();
     await settle();
-    p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
     await settle();
     expect(failures).toEqual(["client/trap"]);
     expect(p.remuda.status.connection).toBe("waiting");
@@ -240,7 +239,7 @@ describe("a worker that breaks", () => {
   test("goes on with what is in the outbox", async () => {
     const p = await page();
     const ticket = await p.remuda.append({ lane: LANE, payload: new Uint8Array(1) });
-    p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
     await settle();
     // What it became while nobody was there to hear it.
     p.origin.advance(ticket.entry, DURABLE);
@@ -255,7 +254,7 @@ describe("a worker that breaks", () => {
     const answer = p.remuda.append({ lane: LANE, payload: new Uint8Array(1) });
     answer.catch(() => undefined);
     await settle();
-    p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
     await expect(answer).rejects.toMatchObject({ code: "client/trap" });
     await p.remuda.close();
   });
@@ -294,7 +293,7 @@ describe("a worker that breaks", () => {
 
   test("is not replaced once closed", async () => {
     const p = await page();
-    p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
     await settle();
     await p.remuda.close();
     await new Promise((resolve) => setTimeout(resolve, 400));
@@ -307,7 +306,7 @@ describe("a worker that breaks", () => {
     const waits: number[] = [];
     for (let round = 0; round < 4; round++) {
       const count = p.workers.length;
-      p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+      p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
       await vi.advanceTimersByTimeAsync(0);
       let waited = 0;
       while (p.workers.length === count) {
@@ -394,7 +393,7 @@ describe("calls", () => {
     expect(await ask()).toEqual(new Uint8Array([1, 2, 3]));
     renew.mockRejectedValueOnce(new Error("signed out"));
     await expect(ask()).rejects.toMatchObject({ message: expect.stringContaining("signed out") });
-    p.tab.host.uncaught(new WebAssembly.RuntimeError("unreachable"));
+    p.tab.host.report(new WebAssembly.RuntimeError("unreachable"));
     await vi.advanceTimersByTimeAsync(1_000);
     expect(p.workers).toHaveLength(2);
     expect(p.tab.client.options.grant).toEqual(new Uint8Array([1, 2, 3]));
@@ -498,9 +497,8 @@ describe("calls", () => {
   });
 
   test("a worker that does not load", async () => {
-    const { key: _, renewsGrant: __, ...options } = OPTIONS;
     const worker: WorkerLike = { onmessage: null, onerror: null, postMessage: () => undefined, terminate: vi.fn() };
-    const remuda = new Remuda(() => worker, options, async () => new Uint8Array());
+    const remuda = new Remuda(() => worker, CONNECT, noWasm);
     const opened = remuda.open();
     opened.catch(() => undefined);
     worker.onerror!({ message: "404" });

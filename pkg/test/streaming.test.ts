@@ -1,6 +1,6 @@
 /** The page's side of topics: what acknowledges a message, and what does not. */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import type { FromFeedWorker, ToFeedWorker } from "../src/feeds/protocol.js";
+import type { FromWorker, ToWorker } from "../src/runtime/service.js";
 import { SyncIncompleteError, openTopics, topicOf } from "../src/streaming/topics.js";
 import type { Message } from "../src/streaming/types.js";
 
@@ -8,7 +8,7 @@ afterEach(() => vi.unstubAllGlobals());
 
 /** A worker that keeps messages and answers each call by its name. */
 class FakeWorker {
-  onmessage: ((event: { data: FromFeedWorker }) => void) | null = null;
+  onmessage: ((event: { data: FromWorker }) => void) | null = null;
   onerror = null;
   readonly calls: unknown[][] = [];
   done = 0n;
@@ -16,18 +16,21 @@ class FakeWorker {
 
   constructor(private readonly count: number) {}
 
-  postMessage(message: ToFeedWorker): void {
+  postMessage(message: ToWorker): void {
     if (!("id" in message)) return;
     queueMicrotask(() => this.onmessage?.({ data: { type: "result", id: message.id, value: this.#answer(message) } }));
   }
 
-  #answer(message: ToFeedWorker): unknown {
-    if (message.type === "open") return { key: "topics", role: "owner", status: { state: "idle", failure: null }, owner: null };
+  #answer(message: ToWorker): unknown {
     if (message.type !== "call") return null;
-    this.calls.push([message.method, ...message.arguments]);
-    if (message.method === "sync") return this.unfinished;
-    if (message.method !== "next") return null;
-    this.done = (message.arguments[0] as bigint | undefined) ?? this.done;
+    if (message.name === "open") {
+      this.onmessage?.({ data: { type: "event", event: { type: "status", status: { state: "idle", failure: null } } } });
+      return [];
+    }
+    this.calls.push([message.name, ...message.args]);
+    if (message.name === "sync") return this.unfinished;
+    if (message.name !== "next") return null;
+    this.done = (message.args[0] as bigint | undefined) ?? this.done;
     const deliverySequence = this.done + 1n;
     if (deliverySequence > BigInt(this.count)) return null;
     return { content: new Uint8Array([Number(deliverySequence)]), deliveryCursor: { databaseId: "", deliverySequence } } as Message;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { TailIterator, WAITING_RECORDS } from "../src/tail.js";
-import type { PushListener, PushSource } from "../src/pushed.js";
-import type { PaintedRecord } from "../src/types.js";
-import { RemudaError } from "../src/error.js";
+import { TailIterator, WAITING_RECORDS } from "../src/cbqs/tail.js";
+import type { PushListener, PushSource } from "../src/runtime/pushed.js";
+import type { PaintedRecord } from "../src/cbqs/types.js";
+import { RemudaError } from "../src/common/error.js";
 import { LANE, Origin, Tab, settle } from "./fakes.js";
 
 function painted(sequence: bigint): PaintedRecord {
@@ -91,16 +91,16 @@ describe("a tail", () => {
 
   test("is painted in a tab that does not hold the connection", async () => {
     const origin = new Origin();
-    const [owner, follower] = [new Tab(origin, "a"), new Tab(origin, "b")];
+    const [owner, follower] = [new Tab(origin), new Tab(origin)];
     await owner.open();
     await follower.open();
-    const key = await follower.call("subscribe", { spec: { lanes: [LANE], verification: "none" } });
+    const key = await follower.call("subscribe", { lanes: [LANE], verification: "none" });
     await settle();
     expect(owner.client.open).toContain(key);
     owner.client.emit({ type: "painted", key: key as string, record: painted(9n) });
     await settle();
     expect(follower.posted).toContainEqual({ type: "event", event: { type: "painted", key, record: painted(9n) } });
-    await follower.call("unsubscribe", { key: key as string });
+    await follower.call("unsubscribe", key as string);
     await settle();
     expect(owner.client.open).not.toContain(key);
   });

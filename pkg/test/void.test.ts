@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import type { WorkerLike } from "../src/link.js";
-import { Remuda } from "../src/remuda.js";
-import type { FailureEvent, OutboxEntry } from "../src/types.js";
-import type { VoidHandler } from "../src/void.js";
-import { DURABLE, LANE, OPTIONS, Origin, PROVISIONAL, Tab, settle } from "./fakes.js";
+import type { WorkerLike } from "../src/runtime/supervisor.js";
+import { Remuda } from "../src/cbqs/remuda.js";
+import type { FailureEvent, OutboxEntry } from "../src/cbqs/types.js";
+import type { VoidHandler } from "../src/cbqs/void.js";
+import { DURABLE, LANE, CONNECT, noWasm, Origin, PROVISIONAL, Tab, settle } from "./fakes.js";
 
 async function open(onVoid: VoidHandler | null): Promise<{ remuda: Remuda; tab: Tab; origin: Origin; lose(...entries: bigint[]): void }> {
   const origin = new Origin();
-  const tab = new Tab(origin, "a");
+  const tab = new Tab(origin);
   const worker: WorkerLike = {
     onmessage: null,
     onerror: null,
@@ -15,7 +15,7 @@ async function open(onVoid: VoidHandler | null): Promise<{ remuda: Remuda; tab: 
     terminate: () => tab.kill(),
   };
   tab.onPost = (data) => queueMicrotask(() => worker.onmessage?.({ data }));
-  const remuda = new Remuda(() => worker, OPTIONS, async () => new Uint8Array(64), null, null, onVoid);
+  const remuda = new Remuda(() => worker, { ...CONNECT, onVoid }, noWasm);
   await remuda.open();
   const lose = (...entries: bigint[]) => {
     for (const entry of entries) tab.client.emit(origin.advance(entry, { state: "void", record: PROVISIONAL.record }));

@@ -1,8 +1,8 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
-import { SharedModule } from "../src/shared-module.js";
-import { compile } from "../src/wasm.js";
+import { SharedModule } from "../src/common/shared-module.js";
+import { compile } from "../src/common/wasm.js";
 
 /** `(module (func (export "f")))` */
 const MODULE = Uint8Array.from(Buffer.from("0061736d0100000001040160000003020100070501016600000a040102000b", "hex"));

@@ -4,7 +4,7 @@ import { rolldown } from "rolldown";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Item, RecordItem, SubscriptionStatus } from "../src/types.js";
+import type { Item, RecordItem, SubscriptionStatus } from "../src/cbqs/types.js";
 import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/yjs/message.js";
 import { Peers } from "../src/yjs/peers.js";
 import { RemudaProvider } from "../src/yjs.js";
@@ -45,6 +45,13 @@ beforeEach(() => void (b = new Browser()));
 afterEach(() => b.close());
 
 describe("own edits", () => {
+  test("reach the outbox when the provider is destroyed before it has loaded", async () => {
+    const provider = new RemudaProvider(b.open(), ROOM, new Y.Doc());
+    provider.doc.getText().insert(0, "last words");
+    provider.destroy();
+    await expect.poll(() => queued(b), { timeout: 30_000 }).toBe("last words");
+  });
+
   test("are merged while an append is on its way, and durable when all of them are", async () => {
     const { text, provider } = await open(b);
     text.insert(0, "a");
@@ -240,6 +247,6 @@ test("`remuda/yjs` is at most 6 KB beyond the client and Yjs", async () => {
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   const { output } = await bundle.generate({ format: "esm", minify: true });
-  expect(output[0].imports.sort()).toEqual(["abort.js", "error.js", "y-protocols/awareness", "yjs"]);
+  expect(output[0].imports.sort()).toEqual(["common/abort.js", "common/error.js", "y-protocols/awareness", "yjs"]);
   expect(gzipSync(output[0].code, { level: 9 }).length).toBeLessThan(6_000);
 });

@@ -9,9 +9,8 @@ use remuda_session::Transport;
 use remuda_web::dial::{Endpoint, PlainLoopback};
 use remuda_web::fetch::{get, post, ExchangeLimits, HttpFault};
 use wasm_bindgen::JsValue;
-use web_sys::AbortController;
 
-use crate::harness::{in_time, sleep, Spy, Started};
+use crate::harness::{in_time, Spy};
 
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: 1_000, timeout_ms: 4_000 };
 
@@ -26,37 +25,37 @@ fn here(path: &str) -> Endpoint {
 }
 
 fn script(body: &str) -> Function {
-    Function::new_with_args("url, init", body)
+    Function::new_with_args("init", body)
 }
 
-/// Replaces `fetch` by a script over `url` and `init`.
+/// Replaces `fetch` by a script over its `Request`, named `init`.
 fn answer(body: &'static str) -> Spy {
-    let script = script(body);
+    let script = script(&format!("return (async () => {{ {body} }})()"));
     Spy::on(js_sys::global().into(), "fetch", move |_, this, arguments: &Array| script.apply(this, arguments))
 }
 
 async fn posted(limits: ExchangeLimits) -> Result<Vec<u8>, HttpFault> {
     let endpoint = endpoint("https://a.example/");
-    in_time(async move { post(&endpoint, b"request", limits, None).await }).await.expect("it does not hang")
+    in_time(async move { post(&endpoint, b"request", limits, &|| ()).await }).await.expect("it does not hang")
 }
 
 /// A port where nothing listens is offline, at once.
 pub async fn a_refused_port_is_offline() {
     let nobody = endpoint("http://127.0.0.1:47/");
-    assert_eq!(get(&nobody, LIMITS, None).await, Err(HttpFault::Offline));
-    assert_eq!(post(&nobody, b"x", LIMITS, None).await, Err(HttpFault::Offline));
+    assert_eq!(get(&nobody, LIMITS).await, Err(HttpFault::Offline));
+    assert_eq!(post(&nobody, b"x", LIMITS, &|| ()).await, Err(HttpFault::Offline));
 }
 
 /// A real body arrives whole, a status is told, and a body above the limit is not kept.
 pub async fn a_real_server_answers() {
     let generous = ExchangeLimits { max_body_bytes: 1 << 20, ..LIMITS };
-    let page = get(&here("/"), generous, None).await.expect("the page of the tests");
+    let page = get(&here("/"), generous).await.expect("the page of the tests");
     assert!(page.len() > 100);
     let exact = ExchangeLimits { max_body_bytes: page.len(), ..LIMITS };
-    assert_eq!(get(&here("/"), exact, None).await, Ok(page.clone()));
+    assert_eq!(get(&here("/"), exact).await, Ok(page.clone()));
     let short = ExchangeLimits { max_body_bytes: page.len() - 1, ..LIMITS };
-    assert_eq!(get(&here("/"), short, None).await, Err(HttpFault::BodyTooLarge));
-    assert_eq!(get(&here("/there-is-no-such-file"), generous, None).await, Err(HttpFault::Http { status: 404 }));
+    assert_eq!(get(&here("/"), short).await, Err(HttpFault::BodyTooLarge));
+    assert_eq!(get(&here("/there-is-no-such-file"), generous).await, Err(HttpFault::Http { status: 404 }));
 }
 
 /// Every request says what it must: no credentials, no redirect, no cache, octets.
@@ -64,7 +63,7 @@ pub async fn requests_say_what_they_must() {
     let spy = answer(
         "if (init.redirect !== 'error' || init.credentials !== 'omit' || init.cache !== 'no-store' || init.method !== 'POST' \
          || init.headers.get('content-type') !== 'application/octet-stream' || init.referrerPolicy !== 'no-referrer' \
-         || url !== 'https://a.example/' || new TextDecoder().decode(init.body) !== 'request' || !init.signal) \
+         || init.url !== 'https://a.example/' || await init.text() !== 'request' || !init.signal) \
          throw new Error('a request that says something else'); \
          return Promise.resolve(new Response(new Uint8Array([1, 2, 3])))",
     );
@@ -143,17 +142,14 @@ pub async fn silence_times_out() {
     drop(spy);
 }
 
-/// The caller's signal aborts, before and during.
-pub async fn the_callers_signal_aborts() {
-    let spy = answer(SILENT);
-    let controller = AbortController::new().expect("a controller");
-    let signal = controller.signal();
-    let running = Started::new(async move { post(&endpoint("https://a.example/"), b"x", LIMITS, Some(&signal)).await });
-    sleep(20).await;
-    controller.abort();
-    assert_eq!(running.end().await, Some(Err(HttpFault::Aborted)));
-    let late = get(&endpoint("https://a.example/"), LIMITS, Some(&controller.signal())).await;
-    assert_eq!(late, Err(HttpFault::Aborted), "a signal that was given before");
+/// A slow response that keeps arriving outlasts the timeout.
+pub async fn progress_restarts_the_timeout() {
+    let spy = answer(
+        "let left = 12; return Promise.resolve(new Response(new ReadableStream({ async pull(c) { \
+         await new Promise((go) => setTimeout(go, 100)); init.signal.throwIfAborted(); \
+         left-- ? c.enqueue(new Uint8Array(1)) : c.close(); } })))",
+    );
+    assert_eq!(posted(ExchangeLimits { timeout_ms: 1_000, ..LIMITS }).await, Ok(vec![0; 12]));
     drop(spy);
 }
 
@@ -163,7 +159,7 @@ pub async fn dropping_aborts_only_the_unfinished() {
     let before = aborted();
     {
         let target = endpoint("https://a.example/");
-        let mut pending = pin!(get(&target, LIMITS, None));
+        let mut pending = pin!(get(&target, LIMITS));
         assert!(pending.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
         assert_eq!(aborted(), before, "it runs");
     }
@@ -189,7 +185,7 @@ macro_rules! fetch_cases {
             an_endless_body_is_cut,
             faults_are_told_apart,
             silence_times_out,
-            the_callers_signal_aborts,
+            progress_restarts_the_timeout,
             dropping_aborts_only_the_unfinished,
         );
     };

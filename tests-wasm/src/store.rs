@@ -92,7 +92,7 @@ pub async fn ordered_rows_are_beside_the_streams() {
     assert_eq!((revision(&store).await, rows(&store).await), (Some(2), 4));
 }
 
-/// A database of the first version keeps what it has, and gains what it lacks.
+/// A database of the first version gains what it lacks.
 pub async fn an_older_version_is_upgraded() {
     let fresh = Fresh::new("upgraded");
     let make = Function::new_with_args(
@@ -106,7 +106,7 @@ pub async fn an_older_version_is_upgraded() {
     let made: Promise = make.call1(&JsValue::UNDEFINED, &fresh.0.as_str().into()).expect("a promise").unchecked_into();
     JsFuture::from(made).await.expect("a database of the first version");
     let store = Database::open(&fresh).await;
-    assert_eq!(store.take_fence().await, Ok(Fence(7)), "what was there is there");
+    assert_eq!(store.take_fence().await, Ok(Fence(1)), "each stream gets a fence of its own");
     let mut ledger = Ledger::open(Rc::new(store), SourceKey(KEY.0)).await.expect("a source opens");
     assert_eq!(ledger.advance(vec![vec![1]], b"one").await, Ok(1), "what was not there is");
 }
@@ -335,16 +335,23 @@ pub async fn durability_is_strict() {
     assert_eq!(asked.len(), 4, "every method is one transaction");
 }
 
-/// A database of version 1, which had no outbox, is upgraded as it is: what it holds is there, and its owner goes on.
-pub async fn an_older_version_is_upgraded_without_loss() {
+/// An upgrade that is interrupted changes nothing, and the next one completes. `release.spec.ts` covers the released row formats.
+pub async fn an_interrupted_upgrade_loses_nothing() {
     let (source, source_store, fence) = owned("older-source").await;
     let fresh = Fresh::new("older");
-    // Made as version 1 made it, with the very entries that it wrote: they have not changed since.
     let copy = Function::new_with_args("from, to", COPY_AS_VERSION_ONE);
     let copied = copy.call2(&JsValue::UNDEFINED, &source.0.as_str().into(), &fresh.0.as_str().into());
     let copied: Promise = copied.expect("a copy begins").dyn_into().expect("a promise");
     JsFuture::from(copied).await.expect("a database of version 1");
     drop(source_store);
+    let spy = Spy::on_class("IDBDatabase", "createObjectStore", |original, this, arguments| {
+        match arguments.get(0).as_string().as_deref() {
+            Some("catalog") => Err(dom_exception("AbortError")),
+            _ => original.apply(this, arguments),
+        }
+    });
+    assert!(IdbStore::open(&fresh.0).await.is_err(), "the last migration failed");
+    drop(spy);
     let store = Database::open(&fresh).await;
     assert_eq!((revision(&store).await, rows(&store).await), (Some(1), 2), "position and rows are there");
     store.apply(&write(fence, Some(1), 3)).await.expect("the owner of before goes on");
@@ -514,7 +521,7 @@ pub async fn foreign_values_are_corrupt() {
     // A database of our name and version, but not our object stores.
     drop(store);
     let foreign = Fresh(format!("{}-foreign", fresh.0));
-    raw_open(&foreign.0, 2).await;
+    raw_open(&foreign.0, 3).await;
     let store = Database::open(&foreign).await;
     assert_eq!(store.load(KEY).await, Err(StoreError::Corrupt));
     assert_eq!(store.take_fence().await, Err(StoreError::Corrupt));
@@ -606,7 +613,7 @@ macro_rules! store_cases {
             two_connections_race_for_each_revision,
             durability_is_strict,
             a_newer_version_is_refused,
-            an_older_version_is_upgraded_without_loss,
+            an_interrupted_upgrade_loses_nothing,
             two_connections_enqueue_at_once,
             an_upgrade_by_another_evicts,
             a_stubborn_connection_blocks,

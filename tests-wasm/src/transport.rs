@@ -149,6 +149,7 @@ async fn talks(transport: Transport, endpoint: &str) {
             renews_grant: false,
             void_appends: VoidPolicy::default(),
             stale_appends: StalePolicy::default(),
+            confirms_appends: true,
             transports,
         };
         driver.run(configure, move |engine, event| hearing.borrow_mut().hear(engine, event)).await.is_ok()

@@ -3,6 +3,7 @@
 mod apply;
 mod beginning;
 mod commands;
+mod confirmation;
 mod dead_letters;
 mod grant;
 mod group;
@@ -11,6 +12,7 @@ mod network;
 mod outbox;
 mod recording;
 mod snapshot_draft;
+mod stall;
 mod tail;
 
 pub(crate) use beginning::Beginning;
@@ -70,6 +72,8 @@ pub struct EngineConfig {
     pub void_appends: VoidPolicy,
     /// What becomes of own appends whose encryption generation is over.
     pub stale_appends: StalePolicy,
+    /// Whether the engine subscribes by itself to confirm fast appends to lanes that nothing follows.
+    pub confirms_appends: bool,
     /// The transports to use, by the caller's word; `None` for those that the provider's record announces.
     pub transports: Option<Transports>,
 }
@@ -199,6 +203,7 @@ pub struct Engine {
     sessions: u64,
     /// Another owner has taken the database over: this engine can keep nothing any more.
     fenced: bool,
+    last_failure: Option<Failure>,
     outputs: VecDeque<Output>,
     seed: Bytes32,
     ids: u64,
@@ -243,6 +248,7 @@ impl Engine {
             opening_tails: BTreeMap::new(),
             sessions: 0,
             fenced: false,
+            last_failure: None,
             outputs: VecDeque::new(),
             seed: Bytes32::ZERO,
             ids: 0,
@@ -301,6 +307,8 @@ impl Engine {
             key_retry,
             self.outbox_wake_at(),
             self.renewal.wake_at(),
+            self.stall_deadlines().map(|(_, at_ms)| at_ms).min(),
+            self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.expires_at_ms).min(),
         ];
         own.into_iter().flatten().chain(re_entries).chain(tails).chain(decisions).chain(passed).min()
     }
@@ -318,6 +326,16 @@ impl Engine {
     /// How it stands to its provider.
     pub const fn connection(&self) -> &Connection {
         &self.connection
+    }
+
+    /// Why the engine closed by itself; `None` while it runs and after [`Engine::close`].
+    pub fn halted_by(&self) -> Option<&Failure> {
+        self.last_failure.as_ref().filter(|_| self.connection == Connection::Closed)
+    }
+
+    /// Whether a position is about to begin behind snapshots.
+    pub fn is_hydrating(&self, key: &PositionKey) -> bool {
+        self.hydrations.contains_key(key)
     }
 
     /// The subscriptions by position.
@@ -380,7 +398,13 @@ impl Engine {
     }
 
     fn fail(&mut self, key: Option<PositionKey>, failure: Failure) {
-        self.tell(Event::Failure { key, failure });
+        let is_internal = key.and_then(|key| self.subscriptions.get(&key)).is_some_and(Subscription::is_internal);
+        // A refused internal subscription is reported through its appends.
+        if is_internal && failure.code.starts_with("provider/") {
+            return;
+        }
+        self.last_failure = Some(failure.clone());
+        self.tell(Event::Failure { key: key.filter(|_| !is_internal), failure });
     }
 
     fn set_connection(&mut self, connection: Connection) {

@@ -200,6 +200,8 @@ pub enum Event {
     Recorded(Option<Recording>),
     /// An append stands elsewhere, and the database holds that.
     Append(AppendUpdate),
+    /// An append stays provisional, because this client cannot subscribe to its lane.
+    Unconfirmed(AppendUpdate),
     /// Every own append that is void and not decided yet, as it was sent: to be sent again ([`crate::Engine::resend`]), or to be
     /// forgotten ([`crate::Engine::dismiss`]). Told when there are more, and at the start.
     Void(Vec<OutboxEntry>),

@@ -33,6 +33,27 @@ impl Failure {
         }
     }
 
+    /// Records arrive, but their checkpoint does not.
+    pub fn stalled() -> Self {
+        Self {
+            code: "client/stalled".into(),
+            remedy: Remedy::Retry,
+            rule: "CIP-39 §12".into(),
+            meaning: "The provider sent records but no checkpoint for them. They are held back until it arrives."
+                .into(),
+        }
+    }
+
+    /// An acknowledged append that no checkpoint can confirm to this client.
+    pub fn unverified_append() -> Self {
+        Self {
+            code: "outbox/unverified".into(),
+            remedy: Remedy::Surface,
+            rule: "CIP-39 §12".into(),
+            meaning: "The provider acknowledged the record, but this client cannot see its checkpoint. Confirmation needs a grant with CONSUME and REPLAY.".into(),
+        }
+    }
+
     /// Whether a data key is missing, which may still come.
     pub fn is_no_key(&self) -> bool {
         self.code == NO_KEY
@@ -101,6 +122,15 @@ impl Failure {
                 "the provider signed that it keeps nothing before sequence {floor}, and the position is behind that: \
                  hydrate a snapshot, or accept the gap"
             ),
+            ..refused
+        }
+    }
+
+    /// The same refusal of a group's cursor, now that its anchor is an authentic one.
+    pub fn group_pruned(refused: Self) -> Self {
+        Self {
+            rule: "CIP-39 §15".into(),
+            meaning: "The provider pruned receipts of this group. Consumers continue from its signed anchor. Dead letters from the skipped receipts are not listed.".into(),
             ..refused
         }
     }

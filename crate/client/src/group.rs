@@ -260,6 +260,7 @@ impl Consumer {
     /// A verified delivery.
     pub(crate) fn leased(&mut self, delivery: Rc<RecordDelivery>) {
         let Some(lease) = &delivery.lease else { return };
+        self.deaths.note(&lease.implied_state());
         self.leases.insert(lease.reference.lease_id, Lease { reference: lease.reference, decided: None });
         self.news.push(GroupNews::Leased(delivery));
     }

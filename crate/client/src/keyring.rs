@@ -104,6 +104,9 @@ impl Keyring {
     /// # Errors
     /// Those of [`Keyring::seal`]; `encryption/no-key` without the key that it is sealed under; `verify/aead` where it does not open.
     pub fn reseal(&self, request: &AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
+        if self.active == Some(request.encryption_generation) {
+            return Ok(request.clone());
+        }
         let payload = match self.open(&request.header(), &request.payload) {
             OpenedPayload::Opened(payload) => Bytes::new(payload).map_err(|_| too_large())?,
             OpenedPayload::Unreadable(error) => return Err(Refusal::from(error).into()),

@@ -6,6 +6,7 @@
 //! Nothing is sent before the database says that it may have been, and nothing is told before the database holds it. One
 //! entry of a lane is on its way at a time, so that a lane has its records in the order in which they were enqueued.
 
+mod confirmation;
 mod entry;
 mod stale;
 #[cfg(test)]
@@ -24,7 +25,7 @@ use crate::append_check::GENERATION_STALE;
 use crate::failure::Failure;
 
 pub(crate) use entry::Reconciliation;
-use entry::{displaced, expired, unverified_lane, withdrawn, Entry};
+use entry::{displaced, expired, withdrawn, Entry};
 pub use stale::StalePolicy;
 
 /// Entries that are on their way at a time.
@@ -33,8 +34,6 @@ const MAX_IN_FLIGHT: usize = 16;
 const MAX_UNVERIFIED: usize = 512;
 /// Durable outcomes that are kept, without their payloads, for whoever asks late.
 const MAX_KEPT_DURABLE: usize = 256;
-/// Failures that are kept, with their payloads, until they are dismissed.
-const MAX_KEPT_FAILED: usize = 64;
 /// False answers to one entry before it is given up.
 const MAX_FALSE_ANSWERS: u32 = 4;
 /// Later than this the machine slept, and what was waited for may have come meanwhile and not been read: in milliseconds.
@@ -133,6 +132,8 @@ pub(crate) struct Outbox {
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
     held: bool,
     last_batch_ms: u64,
+    /// Lanes whose appends wait for a subscription to open.
+    pub(crate) held_lanes: BTreeSet<Bytes32>,
 }
 
 impl Outbox {
@@ -156,6 +157,7 @@ impl Outbox {
             sessions: 0,
             held: false,
             last_batch_ms: 0,
+            held_lanes: BTreeSet::new(),
         }
     }
 
@@ -213,11 +215,9 @@ impl Outbox {
     }
 
     fn forget_oldest(&mut self) {
-        let kept = [(&mut self.kept_durable, MAX_KEPT_DURABLE), (&mut self.kept_failed, MAX_KEPT_FAILED)];
-        for (kept, most) in kept {
-            while kept.len() > most {
-                self.forgotten.extend(kept.pop_front());
-            }
+        // Failures are never forgotten here: they hold payloads that exist nowhere else.
+        while self.kept_durable.len() > MAX_KEPT_DURABLE {
+            self.forgotten.extend(self.kept_durable.pop_front());
         }
     }
 
@@ -351,7 +351,7 @@ impl Outbox {
         }
         let too_many = unverified.len().saturating_sub(MAX_UNVERIFIED);
         for number in unverified.into_iter().take(too_many) {
-            self.fail(number, &unverified_lane());
+            self.fail(number, &Failure::unverified_append());
         }
         is_held
     }
@@ -384,7 +384,13 @@ impl Outbox {
             // What is void goes before what follows it, or not at all: the lane waits until that is decided.
             let is_void = matches!(entry.state, OutboxState::Void(_));
             let is_open = is_void || matches!(entry.state, OutboxState::Queued | OutboxState::Sent);
-            if !is_open || !lanes.insert(lane_id) || entry.is_in_flight || is_void || entry.is_stale {
+            if !is_open
+                || !lanes.insert(lane_id)
+                || entry.is_in_flight
+                || is_void
+                || entry.is_stale
+                || self.held_lanes.contains(&lane_id)
+            {
                 return None;
             }
             let reconciliation = reconcile(&lane_id);
@@ -412,7 +418,7 @@ impl Outbox {
     ) -> Vec<(u64, AppendRequest)> {
         for (number, at_ms) in self.passed_over(&reconcile) {
             if at_ms <= now_ms {
-                self.fail(number, &unverified_lane());
+                self.fail(number, &Failure::unverified_append());
             }
         }
         let due: Vec<_> = self
@@ -579,18 +585,18 @@ impl Outbox {
         &mut self,
         first: FastRecordId,
         last_sequence: u64,
-        is_verified: impl Fn(&Bytes32) -> bool,
+        is_verified: impl Fn(&Bytes32, FastRecordId) -> bool,
         now_ms: u64,
     ) {
         self.last_batch_ms = now_ms;
         for entry in self.entries.values_mut() {
             let OutboxState::Provisional(id) = entry.state else { continue };
             let end = (first.broker_epoch, last_sequence);
-            if (id.broker_epoch, id.sequence) > end || !is_verified(&entry.request.lane_id) {
+            if (id.broker_epoch, id.sequence) > end || !is_verified(&entry.request.lane_id, id) {
                 continue;
             }
             if (id.broker_epoch, id.sequence) < (first.broker_epoch, first.sequence) {
-                entry.fail(&unverified_lane());
+                entry.fail(&Failure::unverified_append());
             } else {
                 entry.fail(&displaced());
             }

@@ -3,7 +3,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use remuda_position::{Boundary, Passage, PositionKey};
+use remuda_position::{Boundary, Passage, PositionKey, StreamPoint};
 use remuda_session::ErrorKind;
 use remuda_verify::retention::JustifiedRefusal;
 use remuda_wire::context::SigningContext;
@@ -194,6 +194,11 @@ pub struct Subscription {
     pub(crate) refusals: u32,
     /// Records that waited when their session ended: a void transition withdraws them.
     pub(crate) discarded: usize,
+    /// When the oldest record that awaits its checkpoint arrived.
+    pub(crate) unproven_since_ms: Option<u64>,
+    pub(crate) is_stalled: bool,
+    /// Only for an internal subscription: when it closes, unless another append needs it.
+    pub(crate) expires_at_ms: Option<u64>,
 }
 
 impl Subscription {
@@ -220,6 +225,9 @@ impl Subscription {
             attempts: 0,
             refusals: 0,
             discarded: 0,
+            unproven_since_ms: None,
+            is_stalled: false,
+            expires_at_ms: None,
         }
     }
 
@@ -279,6 +287,11 @@ impl Subscription {
 
     /// Leaves the session: what waits is dropped, the boundary stays. Gives its id there, if it had one.
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
+        if self.state == SubscriptionState::Live && matches!(self.verifier, Some(Verifier::Fast(_))) {
+            // Without a checkpoint there is no cursor, so the next session starts at the live head and may skip records.
+            self.boundary.expect_from(Some(StreamPoint::START));
+        }
+        (self.unproven_since_ms, self.is_stalled) = (None, false);
         match self.verifier.take() {
             Some(Verifier::Group(verifier)) => self.consumer.close(verifier),
             verifier => self.discarded += verifier.map_or(0, |verifier| verifier.waiting()),
@@ -377,6 +390,16 @@ impl Subscription {
     /// Where it is.
     pub const fn state(&self) -> &SubscriptionState {
         &self.state
+    }
+
+    /// Whether its records have waited too long for their checkpoint.
+    pub const fn is_stalled(&self) -> bool {
+        self.is_stalled
+    }
+
+    /// Whether the engine opened it to confirm appends. It stores nothing.
+    pub const fn is_internal(&self) -> bool {
+        self.expires_at_ms.is_some()
     }
 
     /// Its durable boundary.

@@ -80,10 +80,13 @@ impl Exchange {
         let chain = &self.broker.chain;
         let stream = &chain.records().stream;
         let before_ms = chain.now_ms().saturating_sub(keep_ms.unwrap_or(stream.config.retention_ms));
-        match stream.delivery_class {
-            DeliveryClass::Fast => self.broker.collect(before_ms),
-            DeliveryClass::Standard => self.groups.collect(before_ms),
-        }
+        let has_pruned = match stream.delivery_class {
+            DeliveryClass::Fast => self.broker.collect(before_ms)?,
+            DeliveryClass::Standard => self.groups.collect(before_ms)?,
+        };
+        let (Some(keys), Some(record)) = (&self.key_stream, &chain.records().key_stream) else { return Ok(has_pruned) };
+        let expired_ms = chain.now_ms().saturating_sub(keep_ms.unwrap_or(record.config.retention_ms));
+        Ok(keys.log().prune_key_batches(&self.log, before_ms.min(expired_ms))? | has_pruned)
     }
 
     /// Tells these lies from now on.

@@ -163,18 +163,26 @@ impl Groups {
         Ok(row.map(|row| ServerMessage::from_bytes(row.value())).transpose()?)
     }
 
+    /// Whether the update at `index` existed and was pruned.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn is_pruned(&self, group: &GroupId, index: u64) -> anyhow::Result<bool> {
+        Ok(self.row(group)?.is_some_and(|row| index < row.updates) && self.update(group, index)?.is_none())
+    }
+
     fn update_in(transaction: &WriteTransaction, group: &GroupId, index: u64) -> anyhow::Result<ServerMessage> {
         let table = transaction.open_table(UPDATES)?;
         let row = table.get((&group.bytes(), index))?.ok_or_else(|| anyhow::anyhow!("no update {index}"))?;
         Ok(ServerMessage::from_bytes(row.value())?)
     }
 
-    /// Where the updates after this receipt begin; `None` for a receipt that is not of the group's chain.
+    /// Where the updates after this receipt begin; `None` for a receipt that is not of the group's retained chain.
     ///
     /// # Errors
     /// When the store fails.
     pub fn after(&self, group: &GroupId, receipt: Option<&Bytes32>) -> anyhow::Result<Option<u64>> {
-        let Some(receipt) = receipt else { return Ok(Some(0)) };
+        let Some(receipt) = receipt else { return Ok((!self.is_pruned(group, 1)?).then_some(0)) };
         let table = self.log.store.database().begin_read()?.open_table(RECEIPTS)?;
         let index = table.get((&group.bytes(), &receipt.0))?;
         Ok(index.map(|index| index.value().saturating_add(1)))

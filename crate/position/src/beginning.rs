@@ -80,7 +80,11 @@ impl Evidence for AcceptedGap {
                 }
                 receipt_chain_place(&state, last_sequence, false).map(Some)
             }
-            // No other anchor is of a position.
+            HeldObject::GroupRetentionAnchor(anchor) => Ok(Some(Place::Group {
+                receipt: anchor.latest_retained_receipt,
+                deaths: boundary.deaths().after_gap(anchor.group_queue_sequence),
+            })),
+            // No other object is an anchor.
             _ => Ok(None),
         }
     }

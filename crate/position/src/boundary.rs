@@ -121,6 +121,11 @@ pub struct StreamPoint {
     pub next_sequence: u64,
 }
 
+impl StreamPoint {
+    /// Before the first record of a stream.
+    pub const START: Self = Self { broker_epoch: 0, next_sequence: 0 };
+}
+
 impl From<CheckpointEnd> for StreamPoint {
     fn from(end: CheckpointEnd) -> Self {
         Self { broker_epoch: end.broker_epoch, next_sequence: end.last_sequence.saturating_add(1) }
@@ -306,17 +311,30 @@ pub enum Place {
 pub struct Boundary {
     pub(crate) key: PositionKey,
     pub(crate) stored: Option<StoredPosition>,
+    expected_from: Option<StreamPoint>,
 }
 
 impl Boundary {
     /// A subscription that has nothing durable yet.
     pub const fn empty(key: PositionKey) -> Self {
-        Self { key, stored: None }
+        Self { key, stored: None, expected_from: None }
     }
 
     /// The boundary that a store holds.
     pub const fn stored(key: PositionKey, stored: StoredPosition) -> Self {
-        Self { key, stored: Some(stored) }
+        Self { key, stored: Some(stored), expected_from: None }
+    }
+
+    /// While nothing is durable, makes a first record later than `point` follow a gap item.
+    pub const fn expect_from(&mut self, point: Option<StreamPoint>) {
+        if self.stored.is_none() {
+            self.expected_from = point;
+        }
+    }
+
+    /// Whether a subscription that starts at `first` may have missed records.
+    pub(crate) fn starts_late(&self, first: StreamPoint) -> bool {
+        self.expected_from.is_some_and(|expected| expected < first)
     }
 
     const fn fast(&self) -> Option<&FastPosition> {

@@ -15,7 +15,7 @@ use remuda_wire::codec::List;
 use remuda_wire::group::{DeliveryResultState, DeliveryStateAction};
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{bound, object, Bytes32};
+use remuda_wire::{bound, object, union, Bytes32};
 
 use crate::boundary::{Anchor, Boundary, Place};
 use crate::delivered::DeliveredRecord;
@@ -51,13 +51,23 @@ object! {
     pub struct StoredDeaths {
         /// Ascending by record.
         letters: List<Death, MAX_DEATHS>,
-        has_forgotten: bool,
+        extent: Extent,
+    }
+}
+
+union! {
+    /// Whether the dead letters are all known, and the highest queue position in the receipts. Database version 2 wrote tags 0 and 1.
+    pub enum Extent: u8 {
+        Complete = 0,
+        Partial = 1,
+        CompleteThrough(queue_sequence: u64) = 2,
+        PartialThrough(queue_sequence: u64) = 3,
     }
 }
 
 impl StoredDeaths {
     /// None at all.
-    pub const NONE: Self = Self { letters: List::EMPTY, has_forgotten: false };
+    pub const NONE: Self = Self { letters: List::EMPTY, extent: Extent::Complete };
 }
 
 /// The dead letters of a group that its receipts speak of, and that were neither redriven since nor given up by the provider.
@@ -66,18 +76,36 @@ pub struct Deaths {
     by_record: BTreeMap<u64, Death>,
     /// There were more at a time than are remembered.
     has_forgotten: bool,
+    queue_sequence: u64,
 }
 
 impl From<&StoredDeaths> for Deaths {
     fn from(stored: &StoredDeaths) -> Self {
         let by_record = stored.letters.iter().map(|death| (death.sequence, *death)).collect();
-        Self { by_record, has_forgotten: stored.has_forgotten }
+        let (has_forgotten, queue_sequence) = match stored.extent {
+            Extent::Complete => (false, 0),
+            Extent::Partial => (true, 0),
+            Extent::CompleteThrough(queue_sequence) => (false, queue_sequence),
+            Extent::PartialThrough(queue_sequence) => (true, queue_sequence),
+        };
+        Self { by_record, has_forgotten, queue_sequence }
     }
 }
 
 impl Deaths {
+    /// The same after a gap in the group's receipts, in which more records may have died.
+    pub(crate) fn after_gap(&self, queue_sequence: u64) -> StoredDeaths {
+        StoredDeaths { extent: Extent::PartialThrough(queue_sequence), ..self.to_stored() }
+    }
+
+    /// The highest queue position in the group's verified receipts. An anchor below it shows a rollback, not pruning.
+    pub const fn queue_sequence(&self) -> u64 {
+        self.queue_sequence
+    }
+
     /// Takes what a verified receipt of the group says.
     pub fn note(&mut self, state: &DeliveryResultState) {
+        self.queue_sequence = self.queue_sequence.max(state.group_queue_sequence);
         let sequence = state.record_id.sequence;
         if let (Some(died_at_ms), Some(kept_until_ms)) = (state.terminal_at_ms, state.terminal_expires_at_ms) {
             let DeliveryResultState { delivery_cycle_id: cycle, action, attempt, reason_hash, .. } = *state;
@@ -110,7 +138,8 @@ impl Deaths {
 
     fn to_stored(&self) -> StoredDeaths {
         let letters = List::new(self.by_record.values().copied().collect());
-        StoredDeaths { letters: letters.unwrap_or(List::EMPTY), has_forgotten: self.has_forgotten }
+        let extent = if self.has_forgotten { Extent::PartialThrough } else { Extent::CompleteThrough };
+        StoredDeaths { letters: letters.unwrap_or(List::EMPTY), extent: extent(self.queue_sequence) }
     }
 }
 
@@ -140,9 +169,9 @@ impl Evidence for FollowedGroup {
         Ok(Some(Place::Group { receipt, deaths: self.deaths.clone() }))
     }
 
-    /// A group is followed from its creation, or behind a receipt of ours that was.
-    fn anchor(&self, _: &Boundary) -> Anchor {
-        Anchor::Genesis
+    /// A group is followed from its creation, unless it continued from a retention anchor.
+    fn anchor(&self, boundary: &Boundary) -> Anchor {
+        boundary.anchor().unwrap_or(Anchor::Genesis)
     }
 
     fn into_items(self, _: &Boundary) -> Vec<StoredItem> {

@@ -96,7 +96,9 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
         let assurance = ItemAssurance::from(self.assurance());
         let checkpoint = self.receipt().digest();
         let is_behind_hole = boundary.is_unanchored() && boundary.tail() != Some(self.receipt().previous_checkpoint);
-        let hole = is_behind_hole.then(|| {
+        let start =
+            StreamPoint { broker_epoch: self.receipt().broker_epoch, next_sequence: self.receipt().first_sequence };
+        let hole = (is_behind_hole || boundary.starts_late(start)).then(|| {
             let first = fast_record(self.receipt().broker_epoch, self.receipt().first_sequence);
             StoredItem::gap(StoredGap { after: boundary.last_record(), before: first, anchor: None })
         });
@@ -187,10 +189,14 @@ impl Evidence for ReceiptChainSegment<DeliveredRecord> {
         }
     }
 
-    fn into_items(self, _: &Boundary) -> Vec<StoredItem> {
+    fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {
+        let first = self.records().first().and_then(|(_, record)| record.standard_id());
+        let late = first.filter(|id| boundary.starts_late(StreamPoint { broker_epoch: 0, next_sequence: id.sequence }));
+        let gap =
+            late.map(|id| StoredItem::gap(StoredGap { after: None, before: RecordId::Standard(id), anchor: None }));
         let item = |(receipt, record): (Bytes32, DeliveredRecord)| {
             Some(StoredItem { assurance: ItemAssurance::Receipt, body: record.into_standard_item(receipt)? })
         };
-        self.into_records().into_iter().filter_map(item).collect()
+        gap.into_iter().chain(self.into_records().into_iter().filter_map(item)).collect()
     }
 }

@@ -17,7 +17,7 @@ use remuda_wire::{bound, object, tags, union, Bytes, Bytes32};
 use crate::dead_letter::Death;
 
 /// Where a row is closed: below the size at which the database would put it into a file of its own.
-const ROW_BYTES: usize = 62 * 1024;
+pub(crate) const ROW_BYTES: usize = 62 * 1024;
 
 tags! {
     /// What was verified of an item, as data: nothing can turn one into another.

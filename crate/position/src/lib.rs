@@ -24,9 +24,11 @@ mod dead_letter;
 mod delivered;
 mod evidence;
 pub mod feed;
+pub mod history;
 mod item;
 pub mod memory;
 pub mod outbox;
+pub mod retention;
 mod store;
 #[cfg(feature = "suite")]
 pub mod suite;

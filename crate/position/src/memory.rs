@@ -1,6 +1,7 @@
 //! A store in memory: for tests, and for a page that asks for no durability by name.
 
 use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
@@ -8,6 +9,8 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::Canonical;
 
 use crate::boundary::{PositionKey, StoredPosition};
+use crate::history::{share, Coverage, HistoryStore, HistoryTransaction};
+use crate::item::RowBytes;
 use crate::outbox::{OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD};
 use crate::store::{Fence, Store, StoreError, WriteSet};
 
@@ -15,11 +18,13 @@ use crate::store::{Fence, Store, StoreError, WriteSet};
 #[derive(Debug, Default)]
 pub struct MemoryStore {
     inner: RefCell<Inner>,
+    cached_catalog: RefCell<Rc<[Coverage]>>,
 }
 
 #[derive(Debug, Default)]
 struct Inner {
     fence: u64,
+    catalog: Vec<Coverage>,
     positions: BTreeMap<PositionKey, Vec<u8>>,
     rows: BTreeMap<(PositionKey, u64), Vec<u8>>,
     outbox: BTreeMap<(OutboxKey, u64), Vec<u8>>,
@@ -37,6 +42,8 @@ impl Store for MemoryStore {
     }
 
     async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
+        let catalog = Rc::clone(&self.cached_catalog.borrow());
+        let rows = share(&self, &catalog, write.key, &write.rows).await?;
         let mut inner = self.inner.borrow_mut();
         if inner.fence != write.fence.0 {
             return Err(StoreError::Fenced);
@@ -47,7 +54,7 @@ impl Store for MemoryStore {
         if let Some(changes) = &write.outbox {
             inner.change_outbox(changes)?;
         }
-        for row in &write.rows {
+        for row in rows.iter() {
             inner.rows.insert((write.key, row.first_item), row.bytes.clone());
         }
         inner.positions.insert(write.key, write.position.clone());
@@ -105,6 +112,64 @@ impl Store for MemoryStore {
             return Err(StoreError::Fenced);
         }
         inner.change_outbox(&write.changes)
+    }
+}
+
+impl HistoryStore for MemoryStore {
+    type Transaction<'a> = &'a Self;
+
+    fn history(&self, _: bool) -> Result<&Self, StoreError> {
+        Ok(self)
+    }
+
+    fn cached_catalog(&self) -> &RefCell<Rc<[Coverage]>> {
+        &self.cached_catalog
+    }
+}
+
+/// No method waits or fails, so a sequence of them is atomic.
+impl HistoryTransaction for &MemoryStore {
+    async fn catalog(&self) -> Result<Vec<Coverage>, StoreError> {
+        Ok(self.inner.borrow().catalog.clone())
+    }
+
+    fn put_coverage(&self, coverage: &Coverage) -> Result<(), StoreError> {
+        self.inner.borrow_mut().catalog.push(coverage.clone());
+        Ok(())
+    }
+
+    async fn position(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
+        self.load(key).await
+    }
+
+    fn put_position(&self, key: PositionKey, position: &[u8]) -> Result<(), StoreError> {
+        self.inner.borrow_mut().positions.insert(key, position.into());
+        Ok(())
+    }
+
+    fn delete_position(&self, key: PositionKey) -> Result<(), StoreError> {
+        let mut inner = self.inner.borrow_mut();
+        inner.positions.remove(&key);
+        inner.catalog.retain(|coverage| coverage.key() != key);
+        Ok(())
+    }
+
+    async fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        self.rows_after(key, after_item, max_bytes).await
+    }
+
+    fn put_row(&self, key: PositionKey, row: &RowBytes) -> Result<(), StoreError> {
+        self.inner.borrow_mut().rows.insert((key, row.first_item), row.bytes.clone());
+        Ok(())
+    }
+
+    fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError> {
+        self.inner.borrow_mut().rows.retain(|(of, first_item), _| *of != key || *first_item > through);
+        Ok(())
+    }
+
+    async fn complete(self) -> Result<(), StoreError> {
+        Ok(())
     }
 }
 

@@ -57,7 +57,7 @@ object! {
         code: Text<64>,
         remedy: Text<32>,
         rule: Text<64>,
-        meaning: Text<256>,
+        meaning: Text<65_536>,
     }
 }
 

@@ -78,14 +78,18 @@ impl StoreError {
         match self {
             Self::Conflict => "the position moved since it was read",
             Self::Fenced => "another tab has taken over the network",
-            Self::Quota => "the storage quota of this origin is used up",
+            Self::Quota => "The origin's storage quota is used up. Call `prune()` or free disk space.",
             Self::Blocked => "another tab holds an older version of the database open: close it",
             Self::Evicted => "the database was deleted or closed by the browser",
             Self::Aborted => "the transaction was aborted",
             Self::Corrupt => "a stored value does not decode",
             Self::NewerVersion => "the database was written by a newer version: reload the page",
-            Self::Unavailable => "this browser gives us no database here",
-            Self::OutboxFull => "too much waits to be appended: append again once some of it is settled",
+            Self::Unavailable => {
+                "IndexedDB is unavailable. Allow site storage, or use `storage: \"memory\"` without persistence."
+            }
+            Self::OutboxFull => {
+                "The outbox is full (1,024 entries or 16 MiB). Append again after earlier appends have settled."
+            }
         }
     }
 

@@ -21,6 +21,7 @@ use crate::misuse::ApiMisuse;
 use crate::output::{CloseCause, Output, PostId, RequestHandle, Slot};
 use crate::provider_clock::ProviderClock;
 use crate::provider_error::ProviderError;
+use crate::slow_link::SlowStart;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
 
@@ -76,6 +77,7 @@ pub struct LongPollChannel {
     /// Whether no poll is to be sent.
     paused: bool,
     refusals: u32,
+    slow_start: SlowStart,
     started: bool,
     outputs: VecDeque<ChannelOutput>,
 }
@@ -96,6 +98,7 @@ impl LongPollChannel {
             give_up_at_ms: None,
             paused: false,
             refusals: 0,
+            slow_start: SlowStart::default(),
             started: false,
             outputs: VecDeque::new(),
         }
@@ -146,11 +149,28 @@ impl LongPollChannel {
         }
         let opens = matches!(body, RequestBody::OpenSubscription(_));
         let handle = self.session(slot).submit(body, now_ms)?;
-        if opens && self.polling.is_some() && self.give_up_at_ms.is_none() {
-            self.give_up_at_ms = Some(now_ms.saturating_add(POLL_PATIENCE_MS));
+        if opens {
+            self.give_up_poll(now_ms.saturating_add(POLL_PATIENCE_MS));
         }
         self.settle(now_ms);
         Ok(handle)
+    }
+
+    /// Whether the poll session's current request is one that the provider may hold open.
+    pub const fn is_polling(&self) -> bool {
+        self.polling.is_some()
+    }
+
+    /// Aborts the current poll at `at_ms`, unless it is answered before.
+    pub fn give_up_poll(&mut self, at_ms: u64) {
+        if self.is_polling() {
+            self.give_up_at_ms.get_or_insert(at_ms);
+        }
+    }
+
+    /// [`LongPollSession::handle_progress`] of one session.
+    pub fn handle_progress(&mut self, slot: Slot, post: PostId, now_ms: u64) {
+        self.session(slot).handle_progress(post, now_ms);
     }
 
     /// [`LongPollSession::withdraw`] of the session that it was submitted to.
@@ -355,9 +375,10 @@ impl LongPollChannel {
         let mut grant = (0, 0);
         let mut candidate = turn;
         for _ in live.ids() {
-            let target = self.targets.get(&candidate).copied().unwrap_or(self.default_target);
+            let target = self.targets.get(&candidate).copied().unwrap_or(self.slow_start.limit(self.default_target));
             if let Some(low) = live.credit(&candidate).and_then(|outstanding| target.top_up(outstanding)) {
                 (turn, grant) = (candidate, low);
+                self.slow_start.granted(now_ms);
                 break;
             }
             candidate = live.next_after(&candidate)?;

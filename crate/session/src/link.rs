@@ -198,6 +198,21 @@ impl Link {
         self.collect(now_ms);
     }
 
+    /// [`LongPollChannel::handle_progress`].
+    pub fn handle_progress(&mut self, slot: Slot, post: PostId, now_ms: u64) {
+        self.polls.handle_progress(slot, post, now_ms);
+    }
+
+    /// [`LongPollChannel::is_polling`].
+    pub const fn is_polling(&self) -> bool {
+        self.polls.is_polling()
+    }
+
+    /// [`LongPollChannel::give_up_poll`].
+    pub fn give_up_poll(&mut self, at_ms: u64) {
+        self.polls.give_up_poll(at_ms);
+    }
+
     /// [`LongPollChannel::handle_transport_error`].
     pub fn handle_transport_error(&mut self, slot: Slot, post: PostId, error: TransportError, now_ms: u64) {
         self.polls.handle_transport_error(slot, post, error, now_ms);
@@ -295,12 +310,13 @@ impl Link {
         }
     }
 
-    /// Fresh enough for another machine: unique, which is all that ids need.
+    /// A seed for another machine: a unique id prefix in bytes 0 to 23, and its own jitter in bytes 24 to 31.
     fn seed(&mut self) -> [u8; 32] {
         let mut seed = self.entropy.request_id().0;
         for (place, byte) in seed[16..].iter_mut().zip(self.entropy.jitter().to_be_bytes()) {
             *place ^= byte;
         }
+        seed[24..].copy_from_slice(&self.entropy.jitter().to_be_bytes());
         seed
     }
 

@@ -43,6 +43,7 @@ use crate::provider_error::ProviderError;
 use crate::queue::RequestQueue;
 use crate::request::UnsignedRequest;
 use crate::seen::SeenChallenges;
+use crate::slow_link::upload_ms;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
 
@@ -219,6 +220,15 @@ impl LongPollSession {
         self.advance(now_ms);
     }
 
+    /// Part of a response arrived, so its timeout starts again.
+    pub fn handle_progress(&mut self, post: PostId, now_ms: u64) {
+        if let State::Open(OpenState { exchange: Exchange::InFlight(_, posted), .. }) = &mut self.state {
+            if posted.post == post {
+                posted.deadline_ms = now_ms.saturating_add(self.config.request_timeout_ms);
+            }
+        }
+    }
+
     /// One exchange brought no body. That of an exchange that was given up is ignored.
     pub fn handle_transport_error(&mut self, post: PostId, error: TransportError, now_ms: u64) {
         if self.posted().is_none_or(|posted| posted.post != post) {
@@ -331,8 +341,9 @@ impl LongPollSession {
     fn post(&mut self, body: Vec<u8>, now_ms: u64) -> Posted {
         self.posts = self.posts.saturating_add(1);
         let post = PostId(self.posts);
+        let deadline_ms = now_ms.saturating_add(self.config.request_timeout_ms).saturating_add(upload_ms(body.len()));
         self.outputs.push_back(Output::Post { post, body });
-        Posted { post, at_ms: now_ms, deadline_ms: now_ms.saturating_add(self.config.request_timeout_ms) }
+        Posted { post, at_ms: now_ms, deadline_ms }
     }
 
     fn posted(&self) -> Option<Posted> {

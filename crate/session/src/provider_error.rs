@@ -171,7 +171,15 @@ impl core::fmt::Debug for ProviderError {
 
 impl core::fmt::Display for ProviderError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(f, "{} ({} {})", self.code(), self.code, self.kind().name())
+        write!(f, "{} ({} {})", self.code(), self.code, self.kind().name())?;
+        if !self.message.is_empty() {
+            // A terminal must not run the provider's control characters.
+            write!(f, ": {}", self.message.replace(char::is_control, " "))?;
+        }
+        if !self.details.is_empty() {
+            f.write_str("; details 0x")?;
+        }
+        self.details.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 

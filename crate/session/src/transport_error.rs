@@ -9,7 +9,7 @@ pub enum TransportError {
     Offline,
     /// No whole answer in time.
     Timeout,
-    /// An answer with another status than 200.
+    /// An HTTP error, or a web page in place of the protocol's response.
     Http {
         /// The status.
         status: u16,
@@ -47,12 +47,11 @@ impl TransportError {
         }
     }
 
-    /// What the caller should do about it. Of the statuses, 408, 425, 429 and 5xx pass by themselves.
+    /// What the caller should do about it. Any status or redirect can be a proxy's, so they are all retried.
     pub const fn remedy(self) -> Remedy {
         match self {
-            Self::Offline | Self::Timeout | Self::Aborted | Self::Closed { .. } | Self::Other => Remedy::Retry,
-            Self::Http { status: 408 | 425 | 429 | 500..=599 } => Remedy::Retry,
-            Self::Http { .. } | Self::BodyTooLarge | Self::Redirected | Self::Message => Remedy::Surface,
+            Self::BodyTooLarge => Remedy::Surface,
+            _ => Remedy::Retry,
         }
     }
 }
@@ -60,6 +59,9 @@ impl TransportError {
 impl core::fmt::Display for TransportError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         match self {
+            Self::Http { status: 200 } => {
+                f.write_str("A proxy or captive portal answered with a web page. Check the network and the URL.")
+            }
             Self::Http { status: number } | Self::Closed { code: number } => write!(f, "{}: {number}", self.code()),
             _ => f.write_str(self.code()),
         }

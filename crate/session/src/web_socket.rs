@@ -36,7 +36,9 @@ use crate::output::{CloseCause, Output, RequestHandle, Slot, SocketId};
 use crate::provider_clock::ProviderClock;
 use crate::queue::RequestQueue;
 use crate::request::UnsignedRequest;
+use crate::routed::RoutedFrame;
 use crate::seen::SeenChallenges;
+use crate::slow_link::upload_ms;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
 
@@ -56,8 +58,10 @@ struct OpenState {
     renew_at_ms: u64,
     signing: Option<(Pending, Box<UnsignedRequest>)>,
     conversation: Conversation,
-    /// When each request in flight is given up, in the order of sending.
-    deadlines: VecDeque<(RequestHandle, u64)>,
+    /// Each request in flight with the start and length of its timeout, in the order of sending.
+    deadlines: VecDeque<(RequestHandle, u64, u64)>,
+    /// The latest request that was answered.
+    last_answered: Option<RequestHandle>,
     last_heard_ms: u64,
 }
 
@@ -223,10 +227,11 @@ impl WebSocketSession {
             }
             State::Open(mut open) => {
                 if let Some((pending, request)) = open.signing.take() {
-                    let deadline_ms = now_ms.saturating_add(self.config.request_timeout_ms);
-                    open.deadlines.push_back((pending.handle(), deadline_ms));
+                    let message = request.sign(signature);
+                    let timeout_ms = self.config.request_timeout_ms.saturating_add(upload_ms(message.len()));
+                    open.deadlines.push_back((pending.handle(), now_ms, timeout_ms));
                     open.conversation.pending.push(pending);
-                    self.outputs.push_back(Output::Send { socket: open.socket, message: request.sign(signature) });
+                    self.outputs.push_back(Output::Send { socket: open.socket, message });
                 }
                 self.state = State::Open(open);
             }
@@ -265,10 +270,12 @@ impl WebSocketSession {
         was_paused
     }
 
-    /// The network is said to be back: a connection that waits for its time is opened now.
+    /// The network is said to be back: a connection that waits for its time is opened now, and an open one sends a heartbeat.
     pub fn handle_online(&mut self, now_ms: u64) {
-        if let State::Waiting { retry_at_ms } = &mut self.state {
-            *retry_at_ms = now_ms;
+        match &mut self.state {
+            State::Waiting { retry_at_ms } => *retry_at_ms = now_ms,
+            State::Open(open) => open.last_heard_ms = now_ms.saturating_sub(self.config.heartbeat_ms),
+            _ => {}
         }
         self.advance(now_ms);
     }
@@ -335,7 +342,9 @@ impl WebSocketSession {
             State::Connecting(connection) | State::Challenge(_, connection) | State::Opening(_, connection) => {
                 Some(connection.deadline_ms)
             }
-            State::Open(open) => open.deadlines.front().map(|(_, deadline_ms)| *deadline_ms),
+            State::Open(open) => {
+                open.deadlines.front().map(|(_, since_ms, timeout_ms)| since_ms.saturating_add(*timeout_ms))
+            }
         }
     }
 
@@ -393,7 +402,9 @@ impl WebSocketSession {
                 open.last_heard_ms = now_ms;
                 let judged = open.conversation.apply(frame.0);
                 let told = core::mem::take(&mut open.conversation.outputs);
-                open.settle_deadlines();
+                open.settle_deadlines(
+                    told.iter().any(|it| matches!(it, Output::Answer { .. } | Output::Frame(RoutedFrame::Delivery(_)))),
+                );
                 if core::mem::take(&mut open.conversation.succeeded) {
                     self.failures = 0;
                 }
@@ -462,6 +473,7 @@ impl WebSocketSession {
             signing: None,
             conversation: Conversation::default(),
             deadlines: VecDeque::new(),
+            last_answered: None,
             last_heard_ms: now_ms,
         });
         self.outputs.push_back(Output::Opened { session_id, clock: self.clock });
@@ -587,9 +599,19 @@ impl OpenState {
         listens.then(|| self.last_heard_ms.saturating_add(heartbeat_ms))
     }
 
-    /// Forgets the deadlines of what is answered.
-    fn settle_deadlines(&mut self) {
-        let pending = &self.conversation.pending;
-        self.deadlines.retain(|(handle, _)| pending.iter().any(|it| it.handle() == *handle));
+    /// Forgets the deadlines of what is answered. On a slow link an answer queues behind records and earlier answers,
+    /// so such progress restarts the timeout of every request that the provider has not skipped.
+    fn settle_deadlines(&mut self, is_progress: bool) {
+        let Self { conversation, deadlines, last_answered, last_heard_ms, .. } = self;
+        deadlines.retain(|(handle, ..)| {
+            let is_pending = conversation.pending.iter().any(|it| it.handle() == *handle);
+            *last_answered = (*last_answered).max((!is_pending).then_some(*handle));
+            is_pending
+        });
+        for (_, since_ms, _) in
+            deadlines.iter_mut().filter(|(handle, ..)| is_progress && Some(*handle) > *last_answered)
+        {
+            *since_ms = *last_heard_ms;
+        }
     }
 }

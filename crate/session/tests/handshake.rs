@@ -166,10 +166,10 @@ fn an_empty_batch_and_a_lost_exchange_are_retried() {
 }
 
 #[test]
-fn a_redirect_is_surfaced_and_final() {
+fn an_oversized_body_is_surfaced_and_final() {
     let mut bench = Bench::new();
     let (post, _) = bench.take_post();
-    bench.session.handle_transport_error(post, TransportError::Redirected, T0);
+    bench.session.handle_transport_error(post, TransportError::BodyTooLarge, T0);
     bench.drain();
     assert!(matches!(bench.told.pop_front(), Some(Output::Closed { retry_at_ms: None, .. })));
     assert!(bench.session.is_closed());

@@ -387,3 +387,36 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn clients_that_fail_together_reconnect_at_different_times() {
+    for offered in [Transports::WebSocket, Transports::LongPoll] {
+        let retry_at_ms = |seed| {
+            let mut rig = Rig::new(Provider::new(0, 3), offered);
+            rig.link.close(T0);
+            rig.link.handle_start(T0, [seed; 32], offered).unwrap();
+            rig.drain();
+            rig.step();
+            rig.cut();
+            rig.link.wake_at()
+        };
+        assert!((0..16).map(retry_at_ms).collect::<std::collections::BTreeSet<_>>().len() > 8, "{offered:?}");
+    }
+}
+
+#[test]
+fn records_on_a_slow_socket_extend_the_timeout_of_the_request_behind_them() {
+    let mut rig = Rig::new(Provider::new(100, 3), Transports::WebSocket);
+    rig.settle(4);
+    rig.submit(frames::open_subscription(1));
+    rig.step();
+    let credit = rig.sent.pop_front().expect("a credit request");
+    rig.submit(frames::append());
+    for frame in rig.provider.frames(&credit, T0) {
+        rig.now_ms += 40_000;
+        rig.link.handle_time(rig.now_ms);
+        rig.message(rig.connected.expect("a connection"), frame);
+    }
+    assert!(rig.now_ms > T0 + 120_000);
+    assert_eq!(rig.causes(), Vec::<&str>::new());
+}

@@ -460,3 +460,17 @@ fn closing_settles_everything() {
     assert_eq!(bench.told, expected);
     assert_eq!(bench.session.wake_at(), None);
 }
+
+#[test]
+fn a_response_that_keeps_arriving_is_not_given_up() {
+    let mut bench = Bench::opened();
+    bench.subscribe(1, 5, 50);
+    bench.submit(frames::credit(1, 0, 0));
+    let (post, _) = bench.take_request();
+    for elapsed_ms in [50_000, 100_000, 150_000] {
+        bench.time(T0 + elapsed_ms);
+        bench.session.handle_progress(post, T0 + elapsed_ms);
+    }
+    assert!(bench.told.is_empty());
+    assert_eq!(bench.session.wake_at(), Some(T0 + 210_000));
+}

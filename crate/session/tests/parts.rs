@@ -51,16 +51,18 @@ fn an_unknown_code_is_kept_and_surfaced() {
 }
 
 #[test]
-fn statuses_by_remedy() {
-    for (status, remedy) in [
-        (408, Remedy::Retry),
-        (429, Remedy::Retry),
-        (503, Remedy::Retry),
-        (404, Remedy::Surface),
-        (302, Remedy::Surface),
-    ] {
-        assert_eq!(TransportError::Http { status }.remedy(), remedy, "{status}");
+fn whatever_a_proxy_can_answer_is_retried() {
+    for status in [200, 302, 403, 404, 408, 429, 503] {
+        assert_eq!(TransportError::Http { status }.remedy(), Remedy::Retry, "{status}");
     }
+    assert_eq!(TransportError::Redirected.remedy(), Remedy::Retry);
+}
+
+#[test]
+fn an_unknown_error_shows_its_code_message_and_details() {
+    let (message, details) = ("over\u{1b}quota".into(), vec![0x0a, 0xff]);
+    let error = remuda_session::ProviderError { code: 4000, message, details, request_id: None, subscription_id: None };
+    assert_eq!(error.to_string(), "provider/unknown (4000 Unknown): over quota; details 0x0aff");
 }
 
 #[test]

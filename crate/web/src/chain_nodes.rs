@@ -69,12 +69,12 @@ async fn get(node: &str, stream_id: Bytes32, view: Option<&FinalizedView>, plain
     let pin = view.map_or_else(String::new, |view| format!("&block={}", view.block_hash));
     let uri = format!("{node}/cbqs/broker-state?stream={stream_id}{pin}");
     let answer = match Endpoint::admit(&uri, Transport::LongPoll, plain) {
-        Ok(endpoint) => fetch::get(&endpoint, LIMITS, None).await,
+        Ok(endpoint) => fetch::get(&endpoint, LIMITS).await.and_then(fetch::binary),
         Err(refused) => Err(HttpFault::Other(refused.to_string())),
     };
     answer.map_err(|fault| match fault {
-        HttpFault::Http { status: 410 } => ChainReadError::Gone,
-        HttpFault::Http { status: 404 } => ChainReadError::NotFound,
+        HttpFault::Http { status: 410 } if view.is_some() => ChainReadError::Gone,
+        HttpFault::Http { status: 404 } if view.is_some() => ChainReadError::NotFound,
         fault => ChainReadError::Transport(transport_error(&fault)),
     })
 }

@@ -45,7 +45,7 @@ pub fn date_ms(at_ms: u64) -> u64 {
 }
 
 /// A date before 1970 or none at all counts as 1970.
-fn milliseconds(date: f64) -> u64 {
+pub(crate) fn milliseconds(date: f64) -> u64 {
     // An integer for every date that a browser can give: dates end at 8.64e15.
     let date = date.clamp(0.0, 8.64e15);
     #[expect(clippy::as_conversions, reason = "the only way from a float, exact in this range")]
@@ -115,6 +115,11 @@ pub fn random_bytes<const N: usize>() -> Result<[u8; N], NoRandomness> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).map_err(|_| NoRandomness)?;
     Ok(bytes)
+}
+
+/// 64 bits for the jitter of delays; zero where the browser has none.
+pub(crate) fn jitter() -> u64 {
+    random_bytes().map_or(0, u64::from_be_bytes)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use remuda_session::Transport;
+pub use remuda_session::Transport;
 
 /// Whether the caller opted in to plain HTTP and WebSockets on this very machine, for development and tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +51,11 @@ impl Endpoint {
             (true, PlainLoopback::Refuse) => Err(DialRefused::PlainLoopback),
             (false, _) => Err(DialRefused::Plain),
         }
+    }
+
+    /// Its host and port.
+    pub(crate) fn authority(&self) -> &str {
+        self.0.split(['/', '?', '#']).nth(2).unwrap_or_default()
     }
 
     /// The URI.
@@ -104,8 +109,8 @@ impl fmt::Display for DialRefused {
             Self::Character => "an endpoint's URI holds a space, a control character or a backslash",
             Self::Scheme => "an endpoint's URI has another scheme than its transport",
             Self::Authority => "an endpoint's URI names no host that can be dialled",
-            Self::Plain => "another machine is never dialled without TLS",
-            Self::PlainLoopback => "to dial this machine without TLS needs the caller's leave",
+            Self::Plain => "A remote host needs TLS. Use an https:// or wss:// URL.",
+            Self::PlainLoopback => "Set `allowLoopback: true` to connect to localhost without TLS.",
         })
     }
 }
@@ -114,7 +119,7 @@ impl std::error::Error for DialRefused {}
 
 #[cfg(test)]
 mod tests {
-    use remuda_session::Transport;
+    pub use remuda_session::Transport;
 
     use super::{DialRefused, Endpoint, PlainLoopback};
 

@@ -1,22 +1,25 @@
 //! The one loop: one input, then every output, until the engine says when to wake. Nothing else awaits while outputs
 //! remain; what takes time runs beside the loop and comes back as an input.
 
+mod connections;
+mod load;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
-use futures_util::future::{select, AbortHandle, Abortable, Either};
+use futures_util::future::{select, AbortHandle, Either};
 use futures_util::StreamExt;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, SnapshotGeneration, SnapshotPart,
     SubscriptionSpec, TailKey,
 };
+use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::OutboxEntry;
-use remuda_position::{commit, Committed, PositionKey, Store, StoreError, StoredPosition};
+use remuda_position::{commit, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
-use remuda_wire::chain::EndpointTransport;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::request::{AppendRequest, RequestBody};
@@ -24,14 +27,12 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
 use wasm_bindgen_futures::spawn_local;
 
+use self::connections::Failovers;
 use crate::chain_nodes::ChainNodes;
 use crate::clock::{now_ms, random_bytes, sleep_until, NoRandomness};
 use crate::dial::{DialRefused, Endpoint, PlainLoopback};
-use crate::fetch::{self, ExchangeLimits, HttpFault};
+use crate::fetch::HttpFault;
 use crate::web_socket::{Socket, SocketEvent};
-
-/// A poll: 16 MiB (`RESOLUTIONS.md` §9), and longer than the engine's own deadline, so that the engine decides.
-const POST_LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: 16 * 1024 * 1024, timeout_ms: 120_000 };
 
 /// What is read of an outbox at a time.
 const OUTBOX_PAGE_BYTES: usize = 1024 * 1024;
@@ -53,7 +54,10 @@ impl Addresses {
     pub fn new(nodes: ChainNodes, endpoints: Vec<String>, plain: PlainLoopback) -> Result<Self, DialRefused> {
         for uri in &endpoints {
             let web_socket = Endpoint::admit(uri, Transport::WebSocket, plain);
-            Endpoint::admit(uri, Transport::LongPoll, plain).or(web_socket)?;
+            match Endpoint::admit(uri, Transport::LongPoll, plain) {
+                Err(DialRefused::Scheme) => web_socket,
+                long_poll => long_poll,
+            }?;
         }
         Ok(Self { nodes, endpoints, plain })
     }
@@ -110,8 +114,8 @@ pub enum Command {
     Tail(LaneScope),
     /// End a tail.
     EndTail(TailKey),
-    /// Have a position begin anew behind snapshots.
-    Hydrate(CommandId, PositionKey, Box<SnapshotGeneration>),
+    /// Subscribe, and have the position begin anew behind snapshots.
+    Hydrate(CommandId, SubscriptionSpec, Box<SnapshotGeneration>),
     /// Compose manifests of a replica at this item of a position.
     DraftSnapshots(CommandId, PositionKey, u64, Vec<StoredSnapshotPart>),
     /// Go on from the signed floor of a subscription.
@@ -145,11 +149,13 @@ pub enum Command {
 #[derive(Debug)]
 enum Input {
     Body { slot: Slot, post: PostId, answer: Result<Vec<u8>, HttpFault> },
+    Progress { slot: Slot, post: PostId },
+    PollSlotStolen,
     Socket { socket: SocketId, event: SocketEvent },
     Signed { slot: Slot, digest: Bytes32, signature: Option<Signature> },
     Grant(Option<StreamGrant>),
     Chain { view: Option<FinalizedView>, answer: ChainAnswer },
-    Loaded { key: PositionKey, answer: Result<Option<StoredPosition>, StoreError> },
+    Loaded { key: PositionKey, answer: Result<Opened, StoreError> },
     Committed(Result<Committed, StoreError>),
     Outbox(Result<Vec<OutboxEntry>, StoreError>),
     Settled(Result<(), StoreError>),
@@ -163,8 +169,12 @@ pub struct Commands(UnboundedSender<Input>);
 impl Commands {
     /// Queues a command. Nothing happens once the driver has ended.
     pub fn send(&self, command: Command) {
+        self.input(Input::Command(command));
+    }
+
+    fn input(&self, input: Input) {
         // A closed receiver means that the driver has ended: there is nobody to tell.
-        drop(self.0.unbounded_send(Input::Command(command)));
+        drop(self.0.unbounded_send(input));
     }
 }
 
@@ -188,6 +198,9 @@ pub struct Driver<S, H> {
     exchanges: Rc<RefCell<BTreeMap<(Slot, PostId), AbortHandle>>>,
     /// The connections that are open or being opened: one, nearly always.
     sockets: BTreeMap<SocketId, Socket>,
+    poll_failovers: Failovers,
+    socket_failovers: Failovers,
+    is_catalogued: bool,
 }
 
 /// Why a driver could not begin.
@@ -199,7 +212,7 @@ pub enum StartError {
     NoRandomness(NoRandomness),
 }
 
-impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
+impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     /// A driver over a store, a key and a command queue.
     pub fn new(store: Rc<S>, holder: Rc<H>, addresses: Addresses, commands: Commands, inputs: Inputs) -> Self {
         Self {
@@ -210,7 +223,16 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
             inputs: inputs.0,
             exchanges: Rc::default(),
             sockets: BTreeMap::new(),
+            poll_failovers: Failovers::default(),
+            socket_failovers: Failovers::default(),
+            is_catalogued: true,
         }
+    }
+
+    /// A driver for a key stream. Its position stays out of the main stream's catalog.
+    #[must_use]
+    pub fn for_key_stream(self) -> Self {
+        Self { is_catalogued: false, ..self }
     }
 
     /// Drives until closed, for the owner of the database. `observe` is called with every event, when the engine is in a
@@ -271,6 +293,8 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
                     Err(fault) => engine.handle_transport_error(slot, post, transport_error(&fault), now),
                 }
             }
+            Input::Progress { slot, post } => engine.handle_progress(slot, post, now),
+            Input::PollSlotStolen => engine.yield_poll(now),
             Input::Socket { socket, event: SocketEvent::Opened } => engine.handle_connected(socket, now),
             Input::Socket { socket, event: SocketEvent::Message(bytes) } => engine.handle_message(socket, &bytes, now),
             Input::Socket { socket, event: SocketEvent::Ended(error) } => self.ended(engine, socket, error, now),
@@ -286,7 +310,7 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Chain { view, answer } => {
                 engine.handle_chain_read(view.as_ref(), answer.as_deref().map_err(|error| *error), now);
             }
-            Input::Loaded { key, answer: Ok(stored) } => engine.handle_loaded(key, stored, now),
+            Input::Loaded { key, answer: Ok(opened) } => engine.handle_loaded(key, opened, now),
             Input::Loaded { key, answer: Err(error) } => engine.handle_load_failed(key, &error, now),
             Input::Committed(Ok(committed)) => engine.handle_committed(committed, now),
             Input::Committed(Err(error)) => engine.handle_store_error(&error, now),
@@ -302,7 +326,10 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
                 engine.tail(scope, now);
             }
             Input::Command(Command::EndTail(key)) => engine.end_tail(key, now),
-            Input::Command(Command::Hydrate(id, key, generation)) => engine.hydrate(id, key, *generation, now),
+            Input::Command(Command::Hydrate(id, spec, generation)) => {
+                let key = engine.subscribe(spec);
+                engine.hydrate(id, key, *generation, now);
+            }
             Input::Command(Command::DraftSnapshots(id, key, last_item, parts)) => {
                 let parts: Vec<_> = parts.iter().map(StoredSnapshotPart::as_part).collect();
                 engine.draft(id, key, last_item, &parts);
@@ -368,8 +395,8 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
                     });
                 }
                 Output::Load { key } => {
-                    let store = Rc::clone(&self.store);
-                    self.beside(async move { Input::Loaded { key, answer: store.load(key).await } });
+                    let loading = load::load(Rc::clone(&self.store), engine, key, self.is_catalogued);
+                    self.beside(async move { Input::Loaded { key, answer: loading.await } });
                 }
                 Output::Commit(admission) => {
                     let store = Rc::clone(&self.store);
@@ -396,55 +423,13 @@ impl<S: Store + 'static, H: Holder + 'static> Driver<S, H> {
             drop(sender.unbounded_send(input));
         });
     }
-
-    fn post(&self, engine: &Engine, slot: Slot, post: PostId, body: Vec<u8>) {
-        let Some(endpoint) = self.provider_endpoint(engine, Transport::LongPoll) else {
-            let answer = Err(HttpFault::Other("the provider has no endpoint that may be dialled".into()));
-            self.beside(async move { Input::Body { slot, post, answer } });
-            return;
-        };
-        let (handle, registration) = AbortHandle::new_pair();
-        self.exchanges.borrow_mut().insert((slot, post), handle);
-        self.beside(async move {
-            // Dropping the exchange aborts its fetch.
-            let answer = Abortable::new(fetch::post(&endpoint, &body, POST_LIMITS, None), registration).await;
-            Input::Body { slot, post, answer: answer.unwrap_or(Err(HttpFault::Aborted)) }
-        });
-    }
-
-    fn connect(&mut self, engine: &Engine, socket: SocketId) {
-        let sender = self.commands.0.clone();
-        // A closed receiver means that the driver has ended and wants no more inputs.
-        let told = move |event| drop(sender.unbounded_send(Input::Socket { socket, event }));
-        let endpoint = self.provider_endpoint(engine, Transport::WebSocket).ok_or(TransportError::Other);
-        match endpoint.and_then(|endpoint| Socket::open(&endpoint, told.clone())) {
-            Ok(open) => {
-                self.sockets.insert(socket, open);
-            }
-            Err(error) => told(SocketEvent::Ended(error)),
-        }
-    }
-
-    /// The first endpoint of the stream's own provider that may be dialled over `transport`, or the caller's.
-    fn provider_endpoint(&self, engine: &Engine, transport: Transport) -> Option<Endpoint> {
-        let admit = |uri: &str| Endpoint::admit(uri, transport, self.addresses.plain).ok();
-        if !self.addresses.endpoints.is_empty() {
-            return self.addresses.endpoints.iter().find_map(|uri| admit(uri));
-        }
-        let registered_for = match transport {
-            Transport::LongPoll => EndpointTransport::Https,
-            Transport::WebSocket => EndpointTransport::WebSocketTls,
-        };
-        let mut registered = engine.endpoints().iter().filter(|endpoint| endpoint.transport == registered_for);
-        registered.find_map(|endpoint| admit(&endpoint.uri))
-    }
 }
 
 pub(crate) const fn transport_error(fault: &HttpFault) -> TransportError {
     match fault {
         HttpFault::Offline => TransportError::Offline,
         HttpFault::Timeout => TransportError::Timeout,
-        HttpFault::Http { status } => TransportError::Http { status: *status },
+        HttpFault::Http { status } | HttpFault::Page { status } => TransportError::Http { status: *status },
         HttpFault::BodyTooLarge => TransportError::BodyTooLarge,
         HttpFault::Redirected => TransportError::Redirected,
         HttpFault::Aborted => TransportError::Aborted,

@@ -2,26 +2,27 @@
 //!
 //! ```text
 //! dialled ──▶ status ──▶ body, piece by piece ──▶ Ok(bytes)
-//!    └────────────┴──────────────┴── timeout, the caller's signal, too many bytes: the request is aborted ──▶ Err
+//!    └────────────┴──────────────┴── silence or too many bytes: the request is aborted ──▶ Err
 //! ```
 //! Dropping the future aborts the request. No credentials are sent, no redirect is followed, nothing is cached.
 
-use std::cell::Cell;
 use std::fmt;
 use std::rc::Rc;
 
-use js_sys::{Promise, Uint8Array};
+use gloo_net::http::{Headers, Request, RequestBuilder, Response};
+use js_sys::Uint8Array;
+use remuda_session::upload_ms;
 use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
-    AbortController, AbortSignal, Headers, ReadableStreamDefaultReader, ReferrerPolicy, RequestCache,
-    RequestCredentials, RequestInit, RequestRedirect, Response, ResponseType,
+    AbortController, ReadableStreamDefaultReader, ReferrerPolicy, RequestCache, RequestCredentials, RequestRedirect,
+    ResponseType,
 };
 
-use crate::clock::Timer;
+use crate::clock::sleep_until;
 use crate::dial::Endpoint;
-use crate::event::Listener;
-use crate::script::{fault_message, fault_name, global_function, member};
+use crate::network::{self, Watchdog};
+use crate::script::{fault_message, fault_name, member};
 
 /// What bodies of requests are, and responses should be (CIP-39 §13).
 const OCTETS: &str = "application/octet-stream";
@@ -31,12 +32,12 @@ const OCTETS: &str = "application/octet-stream";
 pub struct ExchangeLimits {
     /// Bytes of the response's body.
     pub max_body_bytes: usize,
-    /// Milliseconds until the last byte.
+    /// Milliseconds of silence. A response that keeps arriving never times out.
     pub timeout_ms: u64,
 }
 
 impl Default for ExchangeLimits {
-    /// 16 MiB within a minute.
+    /// 16 MiB, and a minute of silence.
     fn default() -> Self {
         Self { max_body_bytes: 16 * 1024 * 1024, timeout_ms: 60_000 }
     }
@@ -53,11 +54,16 @@ pub enum HttpFault {
         /// The status.
         status: u16,
     },
+    /// A web page in place of the protocol's response, as from a proxy or a captive portal.
+    Page {
+        /// Its status.
+        status: u16,
+    },
     /// The body is longer than the limit; no more of it was kept.
     BodyTooLarge,
     /// The response came from somewhere else: through a service worker, which need not keep to the request's mode.
     Redirected,
-    /// The caller's signal.
+    /// The request was cancelled.
     Aborted,
     /// It took longer than the limit.
     Timeout,
@@ -70,6 +76,7 @@ impl fmt::Display for HttpFault {
         match self {
             Self::Offline => f.write_str("the host cannot be reached, or refuses this page"),
             Self::Http { status } => write!(f, "the host answered with status {status}"),
+            Self::Page { status } => write!(f, "a proxy or captive portal answered with a web page (status {status})"),
             Self::BodyTooLarge => f.write_str("the response is longer than the limit"),
             Self::Redirected => f.write_str("the response was redirected"),
             Self::Aborted => f.write_str("the request was aborted"),
@@ -81,7 +88,7 @@ impl fmt::Display for HttpFault {
 
 impl std::error::Error for HttpFault {}
 
-/// Posts `body` as octets; returns the body of the response. Aborted by `abort`, or by dropping the future.
+/// Posts `body` as octets and returns the response body. `on_progress` is called as its parts arrive.
 ///
 /// # Errors
 /// [`HttpFault`].
@@ -89,10 +96,22 @@ pub async fn post(
     endpoint: &Endpoint,
     body: &[u8],
     limits: ExchangeLimits,
-    abort: Option<&AbortSignal>,
+    on_progress: &dyn Fn(),
 ) -> Result<Vec<u8>, HttpFault> {
-    let answer = exchange(endpoint, &post_init(OCTETS, [], body)?, &[], limits, abort).await?;
-    Ok(answer.body)
+    Ok(exchange(endpoint, Some(Upload::new(OCTETS, [], body)?), &[], limits, on_progress).await?.body)
+}
+
+/// Refuses an empty or textual body. No protocol here has one, so it is not the peer's and must not be held against it.
+///
+/// # Errors
+/// [`HttpFault::Page`].
+pub fn binary(body: Vec<u8>) -> Result<Vec<u8>, HttpFault> {
+    let text = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body);
+    let is_printable = |byte: &u8| !byte.is_ascii_control() || byte.is_ascii_whitespace();
+    if text.first().is_none_or(u8::is_ascii) && text.iter().take(512).all(is_printable) {
+        return Err(HttpFault::Page { status: 200 });
+    }
+    Ok(body)
 }
 
 /// What a host answered.
@@ -115,78 +134,73 @@ pub async fn ask(
     refusals: &[u16],
     limits: ExchangeLimits,
 ) -> Result<Answer, HttpFault> {
-    exchange(endpoint, &post_init(media_type, [], body)?, refusals, limits, None).await
+    let Answer { status, body } =
+        exchange(endpoint, Some(Upload::new(media_type, [], body)?), refusals, limits, &|| ()).await?;
+    Ok(Answer { status, body: binary(body).map_err(|_| HttpFault::Page { status })? })
 }
 
-/// Gets the body at `endpoint`. Aborted by `abort`, or by dropping the future.
+/// Gets the body at `endpoint`.
 ///
 /// # Errors
 /// [`HttpFault`].
-pub async fn get(
-    endpoint: &Endpoint,
-    limits: ExchangeLimits,
-    abort: Option<&AbortSignal>,
-) -> Result<Vec<u8>, HttpFault> {
-    let answer = exchange(endpoint, &request_init("GET"), &[], limits, abort).await?;
-    Ok(answer.body)
+pub async fn get(endpoint: &Endpoint, limits: ExchangeLimits) -> Result<Vec<u8>, HttpFault> {
+    Ok(exchange(endpoint, None, &[], limits, &|| ()).await?.body)
 }
 
-pub(crate) fn post_init<'a>(
-    media_type: &'a str,
-    more_headers: impl IntoIterator<Item = (&'a str, &'a str)>,
-    body: &[u8],
-) -> Result<RequestInit, HttpFault> {
-    let init = request_init("POST");
-    let headers = Headers::new().map_err(|thrown| other(&thrown))?;
-    for (name, value) in [("content-type", media_type)].into_iter().chain(more_headers) {
-        headers.set(name, value).map_err(|thrown| other(&thrown))?;
+/// The headers and body of a POST.
+pub(crate) struct Upload {
+    headers: Headers,
+    body: Uint8Array,
+    allowance_ms: u64,
+}
+
+impl Upload {
+    pub fn new<'a>(
+        media_type: &'a str,
+        more_headers: impl IntoIterator<Item = (&'a str, &'a str)>,
+        body: &[u8],
+    ) -> Result<Self, HttpFault> {
+        // gloo-net's own setter throws on an invalid value instead of returning an error.
+        let headers = Headers::new().into_raw();
+        for (name, value) in [("content-type", media_type)].into_iter().chain(more_headers) {
+            headers.set(name, value).map_err(|thrown| other(&thrown))?;
+        }
+        // A copy: memory may grow, and move, while the browser still reads.
+        Ok(Self {
+            headers: Headers::from_raw(headers),
+            body: Uint8Array::from(body),
+            allowance_ms: upload_ms(body.len()),
+        })
     }
-    init.set_headers(&headers);
-    // A copy: memory may grow, and move, while the browser still reads.
-    init.set_body(&Uint8Array::from(body));
-    Ok(init)
-}
-
-fn request_init(method: &str) -> RequestInit {
-    let init = RequestInit::new();
-    init.set_method(method);
-    init.set_redirect(RequestRedirect::Error);
-    init.set_credentials(RequestCredentials::Omit);
-    init.set_cache(RequestCache::NoStore);
-    init.set_referrer_policy(ReferrerPolicy::NoReferrer);
-    init
 }
 
 async fn exchange(
     endpoint: &Endpoint,
-    init: &RequestInit,
+    upload: Option<Upload>,
     refusals: &[u16],
     limits: ExchangeLimits,
-    abort: Option<&AbortSignal>,
+    on_progress: &dyn Fn(),
 ) -> Result<Answer, HttpFault> {
-    let mut answer = OpenAnswer::to(endpoint, init, limits.timeout_ms, abort).await?;
-    let status = answer.response.status();
+    let mut answer = OpenAnswer::to(endpoint, upload, limits.timeout_ms).await?;
+    let status = answer.status();
     if !answer.response.ok() && !refusals.contains(&status) {
-        return Err(HttpFault::Http { status });
+        let is_page = answer.header("content-type").is_some_and(|media_type| media_type.starts_with("text/html"));
+        return Err(if is_page { HttpFault::Page { status } } else { HttpFault::Http { status } });
     }
-    Ok(Answer { status, body: read(&mut answer, limits.max_body_bytes).await? })
-}
-
-/// Reads to the end, or to the first byte above the limit.
-async fn read(answer: &mut OpenAnswer, limit: usize) -> Result<Vec<u8>, HttpFault> {
-    let declared = answer.header("content-length");
-    if declared.and_then(|length| length.parse::<usize>().ok()).is_some_and(|length| length > limit) {
+    let declared = answer.header("content-length").and_then(|length| length.parse::<usize>().ok());
+    if declared.is_some_and(|length| length > limits.max_body_bytes) {
         return Err(HttpFault::BodyTooLarge);
     }
     let mut body = Vec::new();
     while let Some(piece) = answer.next_piece().await? {
         let length = usize::try_from(piece.length()).unwrap_or(usize::MAX);
-        if length > limit.saturating_sub(body.len()) {
+        if length > limits.max_body_bytes.saturating_sub(body.len()) {
             return Err(HttpFault::BodyTooLarge);
         }
         body.extend_from_slice(&piece.to_vec());
+        on_progress();
     }
-    Ok(body)
+    Ok(Answer { status, body })
 }
 
 /// An answer whose body is read piece by piece. Dropped before its end, it aborts the request.
@@ -194,26 +208,28 @@ pub(crate) struct OpenAnswer {
     response: Response,
     reader: Option<ReadableStreamDefaultReader>,
     attempt: Attempt,
+    timeout_ms: u64,
 }
 
 impl OpenAnswer {
-    /// Sends a request, and waits for the head of its answer.
-    pub async fn to(
-        endpoint: &Endpoint,
-        init: &RequestInit,
-        timeout_ms: u64,
-        abort: Option<&AbortSignal>,
-    ) -> Result<Self, HttpFault> {
-        let attempt = Attempt::new(timeout_ms, abort)?;
-        init.set_signal(Some(&attempt.controller.signal()));
-        let fetch = global_function("fetch").ok_or_else(|| HttpFault::Other("there is no fetch".to_owned()))?;
-        let asked = fetch.call2(&js_sys::global(), &JsValue::from_str(endpoint.as_str()), init);
-        let response: Response = attempt.value(asked).await?.unchecked_into();
+    /// Sends a request once any `Retry-After` of its host has passed, and waits for the response head.
+    pub async fn to(endpoint: &Endpoint, upload: Option<Upload>, timeout_ms: u64) -> Result<Self, HttpFault> {
+        while let Some(at_ms) = network::retry_at_ms(endpoint) {
+            sleep_until(at_ms).await;
+        }
+        let attempt = Attempt::new(timeout_ms.saturating_add(upload.as_ref().map_or(0, |it| it.allowance_ms)))?;
+        let response = attempt.send(endpoint, upload).await.map_err(|error| match error {
+            gloo_net::Error::JsError(error) => attempt.fault(&error.name, &error.message),
+            error => HttpFault::Other(error.to_string()),
+        })?;
         if response.redirected() || response.type_() == ResponseType::Opaqueredirect {
             return Err(HttpFault::Redirected);
         }
+        if let Some(header) = response.headers().get("retry-after").filter(|_| !response.ok()) {
+            network::retry_after(endpoint, &header, response.headers().get("date").as_deref());
+        }
         let reader = response.body().map(|stream| stream.get_reader().unchecked_into());
-        Ok(Self { response, reader, attempt })
+        Ok(Self { response, reader, attempt, timeout_ms })
     }
 
     /// Its status.
@@ -223,15 +239,17 @@ impl OpenAnswer {
 
     /// One of its headers, where the page may read it.
     pub fn header(&self, name: &str) -> Option<String> {
-        self.response.headers().get(name).ok().flatten()
+        self.response.headers().get(name)
     }
 
     /// The next bytes as they come; `None` at the end.
     pub async fn next_piece(&mut self) -> Result<Option<Uint8Array>, HttpFault> {
+        self.attempt.watchdog.reset(Some(self.timeout_ms));
         let step = match &self.reader {
-            Some(reader) => self.attempt.value(Ok(reader.read().into())).await?,
-            None => JsValue::UNDEFINED,
+            Some(reader) => JsFuture::from(reader.read()).await,
+            None => Ok(JsValue::UNDEFINED),
         };
+        let step = step.map_err(|thrown| self.attempt.fault(&fault_name(&thrown), &fault_message(&thrown)))?;
         if self.reader.is_none() || member(&step, "done").is_truthy() {
             self.attempt.finished = true;
             return Ok(None);
@@ -244,55 +262,46 @@ impl OpenAnswer {
 /// One request and what can end it early. Dropped unfinished, it aborts the request.
 struct Attempt {
     controller: AbortController,
-    /// Why we aborted it, where we did: what the browser then throws does not say.
-    cause: Rc<Cell<Option<Cause>>>,
     finished: bool,
-    _timer: Timer,
-    _signal: Option<Listener>,
-}
-
-#[derive(Clone, Copy)]
-enum Cause {
-    Signal,
-    Timeout,
+    watchdog: Rc<Watchdog>,
 }
 
 impl Attempt {
-    fn new(timeout_ms: u64, abort: Option<&AbortSignal>) -> Result<Self, HttpFault> {
-        if abort.is_some_and(AbortSignal::aborted) {
-            return Err(HttpFault::Aborted);
-        }
+    fn new(timeout_ms: u64) -> Result<Self, HttpFault> {
         let controller = AbortController::new().map_err(|thrown| other(&thrown))?;
-        let cause = Rc::new(Cell::new(None));
-        let end = |because: Cause| {
-            let (controller, cause) = (controller.clone(), Rc::clone(&cause));
-            move || {
-                cause.set(cause.get().or(Some(because)));
-                controller.abort();
-            }
-        };
-        let timer = Timer::after(timeout_ms, end(Cause::Timeout));
-        let signal = abort.map(|signal| {
-            let aborted = end(Cause::Signal);
-            Listener::new(signal, "abort", move |_| aborted())
-        });
-        Ok(Self { controller, cause, finished: false, _timer: timer, _signal: signal })
+        let expired = controller.clone();
+        Ok(Self {
+            controller,
+            finished: false,
+            watchdog: Watchdog::start(timeout_ms, Rc::new(move || expired.abort())),
+        })
     }
 
-    /// Waits for a promise of this request.
-    async fn value(&self, promised: Result<JsValue, JsValue>) -> Result<JsValue, HttpFault> {
-        let value = match promised {
-            Ok(promise) => JsFuture::from(Promise::resolve(&promise)).await,
-            Err(thrown) => Err(thrown),
+    async fn send(&self, endpoint: &Endpoint, upload: Option<Upload>) -> Result<Response, gloo_net::Error> {
+        let configure = |request: RequestBuilder| {
+            request
+                .redirect(RequestRedirect::Error)
+                .credentials(RequestCredentials::Omit)
+                .cache(RequestCache::NoStore)
+                .referrer_policy(ReferrerPolicy::NoReferrer)
+                .abort_signal(Some(&self.controller.signal()))
         };
-        value.map_err(|thrown| match self.cause.get() {
-            Some(Cause::Signal) => HttpFault::Aborted,
-            Some(Cause::Timeout) => HttpFault::Timeout,
+        let request = match upload {
+            Some(upload) => configure(Request::post(endpoint.as_str())).headers(upload.headers).body(upload.body),
+            None => configure(Request::get(endpoint.as_str())).build(),
+        };
+        request?.send().await
+    }
+
+    fn fault(&self, name: &str, message: &str) -> HttpFault {
+        match name {
+            // Only the watchdog aborts a request that is still awaited.
+            _ if self.controller.signal().aborted() => HttpFault::Timeout,
             // What fetch throws for all that has to do with the network.
-            None if fault_name(&thrown) == "TypeError" => HttpFault::Offline,
-            None if fault_name(&thrown) == "AbortError" => HttpFault::Aborted,
-            None => other(&thrown),
-        })
+            "TypeError" => HttpFault::Offline,
+            "AbortError" => HttpFault::Aborted,
+            _ => HttpFault::Other(format!("{name}: {message}")),
+        }
     }
 }
 

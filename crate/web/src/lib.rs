@@ -9,22 +9,20 @@
 
 pub mod chain_nodes;
 pub mod clock;
+mod database;
 pub mod dial;
 pub mod driver;
 mod event;
 #[cfg(feature = "feeds")]
 pub mod feeds;
 pub mod fetch;
-mod idb_ordered;
-mod idb_ranges;
-mod idb_schema;
-mod idb_store;
-mod idb_transaction;
+pub mod network;
 mod ordered_store;
+mod poll_slots;
 mod script;
 pub mod store;
 pub mod topics;
 pub mod web_socket;
 
-pub use idb_store::IdbStore;
+pub use database::IdbStore;
 pub use ordered_store::OrderedStore;

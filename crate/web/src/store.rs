@@ -1,23 +1,25 @@
 //! The two stores of a page: durable by default, in memory only when asked for by name.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
+use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction};
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{OutboxEntry, OutboxKey, OutboxWrite};
-use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, WriteSet};
+use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet};
 use remuda_wire::request::AppendRequest;
 
 use crate::IdbStore;
 
 /// A store that an application chose, and how its last write went.
 pub struct AnyStore {
-    kind: Kind,
+    kind: Kind<IdbStore, MemoryStore>,
     is_full: Cell<bool>,
 }
 
-enum Kind {
-    Idb(IdbStore),
-    Memory(MemoryStore),
+enum Kind<I, M> {
+    Idb(I),
+    Memory(M),
 }
 
 /// The same call of whichever it is.
@@ -39,6 +41,11 @@ impl AnyStore {
     /// In memory: gone with the page. Never a silent fallback.
     pub fn in_memory() -> Self {
         Self { kind: Kind::Memory(MemoryStore::default()), is_full: Cell::new(false) }
+    }
+
+    /// Whether it holds data that was adopted from version 1 or 2 of the database.
+    pub fn is_adopted(&self) -> bool {
+        matches!(&self.kind, Kind::Idb(store) if store.is_unprefixed())
     }
 
     /// Its health, as a status names it.
@@ -94,5 +101,67 @@ impl Store for AnyStore {
 
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {
         self.wrote(of_either!(self, store => store.settle(write).await))
+    }
+}
+
+/// A transaction of either store.
+pub struct AnyHistory<'a> {
+    kind: Kind<<IdbStore as HistoryStore>::Transaction<'a>, &'a MemoryStore>,
+}
+
+impl HistoryStore for AnyStore {
+    type Transaction<'a> = AnyHistory<'a>;
+
+    fn history(&self, is_writable: bool) -> Result<AnyHistory<'_>, StoreError> {
+        let kind = match &self.kind {
+            Kind::Idb(store) => Kind::Idb(store.history(is_writable)?),
+            Kind::Memory(store) => Kind::Memory(store),
+        };
+        Ok(AnyHistory { kind })
+    }
+
+    fn cached_catalog(&self) -> &RefCell<Rc<[Coverage]>> {
+        of_either!(self, store => store.cached_catalog())
+    }
+}
+
+impl HistoryTransaction for AnyHistory<'_> {
+    async fn catalog(&self) -> Result<Vec<Coverage>, StoreError> {
+        of_either!(self, inner => inner.catalog().await)
+    }
+
+    fn put_coverage(&self, coverage: &Coverage) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.put_coverage(coverage))
+    }
+
+    async fn position(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
+        of_either!(self, inner => inner.position(key).await)
+    }
+
+    fn put_position(&self, key: PositionKey, position: &[u8]) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.put_position(key, position))
+    }
+
+    fn delete_position(&self, key: PositionKey) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.delete_position(key))
+    }
+
+    async fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        of_either!(self, inner => inner.rows(key, after_item, max_bytes).await)
+    }
+
+    fn put_row(&self, key: PositionKey, row: &RowBytes) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.put_row(key, row))
+    }
+
+    fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.delete_rows(key, through))
+    }
+
+    async fn complete(self) -> Result<(), StoreError> {
+        match self.kind {
+            Kind::Idb(inner) => inner.complete().await,
+            Kind::Memory(inner) => inner.complete().await,
+        }
     }
 }

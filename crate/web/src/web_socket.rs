@@ -9,14 +9,23 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use futures_util::StreamExt;
+use gloo_net::websocket::futures::WebSocket;
+use gloo_net::websocket::{Message, WebSocketError};
 use js_sys::{ArrayBuffer, JsString, Uint8Array};
 use remuda_session::TransportError;
 use remuda_wire::bound;
 use wasm_bindgen::JsCast;
-use web_sys::{BinaryType, CloseEvent, Event, MessageEvent, WebSocket};
+use wasm_bindgen_futures::spawn_local;
+use web_sys::Event;
 
 use crate::dial::Endpoint;
 use crate::event::Listener;
+use crate::network::{self, Watchdog};
+use crate::script::member;
+
+/// How long a connection may take to open.
+const OPEN_TIMEOUT_MS: u64 = 15_000;
 
 /// What a connection tells, in order.
 #[derive(Debug, PartialEq, Eq)]
@@ -33,49 +42,81 @@ pub enum SocketEvent {
 
 /// A connection. Dropping it closes it.
 pub struct Socket {
-    socket: WebSocket,
-    _listeners: [Listener; 3],
+    socket: web_sys::WebSocket,
+    told: Rc<Teller>,
 }
 
 impl Socket {
     /// Begins to open a connection; `told` learns what becomes of it.
     ///
     /// # Errors
-    /// [`TransportError::Other`] where the browser refuses even to try.
+    /// [`TransportError::Other`] where the browser refuses even to try; [`TransportError::Http`] during a `Retry-After`.
     pub fn open(endpoint: &Endpoint, told: impl FnMut(SocketEvent) + 'static) -> Result<Self, TransportError> {
-        let socket = WebSocket::new(endpoint.as_str()).map_err(|_| TransportError::Other)?;
-        socket.set_binary_type(BinaryType::Arraybuffer);
-        let told = Rc::new(Teller(RefCell::new(Some(told))));
-        let (opened, heard, ended) = (Rc::clone(&told), Rc::clone(&told), told);
+        if network::retry_at_ms(endpoint).is_some() {
+            return Err(TransportError::Http { status: 429 });
+        }
+        let socket = web_sys::WebSocket::new(endpoint.as_str()).map_err(|_| TransportError::Other)?;
+        let told = Rc::new(Teller(RefCell::new(Some(Box::new(told)))));
+        let [expired, opened, refused, heard] = [(); 4].map(|()| Rc::clone(&told));
+        let watchdog = Watchdog::start(
+            OPEN_TIMEOUT_MS,
+            Rc::new(move || expired.tell(SocketEvent::Ended(TransportError::Timeout))),
+        );
+        let opening = Rc::clone(&watchdog);
         let listeners = [
-            Listener::new(&socket, "open", move |_| opened.tell(SocketEvent::Opened)),
-            Listener::new(&socket, "message", move |event| heard.tell(message(event))),
-            // An `error` says nothing that the `close` after it does not.
-            Listener::new(&socket, "close", move |event| {
-                let code = event.dyn_ref::<CloseEvent>().map_or(1006, CloseEvent::code);
-                ended.tell(SocketEvent::Ended(TransportError::Closed { code }));
+            Listener::new(&socket, "open", move |_| {
+                opening.reset(None);
+                opened.tell(SocketEvent::Opened);
+            }),
+            // Runs before gloo-net's listener, which copies a message of any size into wasm memory.
+            Listener::new(&socket, "message", move |event| {
+                if !is_within_bound(&event) {
+                    refused.tell(SocketEvent::Ended(TransportError::Message));
+                    // Node's `ws` package has events of its own class.
+                    event.dyn_ref::<Event>().into_iter().for_each(Event::stop_immediate_propagation);
+                }
             }),
         ];
-        Ok(Self { socket, _listeners: listeners })
+        let mut messages = WebSocket::try_from(socket.clone()).map_err(|_| TransportError::Other)?;
+        // The task outlives `Self` until the close event: gloo-net's listener for it must not be dropped earlier.
+        spawn_local(async move {
+            while let Some(message) = messages.next().await {
+                watchdog.reset(None);
+                heard.tell(match message {
+                    Ok(Message::Bytes(bytes)) => SocketEvent::Message(bytes),
+                    Ok(Message::Text(text)) => SocketEvent::Text(text),
+                    Err(WebSocketError::ConnectionClose(close)) => {
+                        SocketEvent::Ended(TransportError::Closed { code: close.code })
+                    }
+                    // An `error` says nothing that the `close` after it does not.
+                    Err(_) => continue,
+                });
+            }
+            drop(listeners);
+        });
+        Ok(Self { socket, told })
     }
 
     /// Sends one binary message. What cannot be sent is lost with the connection, whose end is told.
     pub fn send(&self, message: &[u8]) {
-        // A view would do, but memory may grow, and move, while the browser still reads.
+        // gloo-net's sink wraps every message in a Blob, which the browser reads back asynchronously.
         let _ = self.socket.send_with_js_u8_array(&Uint8Array::from(message));
     }
 }
 
 impl Drop for Socket {
     fn drop(&mut self) {
+        self.told.0.take();
         let _ = self.socket.close();
     }
 }
 
 /// Who is told, until the end is.
-struct Teller<T>(RefCell<Option<T>>);
+struct Teller(RefCell<Option<Observer>>);
 
-impl<T: FnMut(SocketEvent)> Teller<T> {
+type Observer = Box<dyn FnMut(SocketEvent)>;
+
+impl Teller {
     fn tell(&self, event: SocketEvent) {
         let Some(mut told) = self.0.take() else { return };
         let is_last = matches!(event, SocketEvent::Ended(_));
@@ -86,13 +127,8 @@ impl<T: FnMut(SocketEvent)> Teller<T> {
     }
 }
 
-/// A message, looked at before it is copied. Where there is no browser, its event may be of another class with the same name.
-fn message(event: Event) -> SocketEvent {
-    let data = event.unchecked_into::<MessageEvent>().data();
-    let within = |length| usize::try_from(length).is_ok_and(|length| length <= bound::MAX_WIRE_FRAME_BYTES);
-    match (data.dyn_ref::<ArrayBuffer>(), data.dyn_ref::<JsString>()) {
-        (Some(bytes), _) if within(bytes.byte_length()) => SocketEvent::Message(Uint8Array::new(bytes).to_vec()),
-        (_, Some(text)) if within(text.length()) => SocketEvent::Text(String::from(text)),
-        _ => SocketEvent::Ended(TransportError::Message),
-    }
+fn is_within_bound(event: &Event) -> bool {
+    let data = member(event, "data");
+    let length = data.dyn_ref().map(ArrayBuffer::byte_length).or_else(|| data.dyn_ref().map(JsString::length));
+    length.and_then(|length| usize::try_from(length).ok()).is_some_and(|length| length <= bound::MAX_WIRE_FRAME_BYTES)
 }

@@ -8,7 +8,7 @@ use anyhow::{ensure, Context, Result};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
-use crate::step::timed;
+use crate::step::{join, timed};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
 use crate::{process, stamp};
@@ -47,11 +47,16 @@ fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &
     let packages: Vec<_> = modules.iter().map(|module| format!("remuda-wasm-{module}")).collect();
     let compiled =
         wasm::compile(workspace, setup, build, &packages.iter().map(String::as_str).collect::<Vec<_>>(), &[])?;
-    modules.iter().zip(&packages).try_for_each(|(module, package)| {
+    let make = |(module, package): (&&str, &String)| {
         let glue = Glue { name: &format!("remuda_{module}"), build, host: Host::Package };
         let script = timed(&format!("glue of {module}"), || glue.make(workspace, setup, compiled.module(package)?))?;
         install(script.parent().context("the glue has no folder")?, &generated(workspace).join(module))
-    })
+    };
+    // wasm-opt uses one core, so two modules are processed at a time.
+    setup.bindgen()?;
+    setup.node()?;
+    let every_other = |first| modules.iter().zip(&packages).skip(first).step_by(2).try_for_each(make);
+    join(|| every_other(0), || every_other(1)).map(drop)
 }
 
 /// Copies the files that differ. The others stay untouched, because a running test may be reading them.

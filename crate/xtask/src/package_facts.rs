@@ -13,8 +13,8 @@ use crate::workspace::Workspace;
 
 const VERDICTS: &str = "spec/VERDICTS.md";
 const BOUNDS: &str = "crate/wire/src/bound.rs";
-const CODES_OUT: &str = "pkg/src/codes.ts";
-const LIMITS_OUT: &str = "pkg/src/limits.ts";
+const CODES_OUT: &str = "pkg/src/common/codes.ts";
+const LIMITS_OUT: &str = "pkg/src/cbqs/limits.ts";
 const ERRORS_PAGE: &str = "pkg/docs/errors.md";
 const LIMITS_PAGE: &str = "pkg/docs/limits.md";
 

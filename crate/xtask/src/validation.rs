@@ -8,7 +8,7 @@
 //!   plane/code@glob       refused with this code, by vectors of such names: those of this very attack, never all of the code
 //!   vector:glob           accepted or derived, by vectors
 //!   test:path::function   a test; its file without `crate/` and `.rs`, or of the browser with `.ts` and its title
-//!   open: #n why          not yet, and whose work it is
+//!   open: why             not met or not tested yet, and what is missing
 //!   out-of-scope: why     never, or not to be seen by a client, and why
 //! ```
 //!
@@ -278,8 +278,8 @@ fn part(text: &str) -> Result<Part> {
     }
     if let Some(why) = text.strip_prefix("open:") {
         let why = why.trim();
-        if !why.starts_with('#') {
-            bail!("{text:?} names no issue");
+        if why.is_empty() {
+            bail!("{text:?} does not say what is missing");
         }
         return Ok(Part::Open(why.to_owned()));
     }
@@ -448,7 +448,7 @@ mod tests {
         assert!(part("verify/lane-count").is_err());
         assert!(part("verify/lane-count@*").is_err());
         assert!(part("verify/lane-count@*-withhold-*").is_ok());
-        assert!(part("open: somebody").is_err(), "names no issue");
+        assert!(part("open: ").is_err(), "gives no reason");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 import type { DependencyList } from "react";
 import { useEffect, useRef, useState } from "react";
-import { RemudaError } from "../error.js";
-import type { Remuda } from "../remuda.js";
+import { RemudaError } from "../common/error.js";
+import type { Remuda } from "../cbqs/remuda.js";
 
 /** What a hook opened: nothing yet, the object, or why there is none. */
 export interface Opened<T> {

@@ -1,7 +1,7 @@
 import { useMemo, useSyncExternalStore } from "react";
-import { RemudaError } from "../error.js";
-import type { Remuda } from "../remuda.js";
-import type { Item, SubscriptionSpec } from "../types.js";
+import { RemudaError } from "../common/error.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Item, SubscriptionSpec } from "../cbqs/types.js";
 
 /** The newest items of a subscription, in order, and why no more come. */
 export interface Items {

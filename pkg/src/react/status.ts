@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useState, useSyncExternalStore } from "react";
-import { UNKNOWN } from "../protocol.js";
-import type { Remuda } from "../remuda.js";
-import type { OutboxEntry, Status } from "../types.js";
+import { UNKNOWN } from "../cbqs/options.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { OutboxEntry, Status } from "../cbqs/types.js";
 
 /** The state of connection, storage and subscriptions. Null stands for a connection that is not open yet. */
 export function useStatus(remuda: Remuda | null): Status {

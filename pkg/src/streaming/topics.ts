@@ -1,11 +1,15 @@
 /** The page's side of topics. */
-import type { Abortable } from "../abort.js";
-import { abortable } from "../abort.js";
-import { RemudaError } from "../error.js";
-import { Source, commonOptions } from "../feeds/source.js";
-import type { FeedWorkerLike, SourceEvents } from "../feeds/source.js";
-import type { ReadableIterator } from "../readable.js";
-import { ReadableGenerator } from "../readable.js";
+import type { Abortable } from "../common/abort.js";
+import { toHex, toU64 } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { Source, commonOptions } from "../runtime/source.js";
+import type { SourceEvents } from "../runtime/source.js";
+import type { Supervisor, WorkerLike } from "../runtime/supervisor.js";
+import type { PruneOptions, Usage } from "../runtime/retention.js";
+import { retention } from "../runtime/retention.js";
+import type { TopicsMethods } from "./methods.js";
+import type { ReadableIterator } from "../runtime/readable.js";
+import { ReadableGenerator } from "../runtime/readable.js";
 import type { NewMessage } from "./processor.js";
 import type {
   CancelledTopics,
@@ -34,7 +38,7 @@ const KINDS: Record<TopicKind, { tag: string; digits: number }> = {
 /** The topic of a group (16 bytes), or of the welcomes or identity of an installation or inbox (32 bytes). Throws `client/invalid-argument`. */
 export function topicOf(kind: TopicKind, identifier: Uint8Array | string): Topic {
   const { tag, digits } = KINDS[kind];
-  const hex = typeof identifier === "string" ? identifier.toLowerCase() : Array.from(identifier, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const hex = typeof identifier === "string" ? toHex(identifier) : Array.from(identifier, (byte) => byte.toString(16).padStart(2, "0")).join("");
   if (hex.length !== digits || !/^[0-9a-f]*$/.test(hex)) throw RemudaError.client("client/invalid-argument", `a ${kind} has ${digits / 2} bytes`);
   return tag + hex;
 }
@@ -63,29 +67,32 @@ export interface TopicsEvents extends SourceEvents<TopicsStatus> {
  * What is followed is in the database, so it goes on after any restart; one tab has the streams, and every tab can do everything.
  */
 export class Topics extends Source<TopicsStatus, TopicsEvents> {
+  readonly #worker = this.supervisor as Supervisor<TopicsMethods>;
+  /** The groups of the active consumer. */
+  #scope: readonly Topic[] | null = null;
+
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions): Promise<Topics> {
-    const topics = new Topics(() => {
+    const spawn = (): WorkerLike => {
       if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
-      return worker() as unknown as FeedWorkerLike;
-    }, null);
-    await topics.start("Topics", { ...commonOptions(options), authorization, appVersion }, options);
-    return topics;
+      return worker() as WorkerLike;
+    };
+    return new Topics(spawn, { ...commonOptions(options), authorization, appVersion }).start(options);
   }
 
   /** Receives and processes these topics from now on. Groups that are joined or created are followed by themselves. */
   follow(topics: readonly Topic[], options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.call("follow", topics));
+    return this.#worker.call("follow", [topics], options.signal);
   }
 
   /** Receives them no longer, groups that we are in included. What is durable of them stays. */
   unfollow(topics: readonly Topic[], options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.call("unfollow", topics));
+    return this.#worker.call("unfollow", [topics], options.signal);
   }
 
   /** How far every topic is that is followed. In a tab without the connection: what is durable. */
   catchUp(options: Abortable = {}): Promise<CatchUpSnapshot> {
-    return abortable(options, () => this.call("catchUp"));
+    return this.#worker.call("catchUp", [], options.signal);
   }
 
   /**
@@ -95,7 +102,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * Throws {@link SyncIncompleteError}, `sync/blocked` where everything that is left waits for something.
    */
   async sync({ topics, timeoutMs, ...abort }: { topics?: readonly Topic[]; timeoutMs?: number } & Abortable = {}): Promise<void> {
-    const unfinished = await abortable(abort, () => this.call<UnfinishedTopic[]>("sync", topics ?? null, timeoutMs));
+    const unfinished = await this.#worker.call("sync", [topics ?? null, timeoutMs], abort.signal);
     if (unfinished.length > 0) throw new SyncIncompleteError(unfinished);
   }
 
@@ -111,15 +118,27 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   }
 
   async *#messages({ groups, filter, signal }: MessagesOptions): AsyncGenerator<Message, void, undefined> {
-    await this.call("consume", groups ?? null);
+    const worker = this.#worker;
+    let generation = worker.generation;
+    await worker.call("consume", [groups ?? null]);
+    this.#scope = groups ?? null;
     try {
       let done: bigint | undefined;
-      while (!this.isClosed) {
+      while (!worker.isClosed) {
         signal?.throwIfAborted();
-        const message = await this.call<Message | null>("next", done);
+        // A restarted worker takes the lease again, and repeats the message that was not acknowledged.
+        if (generation !== worker.generation) {
+          [generation, done] = [worker.generation, undefined];
+          await worker.call("consume", [this.#scope, true]);
+          generation = worker.generation;
+        }
+        const message: Message | null = await worker.call("next", [done]).catch((thrown: unknown) => {
+          if (generation === worker.generation) throw thrown;
+          return null;
+        });
         done = undefined;
         if (!message) {
-          await this.changed(POLL_MS, signal);
+          await this.#more(signal);
           continue;
         }
         // Whoever breaks off or throws here has not asked for the next one.
@@ -127,15 +146,16 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
         done = message.deliveryCursor.deliverySequence;
       }
     } catch (thrown) {
-      if (!this.isClosed) throw thrown;
+      if (!this.#worker.isClosed) throw thrown;
     } finally {
-      if (!this.isClosed) await this.call("release");
+      if (!worker.isClosed && generation === worker.generation) await worker.call("release", []);
     }
   }
 
   /** Wants messages of other groups from the next one on; null: of every group. Of the iterator that is active. */
-  setScope(groups: readonly Topic[] | null, options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.call("setScope", groups));
+  async setScope(groups: readonly Topic[] | null, options: Abortable = {}): Promise<void> {
+    await this.#worker.call("setScope", [groups], options.signal);
+    this.#scope = groups;
   }
 
   /**
@@ -158,24 +178,30 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   }
 
   async *#read({ databaseId, deliverySequence }: DeliveryCursor, through: bigint | null, { groups, filter, signal }: MessagesOptions) {
-    let after = deliverySequence;
-    while (!this.isClosed && (through === null || after < through)) {
+    let after = toU64(deliverySequence, "deliverySequence");
+    while (!this.#worker.isClosed && (through === null || after < through)) {
       signal?.throwIfAborted();
-      const page = await this.call<{ messages: Message[]; after: bigint }>("replay", databaseId, after, groups ?? null);
+      const page: { messages: Message[]; after: bigint } = await this.#worker.call("replay", [databaseId, after, groups ?? null]);
       for (const message of page.messages) {
         if (through !== null && message.deliveryCursor.deliverySequence > through) return;
         if (!filter || filter(message)) yield message;
       }
       if (page.after === after) {
         if (through !== null) return;
-        await this.changed(POLL_MS, signal);
+        await this.#more(signal);
       }
       after = page.after;
     }
   }
 
+  /** Waits for more messages, or throws why none will come. */
+  #more(signal: AbortSignal | undefined): Promise<void> {
+    if (this.failure) throw RemudaError.fromFailure(this.failure);
+    return this.changed(POLL_MS, signal);
+  }
+
   async #head(): Promise<DeliveryCursor> {
-    const { databaseId, lastItem } = await this.call<{ databaseId: string; lastItem: bigint }>("standing");
+    const { databaseId, lastItem } = await this.#worker.call("standing", []);
     return { databaseId, deliverySequence: lastItem };
   }
 
@@ -184,7 +210,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * known what came of it. Resolves when it is in the database.
    */
   async send(group: Topic, content: Uint8Array, options: Abortable = {}): Promise<{ number: bigint }> {
-    return { number: await abortable(options, () => this.call<bigint>("send", group, content)) };
+    return { number: await this.#worker.call("send", [group, content], options.signal) };
   }
 
   /**
@@ -192,7 +218,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * which ends nothing but the waiting; `send/backend-refused` and `send/processor-refused`, each once.
    */
   confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
-    return abortable(abort, () => this.call("confirmed", group, number, timeoutMs));
+    return this.#worker.call("confirmed", [group, number, timeoutMs], abort.signal);
   }
 
   /** Installs a group that this client made. Throws `store/conflict` when it is there already. */
@@ -201,22 +227,32 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
     created: { state: Uint8Array; epoch?: bigint; messages?: (NewMessage & { id: string })[] },
     options: Abortable = {},
   ): Promise<void> {
-    return abortable(options, () => this.call("createGroup", group, created));
+    return this.#worker.call("createGroup", [group, created], options.signal);
   }
 
   /** The envelopes of a topic that were rejected for good. */
   rejections(topic: Topic, options: Abortable = {}): Promise<Rejection[]> {
-    return abortable(options, () => this.call("rejections", topic));
+    return this.#worker.call("rejections", [topic], options.signal);
   }
 
   /** Makes messages of an accepted history deliverable, those that are new. Resolves to how many were. */
   importMessages(messages: readonly (NewMessage & { id: string; group: Topic })[], options: Abortable = {}): Promise<number> {
-    return abortable(options, () => this.call("importMessages", messages));
+    return this.#worker.call("importMessages", [messages], options.signal);
+  }
+
+  /** Deletes the oldest messages, acknowledged or not, and resolves to their count. `through` is a `deliverySequence`. */
+  async prune(options: Omit<PruneOptions, "olderThanMs">): Promise<number> {
+    return this.#worker.call("prune", [retention(options)], options?.signal);
+  }
+
+  /** The stored messages. */
+  usage(options: Abortable = {}): Promise<Usage> {
+    return this.#worker.call("usage", [], options.signal);
   }
 
   /** Deletes a message: no reader gets it any more, and no copy of it comes back. */
   deleteMessage(id: string, options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.call("deleteMessage", id));
+    return this.#worker.call("deleteMessage", [id], options.signal);
   }
 }
 

@@ -1,6 +1,6 @@
 /** What an application sees of topics. Every u64 is a `bigint`, every id lower-case hex, every time in milliseconds. */
-import type { FailureCode } from "../codes.js";
-import type { CommonStatus, DialOptions, StorageOptions } from "../feeds/types.js";
+import type { FailureCode } from "../common/codes.js";
+import type { CommonStatus, DialOptions, StorageOptions } from "../runtime/source-types.js";
 
 /** A topic in lower-case hex: a kind byte, then an identifier. `topicOf` makes one. */
 export type Topic = string;

@@ -1,7 +1,6 @@
-/// <reference path="./generated.d.ts" />
 /** A provider in this page's memory: the rules of `remuda-dev-provider` in WebAssembly, for the very client that ships. */
 import init, { Provider as Broker } from "../../generated/testing/remuda_testing.js";
-import { SharedModule } from "../shared-module.js";
+import { SharedModule } from "../common/shared-module.js";
 import type { MemoryBroker, MemoryBrokerFactory, MemoryConnection } from "./glue.js";
 import type { Met } from "./provider.js";
 import { argumentsOf, meet, Provider } from "./provider.js";

@@ -1,7 +1,7 @@
 /** A provider for tests, wherever it runs: faults, lies and what happens on its chain are requests like any other. */
-import { generateHolderKey } from "../holder-key.js";
+import { generateHolderKey } from "../keys/holder-key.js";
 import { generateMemberKey } from "../index.js";
-import type { ConnectOptions } from "../types.js";
+import type { ConnectOptions } from "../cbqs/types.js";
 import type { Lie } from "./lies.js";
 import type { ChainOperation, Fault, GrantOptions, Lane, ProviderOptions, Step } from "./types.js";
 

@@ -1,8 +1,8 @@
 import { mergeUpdates } from "yjs";
-import { RemudaError } from "../error.js";
-import type { Remuda } from "../remuda.js";
-import type { AppendTicket } from "../ticket.js";
-import type { AppendEvent, AppendState } from "../types.js";
+import { RemudaError } from "../common/error.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { AppendTicket } from "../cbqs/ticket.js";
+import type { AppendEvent, AppendState } from "../cbqs/types.js";
 import { Joiner, split } from "./message.js";
 
 /** How long what is typed waits for the append before it to be acknowledged. Offline it then takes the place of that one in the outbox. */
@@ -89,6 +89,11 @@ export class Edits {
     this.#timer = undefined;
     this.#end.abort();
     this.#to = null;
+  }
+
+  /** Takes the edits that may not be in the outbox yet, as payloads. */
+  takeUnstored(): Uint8Array[] {
+    return this.#updates.length === 0 ? [] : [...split(mergeUpdates(this.#updates.splice(0)))];
   }
 
   add(update: Uint8Array): void {

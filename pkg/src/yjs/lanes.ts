@@ -1,4 +1,4 @@
-import type { Remuda } from "../remuda.js";
+import type { Remuda } from "../cbqs/remuda.js";
 import type { Room } from "./types.js";
 
 /** The lanes of a document, by id. */

@@ -1,5 +1,5 @@
 import * as Y from "yjs";
-import type { Place } from "../snapshots.js";
+import type { Place } from "../cbqs/snapshots.js";
 import type { DurablePlace } from "./types.js";
 
 /** What others wrote and a document shows before anything proves it. */

@@ -1,11 +1,11 @@
 import * as Y from "yjs";
 import { Awareness } from "y-protocols/awareness";
-import type { Abortable } from "../abort.js";
-import { abortable } from "../abort.js";
-import { RemudaError } from "../error.js";
-import type { Remuda } from "../remuda.js";
-import type { Place } from "../snapshots.js";
-import type { Item } from "../types.js";
+import type { Abortable } from "../common/abort.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Place } from "../cbqs/snapshots.js";
+import type { Item } from "../cbqs/types.js";
 import { Edits } from "./edits.js";
 import { Emitter } from "./emitter.js";
 import type { Lanes } from "./lanes.js";
@@ -158,13 +158,23 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#setConnection("disconnected");
   }
 
-  /** Disconnects for good. The connection that was given stays: `Remuda.close` closes it. */
+  /** Puts the last edits into the outbox, unless it was disconnected, and disconnects for good. The connection that was given stays: `Remuda.close` closes it. */
   override destroy(): void {
+    // No listener remains that could be told.
+    if (this.shouldConnect) this.#storeLastEdits().catch((error) => console.error("remuda/yjs: the last edits were not stored.", error));
     this.disconnect();
     this.#presence.end();
     this.doc.off("update", this.#edited);
     this.doc.off("destroy", this.#destroyed);
     super.destroy();
+  }
+
+  async #storeLastEdits(): Promise<void> {
+    const payloads = this.#edits.takeUnstored();
+    if (payloads.length === 0) return;
+    const remuda = this.#session?.remuda ?? (await this.#remuda);
+    const { document: lane } = this.#session?.lanes ?? (await lanesOf(remuda, this.#room));
+    await Promise.all(payloads.map((payload) => remuda.append({ lane, payload })));
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -212,7 +222,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   #open(remuda: Remuda, lanes: Lanes, signal: AbortSignal): Session {
-    const tabs = new BroadcastChannel(`remuda/yjs/${lanes.document}`);
+    const tabs = new BroadcastChannel(`remuda/yjs/${remuda.identity}/${lanes.document}`);
     const peers = new Peers({
       doc: this.doc,
       awareness: this.awareness,

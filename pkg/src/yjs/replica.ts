@@ -1,7 +1,7 @@
 import * as Y from "yjs";
-import { RemudaError } from "../error.js";
-import type { Remuda } from "../remuda.js";
-import type { Item } from "../types.js";
+import { RemudaError } from "../common/error.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Item } from "../cbqs/types.js";
 import { Joiner } from "./message.js";
 
 /** What a replica tells while it follows. */

@@ -1,7 +1,7 @@
 import type { Doc } from "yjs";
 import type { Awareness } from "y-protocols/awareness";
-import type { RemudaError } from "../error.js";
-import type { TransitionItem } from "../types.js";
+import type { RemudaError } from "../common/error.js";
+import type { TransitionItem } from "../cbqs/types.js";
 import type { RemudaProvider } from "./provider.js";
 
 /**

@@ -31,7 +31,7 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   loading: { blocks: ["docs-install-3", "docs-install-4"] },
   observing: { blocks: ["docs-observe-1"] },
   hooks: { blocks: ["docs-react-1", "docs-react-2"] },
-  storage: { blocks: ["docs-storage-1"] },
+  storage: { blocks: ["docs-storage-1", "docs-storage-2", "docs-storage-3"] },
   testing: { blocks: ["docs-testing-1"] },
   yjs: { blocks: ["docs-yjs-1", "docs-yjs-2"] },
   documentSnapshots: { blocks: ["docs-yjs-3", "docs-yjs-4"] },

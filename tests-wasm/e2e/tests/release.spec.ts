@@ -19,9 +19,8 @@ test.use({ serviceWorkers: "block" });
 
 for (const release of releases()) {
   for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
-    test(`${release}: ${name} data reads the same offline and resumes online`, async ({ page, provide }) => {
-      const more = name === "feed" ? ["--feed-backlog", "7"] : SCENARIOS[name];
-      const options = { writer: 0, control: true, pages: PAGES, more };
+    test(`${release}: ${name} data reads the same offline and continues`, async ({ page, provide }) => {
+      const options = { writer: 0, control: true, pages: PAGES, more: SCENARIOS[name] };
       const { provider, expected } = await restoreFixture(join(FIXTURES, release, name), page, provide, options);
       await page.goto(`${provider.url}/release.html`);
       expect(await page.evaluate((name) => window.release.read(name), name)).toMatchObject(expected);
@@ -41,3 +40,40 @@ for (const release of releases()) {
     for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
   });
 }
+
+test("c33c22d: signing out deletes the data that its user adopted", async ({ page, provide }) => {
+  const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "encrypted"), page, provide, {
+    writer: 0,
+    pages: PAGES,
+    more: SCENARIOS.encrypted,
+  });
+  await page.goto(`${provider.url}/release.html`);
+  await page.evaluate(() => window.release.read("encrypted"));
+  await page.goto(`${provider.url}/app.html`);
+  const [before, after] = await page.evaluate(async () => {
+    const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const count = async (name, store, range?) =>
+      result((await result(indexedDB.open(name))).transaction(store).objectStore(store).count(range));
+    const counts = () =>
+      Promise.all([
+        count("remuda", "rows"),
+        count("remuda", "outbox"),
+        count("remuda-data-keys", "keys", IDBKeyRange.upperBound("t")),
+      ]);
+    return [await counts(), await app.remuda.signOut("named").then(counts)];
+  });
+  expect(before).not.toContain(0);
+  expect(after).toEqual([0, 0, 0]);
+});
+
+test("c33c22d: a user who is new to this browser does not adopt its data", async ({ page, provide }) => {
+  const { provider, expected } = await restoreFixture(join(FIXTURES, "c33c22d", "fast"), page, provide, {
+    writer: 0,
+    pages: PAGES,
+  });
+  await page.route("**/s0/demo/*", (route) => route.continue({ url: route.request().url().replace("/s0", "") }));
+  await page.goto(`${provider.url}/app.html`);
+  expect(await page.evaluate(async () => (await app.open({ name: "newcomer" })).outbox())).toEqual([]);
+  await page.goto(`${provider.url}/release.html`);
+  expect(await page.evaluate(() => window.release.read("fast"))).toMatchObject(expected);
+});

@@ -256,3 +256,21 @@ test("what is stored is delivered without a backend", async ({ page, provide }) 
   expect(await take(page, 3)).toEqual(texts("kept", 3));
   expect((await status(page)).isCaughtUp).toBe(false);
 });
+
+test("topics retry a proxy's page, continue with a new worker, and prune", async ({ page, context, provide }) => {
+  const provider = await provide({ writer: 0 });
+  await publish(provider.url, 1, ["one", "two"]);
+  await context.route(`${provider.url}/**`, (route) => route.fulfill({ contentType: "text/html", body: "<h1>Sign in</h1>" }));
+  await openTopics(page, served.url, provider.url, [1]);
+  await expect.poll(async () => (await status(page)).state).toBe("reconnecting");
+  await context.unrouteAll();
+  const seen = await page.evaluate(async () => {
+    const messages = window.topics.messages();
+    const next = async () => new TextDecoder().decode((await messages.next()).value!.content);
+    const first = await next();
+    for (const event of ["freeze", "resume"]) document.dispatchEvent(new Event(event));
+    const taken = [first, await next(), await next()];
+    return [taken, await window.topics.prune({ through: 1 }), (await window.topics.usage()).items];
+  });
+  expect(seen, "the unacknowledged message comes again").toEqual([["one", "one", "two"], 1, 1]);
+});

@@ -22,7 +22,7 @@ use crate::event::{BatchSummary, Connection, Event, Hydrated, SegmentSummary, Tr
 use crate::failure::Failure;
 use crate::group::GroupNews;
 use crate::outbox::Writer;
-use crate::subscription::{Load, Place, Subscription, SubscriptionState};
+use crate::subscription::{Load, Place, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
 use crate::work::{Begun, Told, Waiting, Work};
@@ -91,6 +91,9 @@ impl Engine {
             (work, Verifier::DeadLetters(_)) => self.apply_dead_letters(key, work),
             (Work::Delivery(delivery), verifier) => {
                 verifier.handle_delivery(&delivery, &self.keys)?;
+                if matches!(verifier, Verifier::Fast(_)) && verifier.waiting() > 0 {
+                    subscription.unproven_since_ms.get_or_insert(now_ms);
+                }
                 if let Some(watermark) = &delivery.durable_watermark {
                     subscription.watermark = watermark.last_durable_sequence;
                     subscription.seen.told(watermark, now_ms);
@@ -106,6 +109,8 @@ impl Engine {
             | (Work::Group(..), _) => Ok(()),
             (Work::Checkpoint(frame), Verifier::Fast(verifier)) => {
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
+                (subscription.unproven_since_ms, subscription.is_stalled) =
+                    ((verifier.waiting() > 0).then_some(now_ms), false);
                 let receipt = batch.receipt();
                 subscription.seen.verified(receipt.broker_epoch, receipt.last_sequence);
                 self.happened(receipt.committed_at_ms, now_ms);
@@ -141,6 +146,7 @@ impl Engine {
             (Work::Answer(..) | Work::Begin(..), _) => Ok(()),
             (Work::Adopt(_, transition), Verifier::Fast(verifier)) => {
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
+                (subscription.unproven_since_ms, subscription.is_stalled) = (None, false);
                 let transition = adopted.transition();
                 let (kind, to_epoch) = (transition.kind, transition.replacement_broker_epoch);
                 let from_epoch = transition.previous_lineage.map(|lineage| lineage.broker_epoch);
@@ -224,7 +230,8 @@ impl Engine {
     ) -> Result<(), Refusal> {
         let Some(admission) = self.plan(key, batch)? else { return Ok(()) };
         let told = Told::Batch(summary, receipt);
-        let admission = match self.subscriptions.get_mut(&key).filter(|it| it.moves_later(now_ms)) {
+        let admission = match self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && it.moves_later(now_ms))
+        {
             None => admission,
             Some(subscription) => match admission.into_passage() {
                 Err(admission) => *admission,
@@ -249,6 +256,14 @@ impl Engine {
     }
 
     fn commit(&mut self, key: PositionKey, admission: Admission, told: Told) {
+        if let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.is_internal()) {
+            (internal.boundary, internal.failure, internal.attempts, internal.refusals) =
+                (admission.planned().clone(), None, 0, 0);
+            if let Told::Batch(batch, _) = told {
+                self.watermarks = Watermarks::verified(self.watermarks, batch.broker_epoch, batch.last_sequence);
+            }
+            return;
+        }
         let passed = self.subscriptions.get_mut(&key).and_then(|it| it.passed.take());
         let mut all = passed.map_or_else(Vec::new, |passed| passed.told);
         all.push(told);
@@ -415,6 +430,10 @@ impl Engine {
             }
         }
         self.fail(Some(key), failure);
+        // A group has no snapshots to choose instead, and its unsettled records are leased again (§15).
+        if self.subscriptions.get(&key).is_some_and(|it| matches!(it.spec, SubscriptionSpec::Group(_))) {
+            self.accept_gap(key, now_ms);
+        }
         self.tell(Event::StatusChanged);
     }
 }

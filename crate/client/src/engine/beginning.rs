@@ -215,11 +215,16 @@ impl Engine {
             Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
         match judge_cursor_too_old(&request, &too_old.details, &authority) {
             Ok(refusal) => {
-                if matches!(subscription.spec, SubscriptionSpec::Group(_) | SubscriptionSpec::DeadLetters(_)) {
-                    // What a group did before its floor is in no position, so there is nothing to accept.
-                    return too_old.failure;
-                }
-                let failure = Failure::behind_floor(too_old.failure, refusal.floor());
+                let failure = match subscription.spec {
+                    // Their cursor is the group's.
+                    SubscriptionSpec::DeadLetters(_) => return too_old.failure,
+                    // The provider lost receipts that it had signed.
+                    SubscriptionSpec::Group(_) if refusal.floor() < subscription.boundary.deaths().queue_sequence() => {
+                        return too_old.failure
+                    }
+                    SubscriptionSpec::Group(_) => Failure::group_pruned(too_old.failure),
+                    _ => Failure::behind_floor(too_old.failure, refusal.floor()),
+                };
                 subscription.floor = Some(refusal);
                 failure
             }

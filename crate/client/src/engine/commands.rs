@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use remuda_position::{Boundary, PositionKey, StoreError, StoredPosition};
+use remuda_position::history::Opened;
+use remuda_position::{Boundary, PositionKey, StoreError};
 use remuda_session::ApiMisuse;
 use remuda_wire::chain::Purpose;
 use remuda_wire::preimage::signing_key_id;
@@ -49,7 +50,8 @@ impl Engine {
         self.ask_load(key);
     }
 
-    pub(super) fn key_of(&self, spec: &SubscriptionSpec) -> PositionKey {
+    /// The key of a subscription's position.
+    pub fn key_of(&self, spec: &SubscriptionSpec) -> PositionKey {
         spec.key(&self.config.context, &self.config.stream_id)
     }
 
@@ -68,11 +70,13 @@ impl Engine {
     }
 
     /// Takes a loaded position: the subscription opens as soon as there is a session.
-    pub fn handle_loaded(&mut self, key: PositionKey, stored: Option<StoredPosition>, now_ms: u64) {
+    pub fn handle_loaded(&mut self, key: PositionKey, opened: Opened, now_ms: u64) {
         // Only what was asked for, and once: a later answer may be older than what was committed since.
         let Some(subscription) = self.subscriptions.get_mut(&key).filter(|it| it.load == Load::Asked) else { return };
         subscription.load = Load::Done;
-        subscription.boundary = stored.map_or_else(|| Boundary::empty(key), |stored| Boundary::stored(key, stored));
+        subscription.boundary =
+            opened.position.map_or_else(|| Boundary::empty(key), |stored| Boundary::stored(key, stored));
+        subscription.boundary.expect_from(opened.expected_from);
         subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
         self.tell(Event::StatusChanged);
         self.advance_hydrations(now_ms);
@@ -115,6 +119,7 @@ impl Engine {
         if let Some(subscription) = self.subscriptions.remove(&key) {
             self.unfollow(key, subscription.spec, now_ms);
         }
+        self.confirm_appends(now_ms);
         self.tell(Event::StatusChanged);
     }
 
@@ -163,6 +168,7 @@ impl Engine {
 
     /// Closes for good.
     pub fn close(&mut self, now_ms: u64) {
+        self.last_failure = None;
         self.halt(now_ms);
     }
 
@@ -225,6 +231,10 @@ impl Engine {
     pub(super) fn leave(&mut self, key: PositionKey, now_ms: u64) {
         // All are gone here before anything else is judged or opened.
         let left = [self.detach_dead_letters(key, now_ms), self.detach(key)];
+        self.close_at_provider(left, now_ms);
+    }
+
+    pub(super) fn close_at_provider(&mut self, left: impl IntoIterator<Item = Option<Bytes32>>, now_ms: u64) {
         let stream_id = self.config.stream_id;
         let mut is_told = false;
         for subscription_id in left.into_iter().flatten() {

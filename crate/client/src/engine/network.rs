@@ -40,6 +40,22 @@ impl Engine {
         self.handle_channel(now_ms);
     }
 
+    /// Part of a response body arrived.
+    pub fn handle_progress(&mut self, slot: Slot, post: PostId, now_ms: u64) {
+        self.channel.handle_progress(slot, post, now_ms);
+    }
+
+    /// Whether the current request of the poll session may be held open.
+    pub const fn is_polling(&self) -> bool {
+        self.channel.is_polling()
+    }
+
+    /// Another stream needs the connection of the held poll. An append in flight first gets time to be confirmed.
+    pub fn yield_poll(&mut self, now_ms: u64) {
+        let counts = self.outbox.counts();
+        self.channel.give_up_poll(now_ms.saturating_add(if counts.sent + counts.provisional > 0 { 1_000 } else { 0 }));
+    }
+
     /// An exchange failed.
     pub fn handle_transport_error(&mut self, slot: Slot, post: PostId, error: TransportError, now_ms: u64) {
         self.channel.handle_transport_error(slot, post, error, now_ms);
@@ -233,6 +249,7 @@ impl Engine {
                 self.outputs.push_back(Output::ReadChain { view: Some(view.clone()) });
             }
         }
+        self.report_stalls(now_ms);
         self.renew_when_due(now_ms);
         self.resend_decisions(now_ms);
         self.channel.handle_time(now_ms);

@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
-use remuda_position::{DeliveredRecord, PositionKey, StoreError};
+use remuda_position::{DeliveredRecord, PositionKey, StoreError, StreamPoint};
 use remuda_session::{ErrorKind, ProviderError};
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
@@ -14,7 +14,7 @@ use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, ProviderEpoch};
 
-use super::{Engine, Output};
+use super::{Engine, Output, Reread};
 use crate::append_check::check_append;
 use crate::command::{Asker, PendingRequest};
 use crate::event::{Connection, Event};
@@ -34,7 +34,8 @@ impl Engine {
     /// Tells by [`Event::Stale`] what waits for another seal: more can be sealed than before.
     pub fn tell_stale(&mut self) {
         let stale = self.outbox.stale();
-        if !stale.is_empty() {
+        // A pending read may change the active generation.
+        if !stale.is_empty() && self.chain_reread == Reread::No {
             self.tell(Event::Stale(stale));
         }
     }
@@ -171,6 +172,14 @@ impl Engine {
         if self.fenced {
             return false;
         }
+        self.confirm_appends(now_ms);
+        if self
+            .keys
+            .stream()
+            .is_some_and(|stream| stream.encrypted && self.outbox.hold_premature(stream.encryption_generation))
+        {
+            self.read_chain();
+        }
         let (can_send, is_idle, provider_ms) =
             (self.can_send_appends(), self.is_idle(), self.clock.provider_ms(now_ms));
         let Self { outbox, subscriptions, keys, config, .. } = self;
@@ -299,7 +308,17 @@ impl Engine {
         let (broker_epoch, sequence) = (receipt.broker_epoch, receipt.first_sequence);
         let first = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
         if let Some(subscription) = self.subscriptions.get(&key) {
-            let is_verified = |lane_id: &Bytes32| follows(subscription, lane_id);
+            // An append from before this batch may still reach another subscription that started earlier.
+            let is_awaited = |lane_id: &Bytes32, id: FastRecordId| {
+                let at = StreamPoint { broker_epoch: id.broker_epoch, next_sequence: id.sequence };
+                let mut others = self
+                    .subscriptions
+                    .iter()
+                    .filter(|(other, it)| **other != key && it.state != SubscriptionState::Failed);
+                (id.broker_epoch, id.sequence) < (broker_epoch, sequence)
+                    && others.any(|(_, it)| follows(it, lane_id) && it.boundary.point() <= Some(at))
+            };
+            let is_verified = |lane_id: &Bytes32, id| follows(subscription, lane_id) && !is_awaited(lane_id, id);
             self.outbox.passed(first, receipt.last_sequence, is_verified, now_ms);
         }
     }
@@ -315,7 +334,7 @@ impl Engine {
 type Subscriptions = BTreeMap<PositionKey, Subscription>;
 
 /// Whether some subscription verifies this lane of a fast stream: its appends are shown durable, or void.
-fn verifies(subscriptions: &Subscriptions, lane_id: &Bytes32) -> bool {
+pub(super) fn verifies(subscriptions: &Subscriptions, lane_id: &Bytes32) -> bool {
     subscriptions.values().any(|it| it.state != SubscriptionState::Failed && follows(it, lane_id))
 }
 
@@ -342,7 +361,7 @@ fn reconciliation(
 }
 
 /// Whether a subscription verifies every record of a lane of a fast stream.
-fn follows(subscription: &Subscription, lane_id: &Bytes32) -> bool {
+pub(super) fn follows(subscription: &Subscription, lane_id: &Bytes32) -> bool {
     match &subscription.spec {
         SubscriptionSpec::FullStream => true,
         SubscriptionSpec::ScopedProofs(scope) => scope.lanes().contains(lane_id),

@@ -258,6 +258,17 @@ impl MemberKeys {
         if self.wants_after().is_none_or(|after| number <= after) {
             return self.wants_after().is_some();
         }
+        // The provider pruned batches (§15). Its floor may lie inside one, whose remaining envelopes prove nothing.
+        let is_after_gap = self.followed.batch_tail.is_none() && self.followed.after_item > 0 && self.open.is_none();
+        let is_orphan = is_after_gap
+            && self.vouched.wants_after().is_none()
+            && item.header().is_some_and(|it| it.kind == RecordKind::KeyEnvelope);
+        if is_orphan || matches!(item.body, StoredItemBody::Gap(_)) {
+            self.vouched.forget_search();
+            self.open = None;
+            (self.followed.batch_tail, self.followed.members, self.followed.after_item) = (None, List::EMPTY, number);
+            return true;
+        }
         let taken = record_of(item).and_then(|(record, rotation_key)| self.take(number, record, rotation_key));
         match taken {
             Ok(true) => {

@@ -43,6 +43,8 @@ pub(super) struct Entry {
     pub(super) writing_seal: Bytes24,
     /// Whoever appended it took it back: nobody is to see its end.
     pub(super) is_withdrawn: bool,
+    /// The application was told that no checkpoint can confirm it.
+    pub(super) is_unconfirmed: bool,
 }
 
 impl Entry {
@@ -66,6 +68,7 @@ impl Entry {
             saved_seal: nonce,
             writing_seal: nonce,
             is_withdrawn: false,
+            is_unconfirmed: false,
         }
     }
 
@@ -159,15 +162,6 @@ pub(super) fn expired() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
         meaning: "the record expired before it could be sent: it was not appended".into(),
-    }
-}
-
-pub(super) fn unverified_lane() -> Failure {
-    Failure {
-        code: "outbox/unverified".into(),
-        remedy: Remedy::Surface,
-        rule: "CIP-39 §12".into(),
-        meaning: "the record was acknowledged, and no subscription of this client verifies where it would be".into(),
     }
 }
 

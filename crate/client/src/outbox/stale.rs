@@ -42,6 +42,14 @@ impl Outbox {
         self.landed(number).is_some_and(Entry::hold_stale)
     }
 
+    /// Holds the appends that were sealed under a generation after `active`, as by a tab that had not read the chain. True if there were any.
+    pub(crate) fn hold_premature(&mut self, active: u64) -> bool {
+        let is_premature = |entry: &Entry| {
+            entry.state == OutboxState::Queued && !entry.is_stale && entry.request.encryption_generation > active
+        };
+        self.entries.values_mut().filter(|entry| is_premature(entry)).fold(false, |any, entry| entry.hold_stale() | any)
+    }
+
     /// What is to be sealed anew.
     pub(crate) fn stale(&self) -> Vec<(u64, AppendRequest)> {
         let stale = self.entries.iter().filter(|(_, entry)| entry.is_stale);

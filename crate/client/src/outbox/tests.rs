@@ -105,7 +105,7 @@ fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Sent), entry(2, 1, OutboxState::Queued)]);
     assert_eq!(send(&mut outbox, opening, 9_000), [2], "a subscription that is being opened may show it");
     assert_eq!(outbox.wake_at(true, live), Some(7_100));
-    outbox.passed(id(0), 5, |_| true, 6_000);
+    outbox.passed(id(0), 5, |_, _| true, 6_000);
     assert_eq!(outbox.wake_at(true, live), Some(11_100), "while batches come it may be in the next one");
     assert_eq!(send(&mut outbox, live, 11_099), [0; 0]);
     let seen =
@@ -164,7 +164,7 @@ fn evidence_is_believed_over_answers_and_shows_what_was_not_kept() {
     let mut outbox = outbox(vec![provisional(1), provisional(5), provisional(9), entry(10, 1, OutboxState::Sent)]);
     let durable = OutboxState::Durable(DurableAppend { record_id: RecordId::Fast(id(4)), evidence: Bytes32([3; 32]) });
     outbox.shown(10, durable.clone());
-    outbox.passed(id(3), 6, |_| true, 1_000);
+    outbox.passed(id(3), 6, |_, _| true, 1_000);
     outbox.refused(10, &Failure { code: "late".into(), remedy: Remedy::Surface, rule: "".into(), meaning: "".into() });
     let codes: Vec<_> = (outbox.entries.values())
         .map(|entry| match &entry.state {
@@ -201,14 +201,14 @@ fn outcomes_are_kept_for_a_while_and_failures_until_they_are_seen() {
         _ => entry(number, 0, OutboxState::Failed(failure.clone())),
     };
     let mut outbox = outbox((1..=600).map(ended).collect());
-    assert_eq!(outbox.counts().failed, MAX_KEPT_FAILED);
+    assert_eq!(outbox.counts().failed, 300);
     let forgotten = outbox.next_write(1_000).expect("changes").changes;
-    assert_eq!(forgotten.len(), 600 - MAX_KEPT_FAILED - MAX_KEPT_DURABLE);
+    assert_eq!(forgotten.len(), 600 - 300 - MAX_KEPT_DURABLE);
     outbox.not_written(Writer::Settle, |_| 0, 1_000);
     outbox.dismiss(599);
     outbox.dismiss(600);
     let again = outbox.next_write(1_000).expect("changes").changes;
     assert_eq!(again.len(), forgotten.len() + 1, "what was not written is written again, and a failure was dismissed");
     outbox.written(Writer::Settle);
-    assert_eq!((outbox.next_write(1_000), outbox.counts().failed), (None, MAX_KEPT_FAILED - 1));
+    assert_eq!((outbox.next_write(1_000), outbox.counts().failed), (None, 300 - 1));
 }

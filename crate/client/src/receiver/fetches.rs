@@ -35,6 +35,8 @@ pub struct Fetches {
     wanted: BTreeMap<Topic, Wanted>,
     in_flight: BTreeMap<QueryId, InFlight>,
     last_id: u64,
+    /// Whether the last query failed.
+    pub is_failing: bool,
 }
 
 impl Fetches {
@@ -90,6 +92,7 @@ impl Fetches {
             return Ok(QueryPage { prefixes: Vec::new(), has_more: false });
         };
         let page = message.ok_or(StreamRefused::NoStatus).and_then(|message| query.answer(message));
+        self.is_failing = page.is_err();
         for topic in topics {
             let Some(wanted) = self.wanted.get_mut(&topic) else { continue };
             wanted.in_flight = false;

@@ -144,6 +144,11 @@ impl Receiver {
         self.run(now_ms);
     }
 
+    /// Whether the last query failed. A dependency that cannot be asked for is not known to be missing.
+    pub const fn are_queries_failing(&self) -> bool {
+        self.fetches.is_failing
+    }
+
     /// A query's answer; `None` when it failed.
     pub fn handle_page(&mut self, query: QueryId, message: Option<Bytes>, now_ms: u64) {
         match self.fetches.handle_answer(query, message, now_ms) {

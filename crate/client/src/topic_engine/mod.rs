@@ -258,7 +258,9 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     /// # Errors
     /// [`StoreError`]: the database failed. Nothing durable is lost, and the step may be repeated.
     pub async fn step(&mut self, now_ms: u64) -> Result<(), StoreError> {
-        self.work.waits.handle_time(now_ms, self.catch_up.connection() == ConnectionState::Connected);
+        let is_healthy =
+            self.catch_up.connection() == ConnectionState::Connected && !self.receiver.are_queries_failing();
+        self.work.waits.handle_time(now_ms, is_healthy);
         self.receiver.handle_time(now_ms);
         self.drain();
         if now_ms >= self.check_at_ms {

@@ -95,6 +95,7 @@ struct World {
     events: Vec<TopicEvent>,
     now_ms: u64,
     lives: u8,
+    are_queries_down: bool,
     /// Of the engine, over all lives.
     steps: usize,
     faults: VecDeque<u8>,
@@ -118,6 +119,7 @@ impl World {
             engine: TopicEngine::new(Rc::clone(&store), Letters, config(0), 0),
             store,
             calls: VecDeque::new(),
+            are_queries_down: false,
             events: Vec::new(),
             now_ms: 0,
             lives: 0,
@@ -188,6 +190,7 @@ impl World {
 
     fn answer(&mut self, method: Method, message: &[u8]) -> Result<remuda_streaming::Bytes, CallFailure> {
         match method {
+            Method::Query if self.are_queries_down => Err(CallFailure::Unreachable),
             Method::Query => Ok(self.backend.query(message, self.now_ms)),
             Method::QueryNewest => Ok(self.backend.newest(message, self.now_ms)),
             Method::SubscribeStatic => panic!("a stream is no call"),
@@ -339,6 +342,18 @@ fn an_identity_that_a_message_names_is_fetched_and_one_that_never_comes_is_inval
     let opened = world.calls.len();
     world.advance(5_000);
     assert_eq!(world.calls.len(), opened, "and nobody asks for it any more");
+}
+
+#[test]
+fn a_message_is_not_rejected_while_its_identity_cannot_be_queried() {
+    let mut world = World::new(&[1]);
+    world.are_queries_down = true;
+    world.backend.publish(topic(TopicKind::Identity, 9), b"update", 0, 0);
+    world.backend.publish(group(1), &payload(1, b"i\x01 known"), 0, 0);
+    world.advance(60_000);
+    world.are_queries_down = false;
+    world.advance(5_000);
+    assert_eq!(world.of(1), ["i\u{1} known"]);
 }
 
 #[test]

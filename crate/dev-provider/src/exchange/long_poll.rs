@@ -84,7 +84,11 @@ impl Exchange {
             let before = subscription.credit();
             subscription.grant_credit(credit);
             let filled = fill(state, &mut outbox, self);
-            if filled.is_ok() && (outbox.has_frames() || over) {
+            // One request grants credit to one subscription. Holding it would starve the others that have none yet.
+            let starves = before.records == 0
+                && credit.records > 0
+                && state.subscriptions.iter().any(|it| it.credit().records == 0);
+            if filled.is_ok() && (outbox.has_frames() || over || starves) {
                 return Ok(outbox.into_bytes());
             }
             if !outbox.has_frames() {

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use redb::{ReadableTable, WriteTransaction};
+use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::DeliveryStateAction;
 use remuda_wire::Canonical;
 
 use super::rows::{CycleRow, End, Ended, GroupId, Phase};
-use super::{Groups, CYCLES, DEAD_LETTERS};
+use super::{Groups, CYCLES, DEAD_LETTERS, RECEIPTS, UPDATES};
 
 impl Groups {
     /// Prunes what was committed before `before_ms` and is pinned by no group: expiries, floors, anchors and deletions
@@ -23,6 +24,9 @@ impl Groups {
             for (group, config) in Self::live_in(transaction)? {
                 let is_pinning = now <= config.retention_pin_until_ms;
                 pins.extend(self.pins_in(transaction, &group, (!is_pinning).then_some(before_ms))?);
+                if !is_pinning {
+                    self.prune_updates_in(transaction, &group, before_ms)?;
+                }
             }
             self.log.prune_in(transaction, before_ms, |sequence| pins.contains(&sequence))
         })?;
@@ -30,6 +34,34 @@ impl Groups {
             self.log.signal.raise();
         }
         Ok(pruned)
+    }
+
+    /// Prunes a group's old updates. The first answers a repeated creation and the last is the anchor, so both stay.
+    fn prune_updates_in(&self, transaction: &WriteTransaction, group: &GroupId, before_ms: u64) -> anyhow::Result<()> {
+        let Some(row) = Self::row_in(transaction, group)? else { return Ok(()) };
+        // A reader that restarts at the anchor could not learn how a dead letter died.
+        if row.updates < 3 || self.dead_letter(group, 0)?.is_some() {
+            return Ok(());
+        }
+        let (name, mut updates) = (group.bytes(), transaction.open_table(UPDATES)?);
+        let mut expired = Vec::new();
+        for update in updates.range((&name, 1)..(&name, row.updates.saturating_sub(1)))? {
+            let (key, update) = update?;
+            let receipt = match ServerMessage::from_bytes(update.value())? {
+                ServerMessage::GroupState(update) => update.receipt,
+                ServerMessage::DeliveryState(update) => update.receipt,
+                _ => anyhow::bail!("a group's update has no receipt"),
+            };
+            if receipt.committed_at_ms >= before_ms {
+                break;
+            }
+            expired.push((key.value().1, receipt.previous_group_receipt));
+        }
+        for (index, cursor) in expired {
+            updates.remove((&name, index))?;
+            transaction.open_table(RECEIPTS)?.remove((&name, &cursor.0))?;
+        }
+        Ok(())
     }
 
     /// The records that a group still needs. Those committed before `expiring_before` are over for it.

@@ -1,6 +1,6 @@
 //! What a consumer says of its lease, and bringing back what is over (§11.2, §13.1).
 
-use redb::WriteTransaction;
+use redb::{ReadableTable, WriteTransaction};
 use remuda_verify::group_config::mutable_part;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{DeliveryLeaseRef, DeliveryStateAction, DeliveryStateUpdate};
@@ -196,6 +196,9 @@ impl Groups {
 }
 
 fn repeated(transaction: &WriteTransaction, group: &GroupId, index: u64) -> Decided {
+    if transaction.open_table(super::UPDATES)?.get((&group.bytes(), index))?.is_none() {
+        return Ok(Err(stale()));
+    }
     match Groups::update_in(transaction, group, index)? {
         ServerMessage::DeliveryState(update) => Ok(Ok(update)),
         _ => anyhow::bail!("update {index} is of no record"),

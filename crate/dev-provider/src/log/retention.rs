@@ -8,7 +8,9 @@
 use std::collections::BTreeMap;
 
 use redb::{ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
+use remuda_wire::key_batch::KeyRotationBatch;
 use remuda_wire::preimage::stream_receipt_genesis;
+use remuda_wire::record::RecordKind;
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature, Signed};
@@ -68,6 +70,29 @@ impl Log {
         }
         self.put_state_in(transaction, &state)?;
         Ok(true)
+    }
+
+    /// Prunes the whole generations of a key stream that no record of `main` since `before_ms`, and no pinned one, is sealed under.
+    pub(crate) fn prune_key_batches(&self, main: &Self, before_ms: u64) -> anyhow::Result<bool> {
+        self.store.write(|transaction| {
+            let oldest_ms = main.committed_at_in(transaction, main.state_in(transaction)?.first_retained)?;
+            let before_ms = oldest_ms.unwrap_or(u64::MAX).min(before_ms);
+            let mut batches = Vec::new();
+            for row in transaction.open_table(LOG)?.range((self.of.number(), 0)..=(self.of.number(), u64::MAX))? {
+                let (key, row) = row?;
+                let record = LogRecord::from_bytes(row.value())?;
+                if record.receipt.committed_at_ms >= before_ms {
+                    break;
+                }
+                if record.header.kind == RecordKind::KeyBatchHeader {
+                    batches.push((key.value().1, KeyRotationBatch::from_bytes(&record.payload)?.encryption_generation));
+                }
+            }
+            // A batch is for the active generation or the next, so the one before the newest may still have been active.
+            let needed = batches.iter().map(|(_, generation)| generation.saturating_sub(1)).max();
+            let floor = batches.iter().find(|(_, generation)| Some(*generation) >= needed).map_or(0, |batch| batch.0);
+            self.prune_in(transaction, before_ms, |sequence| sequence >= floor)
+        })
     }
 
     fn anchor(&self, floor: u64, tail: Bytes32, lane: Option<(Bytes32, Bytes32)>) -> StandardRetentionAnchor {

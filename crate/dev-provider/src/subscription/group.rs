@@ -90,6 +90,11 @@ impl Group {
             if let Some(update) = self.groups.update(&self.group, cursor)? {
                 return owed(update, Then::Update);
             }
+            // Ends the connection. The next subscription is refused with the signed anchor.
+            anyhow::ensure!(
+                !self.groups.is_pruned(&self.group, cursor)?,
+                "a session fell behind a group's retention floor"
+            );
             match &mut self.reads {
                 Reads::Leases => {
                     let consumer = Consumer {

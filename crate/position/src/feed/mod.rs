@@ -6,6 +6,7 @@
 //! What an item or a cursor is, only its source knows: here both are bytes. A cursor moves only with its items, and only from
 //! the cursor that it was planned from, so of two writers of one source one is refused and nothing is there twice.
 
+pub mod prune;
 #[cfg(feature = "suite")]
 pub mod suite;
 
@@ -122,5 +123,9 @@ async fn cursor_row(store: &impl TopicStore, source: SourceKey) -> Result<Option
 fn parse(row: Option<&[u8]>) -> Result<Standing, StoreError> {
     let Some(row) = row else { return Ok(Standing::default()) };
     let (number, cursor) = row.split_first_chunk::<NUMBER_BYTES>().ok_or(StoreError::Corrupt)?;
+    // The first byte is the version of the source's cursor and items. The other seven are the number.
+    if number[0] != 0 {
+        return Err(StoreError::NewerVersion);
+    }
     Ok(Standing { last_item: u64::from_be_bytes(*number), cursor: Some(cursor.into()) })
 }

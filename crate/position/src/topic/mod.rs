@@ -33,6 +33,7 @@ pub mod obligation;
 pub mod place;
 pub mod processing;
 pub mod processor;
+pub mod prune;
 pub mod reader;
 pub mod receipt;
 pub(crate) mod row;

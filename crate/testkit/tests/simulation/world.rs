@@ -243,6 +243,7 @@ impl World {
             renews_grant: self.renews_grant,
             void_appends: self.void_appends,
             stale_appends: self.stale_appends,
+            confirms_appends: false,
             transports: Some(self.transports),
         };
         Engine::new(config).expect("a grant for this stream")
@@ -452,7 +453,11 @@ impl World {
             Input::Grant(grant) => engine.handle_grant(grant.map(|grant| *grant), now_ms),
             Input::Load(key) => {
                 let stored = now(self.store.load(key)).expect("a store in memory");
-                engine.handle_loaded(key, stored, now_ms);
+                engine.handle_loaded(
+                    key,
+                    remuda_position::history::Opened { position: stored, expected_from: None },
+                    now_ms,
+                );
             }
             Input::Apply(admission) => {
                 self.apply(client, *admission);

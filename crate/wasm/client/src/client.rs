@@ -6,15 +6,15 @@ use std::rc::Rc;
 
 use js_sys::{Array, Function, Uint8Array};
 use remuda_client::{
-    CommandId, Decision, EngineConfig, Event, Failure, GroupId, GroupNews, Keyring, StalePolicy, SubscriptionSpec,
-    TailKey, VoidPolicy,
+    CommandId, Decision, EngineConfig, Event, Failure, GroupId, GroupNews, Keyring, StalePolicy, TailKey, VoidPolicy,
 };
 use remuda_position::outbox::OutboxKey;
-use remuda_position::{AdmissionBudget, Boundary, PositionKey, Store, StoredRow};
+use remuda_position::{history, AdmissionBudget, Boundary, Fence, PositionKey, Store};
 use remuda_session::CreditTarget;
+use remuda_wasm_js::source::{dialable, plain};
 use remuda_web::chain_nodes::ChainNodes;
 use remuda_web::clock::random_bytes;
-use remuda_web::dial::PlainLoopback;
+use remuda_web::dial::Transport;
 use remuda_web::driver::{channel, Addresses, Command, Commands, Driver, Inputs};
 
 use remuda_web::store::AnyStore;
@@ -26,7 +26,7 @@ use remuda_wire::request::{
     AppendRequest, CloseLaneRequest, CreateGroupRequest, CreateLaneRequest, DeleteGroupRequest, ListLanesRequest,
     RedriveRequest, RequestBody, UpdateGroupRequest,
 };
-use remuda_wire::{Bytes24, Bytes32, Canonical};
+use remuda_wire::{Bytes24, Bytes32};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
@@ -69,7 +69,7 @@ pub(crate) struct Inner {
 
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Client(Rc<Inner>);
+pub struct Client(pub(crate) Rc<Inner>);
 
 #[wasm_bindgen]
 impl Client {
@@ -78,18 +78,28 @@ impl Client {
     /// # Errors
     /// Throws by code: `misuse/argument`, a `decode/…` of context or grant, a `store/…`.
     pub async fn open(options: JsValue) -> Result<Client, JsValue> {
-        let context: SigningContext =
-            object(&hex::decode(text(&options, "context")?).map_err(|_| bad_argument("`context` is hexadecimal"))?)?;
+        let context: SigningContext = object(
+            &hex::decode(options::unprefixed(&text(&options, "context")?))
+                .map_err(|_| bad_argument("`context` is hexadecimal"))?,
+        )?;
         let stream_id = digest(&text(&options, "streamId")?, "streamId")?;
         let grant: StreamGrant = object(&bytes(&options, "grant")?)?;
-        let plain = if flag(&options, "allowLoopback") { PlainLoopback::Allow } else { PlainLoopback::Refuse };
-        let nodes = ChainNodes::new(texts(&options, "nodes")?, optional_count(&options, "quorum")?)
+        let nodes =
+            texts(&options, "nodes")?.into_iter().map(|node| dialable(node, "node", Transport::LongPoll, &options));
+        let nodes = ChainNodes::new(nodes.collect::<Result<_, _>>()?, optional_count(&options, "quorum")?)
             .ok_or_else(|| bad_argument("`quorum` is more than half of the nodes, and not more than all"))?;
-        let addresses = Addresses::new(nodes, texts(&options, "endpoints")?, plain)
-            .map_err(|refused| bad_argument(&refused.to_string()))?;
+        let addresses = Addresses::new(nodes, texts(&options, "endpoints")?, plain(&options))
+            .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?;
         let store = match text(&options, "storage")?.as_str() {
             "durable" => {
-                let opened = IdbStore::open(&text(&options, "database")?).await;
+                let opened = IdbStore::open_stream(
+                    &text(&options, "database")?,
+                    &text(&options, "user")?,
+                    &context,
+                    stream_id,
+                    flag(&options, "mayAdopt"),
+                )
+                .await;
                 AnyStore::durable(opened.map_err(|error| store_error(&error))?)
             }
             "memory" => AnyStore::in_memory(),
@@ -102,7 +112,7 @@ impl Client {
             keyring.get_or_insert_default();
         }
         let (commands, inputs) = channel();
-        let client = Self(Rc::new(Inner {
+        Ok(Self(Rc::new(Inner {
             store: Rc::new(store),
             context,
             stream_id,
@@ -120,9 +130,7 @@ impl Client {
             next_command: Cell::new(0),
             tails: RefCell::default(),
             recordings: RefCell::default(),
-        }));
-        client.restore_keys().await?;
-        Ok(client)
+        })))
     }
 
     /// Takes the data keys that were kept, by this database's owner or by another life of this tab.
@@ -137,11 +145,19 @@ impl Client {
         }
     }
 
+    /// Fences off the stream's previous leader. Returns the fence for [`Client::run`].
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn claim(&self) -> Result<u64, JsValue> {
+        self.0.store.take_fence().await.map(|fence| fence.0).map_err(|error| store_error(&error))
+    }
+
     /// Drives the network until [`Client::close`]. Once per client.
     ///
     /// # Errors
-    /// Throws `misuse/already-started`; a `store/…` when the database gives no ownership.
-    pub async fn run(&self) -> Result<(), JsValue> {
+    /// Throws `misuse/already-started`.
+    pub async fn run(&self, fence: u64) -> Result<(), JsValue> {
         let inner = Rc::clone(&self.0);
         let started = || thrown(&Failure::from(remuda_session::ApiMisuse::AlreadyStarted));
         let inputs = inner.inputs.borrow_mut().take().ok_or_else(started)?;
@@ -152,7 +168,7 @@ impl Client {
             inner.commands.clone(),
             inputs,
         );
-        let fence = inner.store.take_fence().await.map_err(|error| store_error(&error))?;
+        let fence = Fence(fence);
         Members::run(&inner, fence);
         let configure = |transports| EngineConfig {
             context: inner.context.clone(),
@@ -165,10 +181,23 @@ impl Client {
             renews_grant: inner.holder.renew_grant.is_some(),
             void_appends: inner.void_appends,
             stale_appends: inner.stale_appends,
+            confirms_appends: true,
             transports,
         };
         let ran = driver.run(configure, |engine, event| inner.observe(engine, event)).await;
         ran.map_err(|error| thrown(&Failure::from(error)))
+    }
+
+    /// The key that [`Client::subscribe`] returns, without subscribing.
+    ///
+    /// # Errors
+    /// As [`Client::subscribe`].
+    pub fn key(&self, spec: &JsValue) -> Result<String, JsValue> {
+        let (context, stream_id) = (&self.0.context, &self.0.stream_id);
+        Ok(match asked_for(spec)? {
+            AskedFor::Subscription(spec) => spec.key(context, stream_id).0.to_string(),
+            AskedFor::Tail(scope) => TailKey::derive(context, stream_id, &scope).0.to_string(),
+        })
     }
 
     /// Subscribes and returns the key of its position, or begins a tail and returns its key. The owner opens it once connected.
@@ -229,16 +258,10 @@ impl Client {
     pub async fn read(&self, key: String, after_item: u64, max_bytes: u32) -> Result<Array, JsValue> {
         let key = PositionKey(digest(&key, "key")?);
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
-        let rows = self.0.store.rows_after(key, after_item, max_bytes).await.map_err(|error| store_error(&error))?;
-        let items = Array::new();
+        let items =
+            history::read(&*self.0.store, key, after_item, max_bytes).await.map_err(|error| store_error(&error))?;
         let keyring = self.0.keyring.as_ref().map(RefCell::borrow);
-        for row in rows {
-            let row = StoredRow::from_bytes(&row).map_err(|_| store_error(&remuda_position::StoreError::Corrupt))?;
-            for (number, item) in row.numbered().filter(|(number, _)| *number > after_item) {
-                items.push(&to_js::item(number, &item, keyring.as_deref()));
-            }
-        }
-        Ok(items)
+        Ok(items.iter().map(|(number, item)| to_js::item(*number, item, keyring.as_deref())).collect())
     }
 
     /// The durable boundary of a position; null before there is one.
@@ -446,10 +469,6 @@ impl Client {
 }
 
 impl Client {
-    pub(crate) fn key_of(&self, spec: &SubscriptionSpec) -> PositionKey {
-        spec.key(&self.0.context, &self.0.stream_id)
-    }
-
     pub(crate) fn send(&self, command: Command) {
         self.0.commands.send(command);
     }
@@ -468,7 +487,7 @@ impl Inner {
         wasm_bindgen_futures::JsFuture::from(ended).await
     }
 
-    fn outbox_key(&self) -> OutboxKey {
+    pub(crate) fn outbox_key(&self) -> OutboxKey {
         OutboxKey::derive(&self.context, &self.stream_id)
     }
 
@@ -483,7 +502,8 @@ impl Inner {
     fn reseal(&self, number: u64, append: &AppendRequest) {
         let (Some(keyring), Ok(nonce)) = (&self.keyring, random_bytes()) else { return };
         let sealed = keyring.borrow().reseal(append, Bytes24(nonce));
-        if !sealed.as_ref().is_err_and(Failure::is_no_key) {
+        let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();
+        if !(awaits_key && sealed.as_ref().is_err_and(Failure::is_no_key)) {
             self.commands.send(Command::Resealed(number, Box::new(sealed)));
         }
     }
@@ -561,7 +581,7 @@ impl Inner {
                 self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
             }
             Event::Stale(appends) => appends.iter().for_each(|(number, append)| self.reseal(*number, append)),
-            Event::Append(_) | Event::Failure { .. } | Event::TailFailed { .. } => {}
+            Event::Append(_) | Event::Unconfirmed(_) | Event::Failure { .. } | Event::TailFailed { .. } => {}
         }
         if let Some(event) = to_js::event(event) {
             self.tell(&event);

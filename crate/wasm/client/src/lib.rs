@@ -8,6 +8,7 @@ mod options;
 mod publication;
 mod secret;
 mod snapshots;
+mod storage;
 mod to_js;
 
 pub use client::Client;

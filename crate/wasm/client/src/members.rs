@@ -106,7 +106,8 @@ impl Members {
             inner.addresses.clone(),
             members.commands.clone(),
             inputs,
-        );
+        )
+        .for_key_stream();
         members.commands.send(Command::Subscribe(EVERYTHING));
         let members = Rc::clone(members);
         let inner = Rc::clone(inner);
@@ -123,6 +124,7 @@ impl Members {
                 // Nothing is appended to a key stream.
                 void_appends: VoidPolicy::default(),
                 stale_appends: StalePolicy::default(),
+                confirms_appends: false,
                 transports,
             };
             let observe = |engine: &Engine, event: &Event| members.observe(&inner, engine, event);
@@ -138,6 +140,12 @@ impl Members {
             Event::StatusChanged => self.uploads.connected(engine.connection()),
             Event::Settled { id, outcome } => self.uploads.settled(*id, outcome.clone()),
             Event::Segment { .. } => Self::follow(inner),
+            // A provider retains the batches of every generation that can still be read, so the pruned ones are not needed.
+            Event::Failure { key: Some(key), .. }
+                if engine.subscriptions().get(key).is_some_and(|it| it.floor().is_some()) =>
+            {
+                self.commands.send(Command::AcceptGap(*key));
+            }
             Event::Failure { key, failure } => {
                 inner.tell(&to_js::failure(*key, failure));
                 if failure.code.starts_with("store/") {

@@ -36,7 +36,7 @@ pub fn keyring(keys: &JsValue) -> Result<Option<Keyring>, JsValue> {
     let wrong = || bad_argument("`dataKeys` is a list of { generation: bigint, key: Uint8Array }");
     let mut keyring = Keyring::default();
     for entry in keys.dyn_ref::<Array>().ok_or_else(wrong)?.iter() {
-        let generation = u64::try_from(member(&entry, "generation")).map_err(|_| wrong())?;
+        let generation = unsigned(&entry, "generation")?;
         let key: Uint8Array = member(&entry, "key").dyn_into().map_err(|_| wrong())?;
         let key = data_key(&key)?;
         keyring.insert(generation, key).map_err(|failure| thrown(&failure))?;
@@ -89,10 +89,7 @@ pub fn append(record: &JsValue) -> Result<Append, JsValue> {
             None => Bytes32(random()?),
         },
         client_created_at_ms: unsigned(record, "createdAtMs")?,
-        expires_at_ms: match member(record, "expiresAtMs") {
-            value if value.is_undefined() || value.is_null() => 0,
-            value => u64::try_from(value).map_err(|_| bad_argument("`expiresAtMs` is a bigint"))?,
-        },
+        expires_at_ms: optional(record, "expiresAtMs").map_or(Ok(0), |_| unsigned(record, "expiresAtMs"))?,
         payload: Bytes::new(bytes(record, "payload")?).map_err(|error| bad_argument(&error.to_string()))?,
     })
 }

@@ -30,10 +30,8 @@ impl Client {
         let AskedFor::Subscription(spec) = asked_for(&spec)? else {
             return Err(bad_argument("a tail has no position to begin"));
         };
-        let key = self.key_of(&spec);
         let generation = snapshot_generation(&generation)?;
-        self.send(Command::Subscribe(spec));
-        self.settled(|id| Command::Hydrate(id, key, Box::new(generation))).await
+        self.settled(|id| Command::Hydrate(id, spec, Box::new(generation))).await
     }
 
     /// Composes manifests of a replica that holds the items of a position through `last_item`, bound to the receipt there:

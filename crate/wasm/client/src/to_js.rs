@@ -223,6 +223,7 @@ fn lanes(spec: &SubscriptionSpec) -> JsValue {
 fn subscription(key: PositionKey, subscription: &Subscription) -> JsValue {
     let state = match subscription.state() {
         SubscriptionState::Opening => "opening",
+        SubscriptionState::Live if subscription.is_stalled() => "stalled",
         SubscriptionState::Live => "live",
         SubscriptionState::Due { attempt: 0, .. } => "opening",
         SubscriptionState::Due { .. } => "re-entering",
@@ -287,11 +288,17 @@ pub fn status(engine: &Engine, storage: &str) -> JsValue {
         Connection::Waiting { retry_at_ms } => ("waiting", Some(date_ms(*retry_at_ms)), None),
         Connection::Closed => ("closed", None, None),
     };
-    let subscriptions: Array = engine.subscriptions().iter().map(|(key, one)| subscription(*key, one)).collect();
+    let subscriptions: Array = engine
+        .subscriptions()
+        .iter()
+        .filter(|(_, one)| !one.is_internal())
+        .map(|(key, one)| subscription(*key, one))
+        .collect();
     Builder::new()
         .with("connection", connection)
         .with_value("retryAtMs", &retry_at_ms.map_or(JsValue::NULL, time_ms))
         .with_value("transport", &transport.map_or(JsValue::NULL, JsValue::from_str))
+        .with("halted", &engine.halted_by().map(|failure| failure_object(failure, date_ms(now_ms()))))
         .with("storage", storage)
         .with_value("subscriptions", &subscriptions)
         .with_value("outbox", &outbox_counts(engine.outbox()))
@@ -358,6 +365,13 @@ pub fn event(event: &Event) -> Option<JsValue> {
             update.client_message_id,
             &update.state,
         ),
+        Event::Unconfirmed(update) => append_members(
+            Builder::new().with("type", "append"),
+            update.number,
+            update.client_message_id,
+            &update.state,
+        )
+        .with_value("failure", &failure_object(&Failure::unverified_append(), date_ms(now_ms()))),
         Event::Failure { key, failure } => return Some(self::failure(*key, failure)),
     };
     Some(object.build())

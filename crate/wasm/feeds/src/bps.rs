@@ -12,12 +12,14 @@ use remuda_bps::stored::{index_from_bytes, source_name, Side};
 use remuda_bps::subscriber::SubscriberConfig;
 use remuda_bps::Cohort;
 use remuda_client::Failure;
+use remuda_position::feed::prune::remove;
 use remuda_position::feed::SourceKey;
 use remuda_position::StoreError;
 use remuda_session::ApiMisuse;
 use remuda_wasm_js::object::{Builder, ToJs};
 use remuda_wasm_js::options::{address, bytes, digest, function, optional, optional_text, text, unsigned};
-use remuda_wasm_js::source::{failure_event, plain, store, tell};
+use remuda_wasm_js::source::{dialable, failure_event, plain, store, tell};
+use remuda_wasm_js::storage::undated_retention;
 use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::random_bytes;
 use remuda_web::feeds::publisher::{
@@ -33,7 +35,7 @@ use wasm_bindgen_futures::JsFuture;
 
 use crate::bps_to_js::{self, status_event};
 use crate::chunk::local_signer;
-use crate::source::{durable, read, stored_event};
+use crate::source::{durable, prune, read, stored_event, usage};
 
 /// `{ topic, owner }` in hexadecimal.
 pub fn cohort(options: &JsValue) -> Result<Cohort, JsValue> {
@@ -49,7 +51,10 @@ fn transport(options: &JsValue) -> Result<Transport, JsValue> {
 }
 
 fn broker_address(options: &JsValue) -> Result<BrokerAddress, JsValue> {
-    Ok(BrokerAddress { endpoint: text(options, "endpoint")?, plain: plain(options) })
+    Ok(BrokerAddress {
+        endpoint: dialable(text(options, "endpoint")?, "endpoint", remuda_session::Transport::WebSocket, options)?,
+        plain: plain(options),
+    })
 }
 
 fn already_started() -> JsValue {
@@ -142,6 +147,30 @@ impl Subscriber {
     /// Throws a `store/…`.
     pub async fn standing(&self) -> Result<JsValue, JsValue> {
         standing(&self.store, self.source).await
+    }
+
+    /// Deletes the oldest items and returns their count.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    pub async fn prune(&self, limits: JsValue) -> Result<usize, JsValue> {
+        prune(&self.store, self.source, undated_retention(&limits)?, |_| None).await
+    }
+
+    /// Deletes its items and its position. It must not be running.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn remove(&self) -> Result<(), JsValue> {
+        remove(&*self.store, self.source).await.map_err(|error| store_error(&error))
+    }
+
+    /// The stored `{ items, bytes }`.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn usage(&self) -> Result<JsValue, JsValue> {
+        usage(&self.store, self.source).await
     }
 
     /// Closes for good; [`Subscriber::run`] resolves.

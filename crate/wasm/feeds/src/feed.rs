@@ -5,15 +5,17 @@ use std::rc::Rc;
 
 use js_sys::{Array, Function};
 use remuda_client::Failure;
+use remuda_position::feed::prune::remove;
 use remuda_position::feed::SourceKey;
 use remuda_position::StoreError;
-use remuda_session::ApiMisuse;
+use remuda_session::{ApiMisuse, Transport};
 use remuda_wasm_js::object::{Builder, ToJs};
 use remuda_wasm_js::options::{function, optional_text, text};
-use remuda_wasm_js::source::{plain, store, tell};
+use remuda_wasm_js::source::{dialable, plain, store, tell};
+use remuda_wasm_js::storage::retention;
 use remuda_wasm_js::thrown::{store_error, thrown};
 use remuda_watchtower::feed::FeedConfig;
-use remuda_watchtower::stored::{source_name, Standing};
+use remuda_watchtower::stored::{source_name, Standing, StoredItem};
 use remuda_web::feeds::source_key;
 use remuda_web::feeds::watchtower::{FeedCommand, FeedCommands, FeedDriver, FeedEvent, FeedOptions, FeedStatus};
 use remuda_web::OrderedStore;
@@ -22,7 +24,7 @@ use wasm_bindgen::JsValue;
 
 use crate::feed_options::{choice, config, content_key};
 use crate::feed_to_js;
-use crate::source::{durable, read};
+use crate::source::{durable, prune, read, usage};
 
 /// One feed. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
@@ -44,7 +46,7 @@ impl Feed {
     pub async fn open(options: JsValue) -> Result<Feed, JsValue> {
         let (config, filter) = config(&options)?;
         let feed_options = FeedOptions {
-            endpoint: text(&options, "endpoint")?,
+            endpoint: dialable(text(&options, "endpoint")?, "endpoint", Transport::LongPoll, &options)?,
             plain: plain(&options),
             when_too_old: optional_text(&options, "whenTooOld")?.as_deref().map(choice).transpose()?,
         };
@@ -105,6 +107,34 @@ impl Feed {
             .with("lastItem", &durable.last_item)
             .with_value("lastSequence", &standing.map(|standing| standing.cursor.last_sequence).to_js())
             .build())
+    }
+
+    /// Deletes the oldest items and returns their count.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    pub async fn prune(&self, limits: JsValue) -> Result<usize, JsValue> {
+        prune(&self.store, self.source, retention(&limits)?, |row| match StoredItem::from_bytes(row) {
+            Ok(StoredItem::Message { message, .. }) => Some(message.timestamp_unix_ms),
+            _ => None,
+        })
+        .await
+    }
+
+    /// Deletes its items and its position. It must not be running.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn remove(&self) -> Result<(), JsValue> {
+        remove(&*self.store, self.source).await.map_err(|error| store_error(&error))
+    }
+
+    /// The stored `{ items, bytes }`.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn usage(&self) -> Result<JsValue, JsValue> {
+        usage(&self.store, self.source).await
     }
 
     /// Takes the content key of an epoch.

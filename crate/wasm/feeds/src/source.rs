@@ -1,9 +1,12 @@
 //! What every source shares: its items, its standing, the event of new ones.
 
 use js_sys::Array;
+use remuda_position::feed::prune::{self, CreatedAt};
 use remuda_position::feed::{items_after, standing, SourceKey, Standing};
+use remuda_position::retention::Retention;
 use remuda_position::StoreError;
 use remuda_wasm_js::object::Builder;
+use remuda_wasm_js::storage;
 use remuda_wasm_js::thrown::store_error;
 use remuda_web::OrderedStore;
 use wasm_bindgen::JsValue;
@@ -30,4 +33,19 @@ pub async fn durable(store: &OrderedStore, source: SourceKey) -> Result<Standing
 /// New items are durable.
 pub fn stored_event(last_item: u64) -> JsValue {
     Builder::new().with("type", "stored").with("lastItem", &last_item).build()
+}
+
+/// Deletes the oldest items and returns their count.
+pub async fn prune(
+    store: &OrderedStore,
+    source: SourceKey,
+    limits: Retention,
+    created_at: CreatedAt,
+) -> Result<usize, JsValue> {
+    prune::prune(store, source, limits, created_at).await.map_err(|error| store_error(&error))
+}
+
+/// `{ items, bytes }`.
+pub async fn usage(store: &OrderedStore, source: SourceKey) -> Result<JsValue, JsValue> {
+    Ok(storage::usage(prune::usage(store, source).await.map_err(|error| store_error(&error))?).build())
 }

@@ -3,4 +3,5 @@
 pub mod object;
 pub mod options;
 pub mod source;
+pub mod storage;
 pub mod thrown;

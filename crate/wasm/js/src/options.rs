@@ -13,7 +13,7 @@ pub fn member(options: &JsValue, name: &str) -> JsValue {
 
 /// A text member.
 pub fn text(options: &JsValue, name: &str) -> Result<String, JsValue> {
-    member(options, name).as_string().ok_or_else(|| bad_argument(&format!("`{name}` is a string")))
+    member(options, name).as_string().ok_or_else(|| bad_argument(&format!("`{name}` must be a string")))
 }
 
 /// A text member that may be absent.
@@ -28,7 +28,7 @@ pub fn optional_text(options: &JsValue, name: &str) -> Result<Option<String>, Js
 
 /// A list of texts.
 pub fn texts(options: &JsValue, name: &str) -> Result<Vec<String>, JsValue> {
-    let wrong = || bad_argument(&format!("`{name}` is a list of strings"));
+    let wrong = || bad_argument(&format!("`{name}` must be a list of strings"));
     let list: Array = member(options, name).dyn_into().map_err(|_| wrong())?;
     list.iter().map(|text| text.as_string().ok_or_else(wrong)).collect()
 }
@@ -40,21 +40,26 @@ pub fn flag(options: &JsValue, name: &str) -> bool {
 
 /// A function member.
 pub fn function(options: &JsValue, name: &str) -> Result<Function, JsValue> {
-    member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` is a function")))
+    member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a function")))
 }
 
 /// A `Uint8Array` member.
 pub fn bytes(options: &JsValue, name: &str) -> Result<Vec<u8>, JsValue> {
     let array: Uint8Array =
-        member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` is a Uint8Array")))?;
+        member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a Uint8Array")))?;
     Ok(array.to_vec())
+}
+
+/// Hexadecimal digits without their optional `0x`.
+pub fn unprefixed(hexadecimal: &str) -> &str {
+    hexadecimal.strip_prefix("0x").or_else(|| hexadecimal.strip_prefix("0X")).unwrap_or(hexadecimal)
 }
 
 /// A digest in hexadecimal.
 pub fn digest(hexadecimal: &str, name: &str) -> Result<Bytes32, JsValue> {
     let mut digest = Bytes32::ZERO;
-    hex::decode_to_slice(hexadecimal, &mut digest.0)
-        .map_err(|_| bad_argument(&format!("`{name}` is 64 hexadecimal characters")))?;
+    hex::decode_to_slice(unprefixed(hexadecimal), &mut digest.0)
+        .map_err(|_| bad_argument(&format!("`{name}` must be 64 hexadecimal characters")))?;
     Ok(digest)
 }
 
@@ -63,14 +68,17 @@ pub fn optional(options: &JsValue, name: &str) -> Option<JsValue> {
     Some(member(options, name)).filter(|value| !value.is_undefined() && !value.is_null())
 }
 
-/// A `bigint` member within 64 bits.
+/// A member within 64 bits: a `bigint`, or a safe integer.
 pub fn unsigned(options: &JsValue, name: &str) -> Result<u64, JsValue> {
-    u64::try_from(member(options, name)).map_err(|_| bad_argument(&format!("`{name}` is a bigint of 64 bits")))
+    let value = member(options, name);
+    whole(&value)
+        .or_else(|| u64::try_from(value).ok())
+        .ok_or_else(|| bad_argument(&format!("`{name}` must be a whole number or bigint from 0 to 2^64 - 1")))
 }
 
 /// A number member, whole and not negative.
 pub fn count<T: TryFrom<u64>>(options: &JsValue, name: &str) -> Result<T, JsValue> {
-    let wrong = || bad_argument(&format!("`{name}` is a whole number, zero or more"));
+    let wrong = || bad_argument(&format!("`{name}` must be a whole number, zero or more"));
     whole(&member(options, name)).and_then(|number| T::try_from(number).ok()).ok_or_else(wrong)
 }
 
@@ -83,14 +91,14 @@ fn whole(value: &JsValue) -> Option<u64> {
 
 /// Bytes of a fixed length.
 pub fn fixed<const N: usize>(bytes: &[u8], name: &str) -> Result<[u8; N], JsValue> {
-    bytes.try_into().map_err(|_| bad_argument(&format!("`{name}` has {N} bytes")))
+    bytes.try_into().map_err(|_| bad_argument(&format!("`{name}` must have {N} bytes")))
 }
 
 /// An address in hexadecimal.
 pub fn address(hexadecimal: &str, name: &str) -> Result<Address, JsValue> {
     let mut address = Address::ZERO;
-    hex::decode_to_slice(hexadecimal, &mut address.0)
-        .map_err(|_| bad_argument(&format!("`{name}` is 40 hexadecimal characters")))?;
+    hex::decode_to_slice(unprefixed(hexadecimal), &mut address.0)
+        .map_err(|_| bad_argument(&format!("`{name}` must be 40 hexadecimal characters")))?;
     Ok(address)
 }
 

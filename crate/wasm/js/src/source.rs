@@ -6,12 +6,12 @@ use js_sys::Function;
 use remuda_client::Failure;
 use remuda_position::topic::memory::MemoryTopicStore;
 use remuda_web::clock::now_ms;
-use remuda_web::dial::PlainLoopback;
+use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
 use remuda_web::{IdbStore, OrderedStore};
 use wasm_bindgen::JsValue;
 
 use crate::object::Builder;
-use crate::options::{flag, text};
+use crate::options::{flag, optional_text, text};
 use crate::thrown::{bad_argument, failure_object, store_error};
 
 /// Opens the store that the options name.
@@ -19,7 +19,11 @@ pub async fn store(options: &JsValue) -> Result<Rc<OrderedStore>, JsValue> {
     let store = match text(options, "storage")?.as_str() {
         "durable" => {
             let database = text(options, "database")?;
-            OrderedStore::Idb(IdbStore::open(&database).await.map_err(|error| store_error(&error))?)
+            OrderedStore::Idb(
+                IdbStore::open_sources(&database, optional_text(options, "user")?.as_deref())
+                    .await
+                    .map_err(|error| store_error(&error))?,
+            )
         }
         "memory" => OrderedStore::Memory(MemoryTopicStore::default()),
         _ => return Err(bad_argument("`storage` is \"durable\" or \"memory\"")),
@@ -34,6 +38,20 @@ pub fn plain(options: &JsValue) -> PlainLoopback {
     } else {
         PlainLoopback::Refuse
     }
+}
+
+/// Checks the URL of the option `name` now, because a URL that may not be dialled would be retried for ever.
+pub fn dialable(uri: String, name: &str, transport: Transport, options: &JsValue) -> Result<String, JsValue> {
+    match Endpoint::admit(&uri, transport, plain(options)) {
+        Ok(_) => Ok(uri),
+        Err(refused) => Err(bad_argument(&format!("`{name}` cannot be used: {refused}"))),
+    }
+}
+
+/// Reports a network change, after which silent connections are reopened.
+#[wasm_bindgen::prelude::wasm_bindgen(js_name = networkChanged)]
+pub fn network_changed() {
+    remuda_web::network::changed();
 }
 
 /// Tells an observer. One that throws is its own fault: the source goes on.

@@ -12,11 +12,13 @@ use remuda_position::topic::interest::{follow, interests, unfollow};
 use remuda_position::topic::message::found;
 use remuda_position::topic::processing::{install_created_group, rejections};
 use remuda_position::topic::processor::{Applied, RejectionReason};
+use remuda_position::topic::prune;
 use remuda_session::ApiMisuse;
 use remuda_streaming::Topic;
 use remuda_wasm_js::object::{number, Builder};
 use remuda_wasm_js::options::{bytes, function, optional, optional_text, text, unsigned};
 use remuda_wasm_js::source::{plain, store, tell};
+use remuda_wasm_js::storage::{undated_retention, usage};
 use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::random_bytes;
 use remuda_web::topics::backend::Backend;
@@ -219,6 +221,22 @@ impl Topics {
                 .build()
         };
         Ok(rejected.into_iter().map(convert).collect())
+    }
+
+    /// Deletes the oldest messages and returns their count.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    pub async fn prune(&self, limits: JsValue) -> Result<usize, JsValue> {
+        prune::prune(&self.store, undated_retention(&limits)?).await.map_err(|error| store_error(&error))
+    }
+
+    /// The stored messages: `{ items, bytes }`.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn usage(&self) -> Result<JsValue, JsValue> {
+        Ok(usage(prune::usage(&self.store).await.map_err(|error| store_error(&error))?).build())
     }
 
     /// Closes for good; [`Topics::run`] resolves.

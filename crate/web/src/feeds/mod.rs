@@ -20,16 +20,11 @@ use futures_util::StreamExt;
 use remuda_position::feed::SourceKey;
 use remuda_wire::preimage::keccak256;
 
-use crate::clock::{random_bytes, sleep_until};
+use crate::clock::{jitter as random, sleep_until};
 
 /// Names a source by all that decides which items it has.
 pub fn source_key(name: &[u8]) -> SourceKey {
     SourceKey(keccak256(&[b"remuda-source:".as_slice(), name].concat()))
-}
-
-/// 64 bits for the jitter of delays; zero where the browser has none.
-fn random() -> u64 {
-    random_bytes().map_or(0, u64::from_be_bytes)
 }
 
 /// The inputs of a driver, and the way to give it more, also before it runs.

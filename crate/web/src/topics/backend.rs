@@ -10,10 +10,9 @@ use remuda_streaming::bound::MAX_MESSAGE_BYTES;
 use remuda_streaming::grpc_web::{request_body, GrpcWebBody, CONTENT_TYPE};
 use remuda_streaming::method::Method;
 use remuda_streaming::{Bytes, GrpcCode, StreamRefused};
-use web_sys::RequestInit;
 
 use crate::dial::{Endpoint, PlainLoopback};
-use crate::fetch::{post_init, HttpFault, OpenAnswer};
+use crate::fetch::{HttpFault, OpenAnswer, Upload};
 
 /// Headers of an answer that are read: gRPC's own, and what its body is.
 const READ_HEADERS: [&str; 3] = ["content-type", "grpc-status", "grpc-message"];
@@ -47,7 +46,7 @@ pub enum StreamPart {
 }
 
 impl Backend {
-    fn request(&self, method: Method, message: &[u8]) -> Result<(Endpoint, RequestInit), HttpFault> {
+    fn request(&self, method: Method, message: &[u8]) -> Result<(Endpoint, Upload), HttpFault> {
         let uri = format!("{}{}", self.endpoint.trim_end_matches('/'), method.path());
         let other = |words: String| HttpFault::Other(words);
         let endpoint =
@@ -59,7 +58,7 @@ impl Backend {
             ("x-app-version", self.app_version.as_deref()),
         ];
         let headers = headers.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        Ok((endpoint, post_init(CONTENT_TYPE, headers, &body)?))
+        Ok((endpoint, Upload::new(CONTENT_TYPE, headers, &body)?))
     }
 
     /// Whether it may be dialled at all.
@@ -76,7 +75,7 @@ impl Backend {
     /// [`CallFailure`].
     pub async fn call(&self, method: Method, message: &[u8]) -> Result<Bytes, CallFailure> {
         let (endpoint, init) = self.request(method, message).map_err(|_| CallFailure::Unreachable)?;
-        let answer = OpenAnswer::to(&endpoint, &init, CALL_TIMEOUT_MS, None).await;
+        let answer = send(&endpoint, init, CALL_TIMEOUT_MS).await;
         let mut answer = answer.map_err(|_| CallFailure::Unreachable)?;
         let headers = read_headers(&answer);
         let headers = headers.iter().map(|(name, value)| (*name, value.as_str()));
@@ -104,7 +103,7 @@ impl Backend {
             match at {
                 At::Request(backend, method, message) => {
                     let answer = match backend.request(method, &message) {
-                        Ok((endpoint, init)) => OpenAnswer::to(&endpoint, &init, STREAM_TIMEOUT_MS, None).await,
+                        Ok((endpoint, init)) => send(&endpoint, init, STREAM_TIMEOUT_MS).await,
                         Err(fault) => Err(fault),
                     };
                     Some(match answer {
@@ -122,6 +121,17 @@ impl Backend {
             }
         })
     }
+}
+
+/// A successful response that is not gRPC at all comes from a proxy or a captive portal.
+async fn send(endpoint: &Endpoint, upload: Upload, timeout_ms: u64) -> Result<OpenAnswer, HttpFault> {
+    let answer = OpenAnswer::to(endpoint, Some(upload), timeout_ms).await?;
+    let is_grpc =
+        answer.header("content-type").is_some_and(|it| it.to_ascii_lowercase().starts_with("application/grpc"));
+    if answer.status() == 200 && !is_grpc {
+        return Err(HttpFault::Page { status: 200 });
+    }
+    Ok(answer)
 }
 
 fn read_headers(answer: &OpenAnswer) -> Vec<(&'static str, String)> {

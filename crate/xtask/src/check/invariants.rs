@@ -37,7 +37,7 @@ const RULES: [Rule; 7] = [
     },
     Rule {
         word: "subtle.verify",
-        place: Place::Only(&["pkg/src/holder-key.ts"]),
+        place: Place::Only(&["pkg/src/keys/holder-key.ts"]),
         why: "browsers accept signatures that strict verification refuses: they judge none but a holder key's own",
     },
     Rule { word: "web_sys", place: BROWSER, why: "only web and wasm know the browser" },
@@ -116,8 +116,8 @@ mod tests {
     #[test]
     fn only_the_holder_key_is_tried_by_the_platform() {
         let call = "await crypto.subtle.verify(\"Ed25519\", key, signature, digest)";
-        assert_eq!(misplaced("pkg/src/holder-key.ts", call, false), Vec::<String>::new());
-        assert_eq!(misplaced("pkg/src/remuda.ts", call, false).len(), 1);
+        assert_eq!(misplaced("pkg/src/keys/holder-key.ts", call, false), Vec::<String>::new());
+        assert_eq!(misplaced("pkg/src/cbqs/remuda.ts", call, false).len(), 1);
         assert_eq!(misplaced("crate/verify/src/signature.rs", "key.verify_strict(message)", true).len(), 1);
     }
 }

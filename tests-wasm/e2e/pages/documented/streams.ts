@@ -174,7 +174,13 @@ export const streams = {
   },
 
   async storage(reader: Reader) {
-    reader.supply({ remuda: await reader.connect() });
+    const remuda = await reader.connect();
+    const subscription = remuda.subscribe({ lanes: [reader.lane], verification: "scoped-proofs" });
+    reader.supply({ remuda, subscription });
+    await (await remuda.append({ lane: reader.lane, payload: utf8("counted") })).durable;
+    await reader.runs("docs-storage-2");
+    const { usage } = await reader.runs<"usage">("docs-storage-3");
+    if (usage.outbox.items !== 1) throw new Error(JSON.stringify(usage));
     const { kept } = await reader.runs<"kept">("docs-storage-1");
     if (!/^(persisted|refused)$/.test(kept)) throw new Error(kept);
   },

@@ -1,0 +1,100 @@
+//! Confirming appends to lanes that the application does not subscribe to.
+//!
+//! Only a checkpoint proves a fast append durable, and only a subscription receives checkpoints. The engine therefore
+//! opens internal subscriptions. They verify like any other, but store nothing and appear in no status.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use remuda_position::{Boundary, PositionKey};
+use remuda_session::Transport;
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::grant::Verb;
+use remuda_wire::scope::{LaneScope, LaneSet};
+use remuda_wire::{bound, Bytes32};
+
+use super::outbox::{follows, verifies};
+use super::Engine;
+use crate::event::{Connection, Event};
+use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
+
+/// Internal subscriptions at a time. They count against the provider's limit per session.
+const MAX_INTERNAL: usize = 4;
+/// How long one stays open for the next append.
+const LINGER_MS: u64 = 30_000;
+
+impl Engine {
+    /// Opens and closes internal subscriptions, and holds back the lanes whose checkpoint could still be missed.
+    pub(super) fn confirm_appends(&mut self, now_ms: u64) {
+        let is_fast = self.stream().is_some_and(|stream| stream.delivery_class == DeliveryClass::Fast);
+        if !self.config.confirms_appends || !is_fast || !self.in_session {
+            return;
+        }
+        let lanes = self.outbox.open_lanes();
+        let unfollowed: Vec<_> = lanes.keys().copied().filter(|lane| self.needs_subscription(lane)).collect();
+        let is_full = self.subscriptions.values().filter(|it| it.is_internal()).count() >= MAX_INTERNAL;
+        // Long-poll grants credit to one subscription per poll, so an idle one would delay a new one.
+        let makes_room = !unfollowed.is_empty()
+            && (is_full || self.connection == Connection::Open { transport: Transport::LongPoll });
+        let mut unused = Vec::new();
+        for (key, subscription) in self.subscriptions.iter_mut().filter(|(_, it)| it.is_internal()) {
+            // A failed one expires too, so that a later append tries again.
+            if subscription.state != SubscriptionState::Failed && lanes.keys().any(|lane| follows(subscription, lane)) {
+                subscription.expires_at_ms = Some(now_ms.saturating_add(LINGER_MS));
+            } else if subscription.expires_at_ms <= Some(now_ms) || makes_room {
+                unused.push(*key);
+            }
+        }
+        if !is_full {
+            let resumes = unfollowed.iter().any(|lane| lanes.get(lane) == Some(&true));
+            self.subscribe_internally(unfollowed, resumes, now_ms);
+        }
+        self.outbox.held_lanes = lanes.keys().copied().filter(|lane| self.could_miss(lane)).collect();
+        let is_lost = |lane: &Bytes32| !verifies(&self.subscriptions, lane) && !self.needs_subscription(lane);
+        let lost: BTreeSet<_> = lanes.into_keys().filter(is_lost).collect();
+        for update in self.outbox.take_unconfirmed(&lost) {
+            self.tell(Event::Unconfirmed(update));
+        }
+        if !unused.is_empty() {
+            let ids: Vec<_> = unused.iter().map(|key| self.detach(*key)).collect();
+            self.subscriptions.retain(|key, _| !unused.contains(key));
+            self.close_at_provider(ids, now_ms);
+            self.handle_channel(now_ms);
+        }
+    }
+
+    /// Whether nothing follows the lane although the grant allows it.
+    fn needs_subscription(&self, lane: &Bytes32) -> bool {
+        let grant = &self.config.grant;
+        let is_tried = self.subscriptions.values().any(|it| it.is_internal() && follows(it, lane));
+        grant.verbs.contains(Verb::Consume)
+            && grant.lane_scope.contains(lane)
+            && !is_tried
+            && !verifies(&self.subscriptions, lane)
+    }
+
+    /// Whether a record appended now could precede the start of every subscription to its lane.
+    fn could_miss(&self, lane: &Bytes32) -> bool {
+        let following =
+            || self.subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane));
+        let is_covered = following().any(|it| it.state == SubscriptionState::Live || it.boundary.cursor().is_some());
+        // A subscription that the provider refuses must not block appends.
+        self.needs_subscription(lane) || !is_covered && following().any(|it| it.failure.is_none())
+    }
+
+    /// With `resumes`, it starts at the stored position of its lanes, because some appends were already sent.
+    fn subscribe_internally(&mut self, mut lanes: Vec<Bytes32>, resumes: bool, now_ms: u64) {
+        lanes.truncate(bound::MAX_PROOF_LANES_PER_SUBSCRIPTION);
+        let scope = match lanes[..] {
+            [lane] => Some(LaneScope::Exact(lane)),
+            _ => LaneSet::new(lanes).ok().flatten().map(LaneScope::Set),
+        };
+        let Some(Ok(spec)) = scope.map(SubscriptionSpec::scoped) else { return };
+        let key = PositionKey(self.fresh_id());
+        let mut subscription = Subscription::new(spec, Boundary::empty(key));
+        subscription.expires_at_ms = Some(now_ms.saturating_add(LINGER_MS));
+        subscription.load = if resumes { Load::Needed } else { Load::Done };
+        subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        self.subscriptions.insert(key, subscription);
+    }
+}

@@ -1,0 +1,79 @@
+//! Pruning, removal, usage and sign-out.
+
+use js_sys::Array;
+use remuda_position::retention::Usage;
+use remuda_position::{history, PositionKey, Store, StoreError};
+use remuda_wasm_js::storage::{retention, usage};
+use remuda_web::IdbStore;
+use remuda_wire::Canonical;
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::JsValue;
+
+use crate::client::Client;
+use crate::object::{Builder, ToJs};
+use crate::options::digest;
+use crate::thrown::store_error;
+
+#[wasm_bindgen]
+impl Client {
+    /// Deletes the oldest items of a subscription and returns their count.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    pub async fn prune(&self, key: String, limits: JsValue) -> Result<u64, JsValue> {
+        let pruned = history::prune(&*self.0.store, PositionKey(digest(&key, "key")?), retention(&limits)?).await;
+        pruned.map_err(|error| store_error(&error))
+    }
+
+    /// Deletes the items and the position of a subscription that is not open.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    pub async fn remove(&self, key: String) -> Result<(), JsValue> {
+        history::remove(&*self.0.store, PositionKey(digest(&key, "key")?)).await.map_err(|error| store_error(&error))
+    }
+
+    /// `{ subscriptions: { key, lanes, items, bytes }[], outbox: { items, bytes } }`.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn usage(&self) -> Result<JsValue, JsValue> {
+        let subscriptions = Array::new();
+        for (coverage, used) in history::usage(&*self.0.store).await.map_err(|error| store_error(&error))? {
+            let lanes = coverage.scope.lanes().map(|lanes| lanes.iter().map(ToJs::to_js).collect::<Array>().into());
+            let lanes = lanes.unwrap_or_else(|| JsValue::from_str("all"));
+            subscriptions.push(&usage(used).with("key", &coverage.position).with_value("lanes", &lanes).build());
+        }
+        let outbox = self.outbox_usage().await.map_err(|error| store_error(&error))?;
+        Ok(Builder::new()
+            .with_value("subscriptions", &subscriptions)
+            .with_value("outbox", &usage(outbox).build())
+            .build())
+    }
+
+    /// Deletes a user's data. Returns the ids of the streams that the user had adopted from database version 2.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = removeUser)]
+    pub async fn remove_user(database: String, user: String) -> Result<Vec<String>, JsValue> {
+        let adopted = IdbStore::remove_user(&database, &user).await.map_err(|error| store_error(&error))?;
+        Ok(adopted.iter().map(ToString::to_string).collect())
+    }
+
+    /// Whether this user adopted the stream's data from database version 2.
+    #[wasm_bindgen(getter, js_name = isAdopted)]
+    pub fn is_adopted(&self) -> bool {
+        self.0.store.is_adopted()
+    }
+
+    async fn outbox_usage(&self) -> Result<Usage, StoreError> {
+        let (mut used, mut after) = (Usage::default(), 0);
+        loop {
+            let page = self.0.store.outbox_after(self.0.outbox_key(), after, 1 << 20).await?;
+            let Some(last) = page.last() else { return Ok(used) };
+            after = last.number;
+            page.iter().for_each(|entry| used.add(1, entry.to_bytes().len()));
+        }
+    }
+}

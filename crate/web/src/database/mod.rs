@@ -1,0 +1,12 @@
+//! IndexedDB, through the `idb` crate. `pkg/docs/storage.md` describes the format.
+
+mod history;
+mod object_store;
+mod ordered;
+mod ranges;
+mod schema;
+mod store;
+mod transaction;
+mod users;
+
+pub use store::IdbStore;

@@ -1,0 +1,243 @@
+//! The store in IndexedDB: positions, rows and outboxes that survive the tab, written in strict transactions.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+
+use remuda_position::history::{share, Coverage, HistoryStore, HistoryTransaction};
+use remuda_position::outbox::{OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD};
+use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, WriteSet};
+use remuda_wire::codec::{Canonical, VersionOne};
+use remuda_wire::request::AppendRequest;
+use remuda_wire::{object, Bytes32};
+use web_sys::IdbDatabase;
+
+use super::history::IdbHistory;
+use super::object_store::ObjectStore;
+use super::schema::{self, numbered_key, META, OUTBOX, POSITIONS, ROWS};
+use super::transaction::{Mode, Transaction};
+use crate::event::Listener;
+
+/// A connection to one database.
+///
+/// When another connection deletes or upgrades the database, or the browser closes it, the connection is closed at once
+/// after what is in flight, and every later call is [`StoreError::Evicted`]. It does not reopen by itself: what was
+/// durable may be gone, so the caller has to open anew and read its position again.
+///
+/// Its futures must be polled in the microtask that their event wakes, as `wasm_bindgen_futures` does: later the
+/// transaction has ended by itself, and the call is [`StoreError::Aborted`]. Dropping one aborts its transaction.
+pub struct IdbStore {
+    database: IdbDatabase,
+    closed: Rc<Cell<bool>>,
+    /// Starts every key of this handle's user.
+    pub(super) prefix: Rc<[u8]>,
+    /// The hash of chain and stream. It names the fence and the catalog.
+    pub(super) stream: Bytes32,
+    pub(super) catalog: RefCell<Rc<[Coverage]>>,
+    /// A key and value of [`META`] that did not fit into the quota yet.
+    pub(super) pending_adoption: Option<(Vec<u8>, Vec<u8>)>,
+    _listeners: [Listener; 2],
+}
+
+impl IdbStore {
+    /// Opens the database `name` of this origin, making it where there is none.
+    ///
+    /// # Errors
+    /// [`StoreError::Unavailable`] without IndexedDB, [`StoreError::Blocked`] while another connection holds an older
+    /// version, [`StoreError::NewerVersion`], [`StoreError::Quota`], [`StoreError::Aborted`].
+    pub async fn open(name: &str) -> Result<Self, StoreError> {
+        let database = IdbDatabase::from(schema::open(name).await?);
+        let closed = Rc::new(Cell::new(false));
+        let (giving_way, gone, connection) = (Rc::clone(&closed), Rc::clone(&closed), database.clone());
+        let listeners = [
+            Listener::new(&database, "versionchange", move |_| {
+                giving_way.set(true);
+                connection.close();
+            }),
+            Listener::new(&database, "close", move |_| gone.set(true)),
+        ];
+        Ok(Self {
+            database,
+            closed,
+            prefix: Rc::default(),
+            stream: Bytes32::ZERO,
+            catalog: RefCell::default(),
+            pending_adoption: None,
+            _listeners: listeners,
+        })
+    }
+
+    /// Deletes the database `name` and all that it holds. Open connections of this library give way.
+    ///
+    /// # Errors
+    /// [`StoreError::Unavailable`] without IndexedDB; [`StoreError::Blocked`] when a connection stays open: the deletion
+    /// still happens when that closes.
+    pub async fn delete(name: &str) -> Result<(), StoreError> {
+        schema::delete(name).await
+    }
+
+    /// Whether the connection is gone: the database was deleted, upgraded or closed under us.
+    pub fn is_evicted(&self) -> bool {
+        self.closed.get()
+    }
+
+    /// Opens a transaction.
+    ///
+    /// # Errors
+    /// As [`Transaction::open`]; [`StoreError::Evicted`] once the connection is gone.
+    pub(super) fn begin(&self, stores: &[&str], mode: Mode) -> Result<Transaction, StoreError> {
+        if self.closed.get() {
+            return Err(StoreError::Evicted);
+        }
+        Transaction::open(&self.database, stores, mode, Rc::clone(&self.prefix))
+    }
+
+    /// An abort without a cause of its own is an eviction where the connection has gone with it.
+    pub(super) fn explain(&self, fault: StoreError) -> StoreError {
+        if fault == StoreError::Aborted && self.closed.get() {
+            StoreError::Evicted
+        } else {
+            fault
+        }
+    }
+
+    async fn raise_fence(&self) -> Result<Fence, StoreError> {
+        let transaction = self.begin(&[META], Mode::WriteStrict)?;
+        let meta = transaction.store(META)?;
+        let raised = stored_fence(&meta, &self.stream).await?.checked_add(1).ok_or(StoreError::Corrupt)?;
+        meta.put(&self.stream.0, &StoredFence { version: VersionOne, generation: raised }.to_bytes())?;
+        if let Some((key, value)) = &self.pending_adoption {
+            if meta.get(key).await?.is_some_and(|stored| stored != *value) {
+                return Err(StoreError::Fenced);
+            }
+            meta.put(key, value)?;
+        }
+        transaction.complete().await?;
+        Ok(Fence(raised))
+    }
+
+    /// Leaving before `complete` aborts: a refused write has written nothing.
+    async fn write(&self, write: &WriteSet) -> Result<(), StoreError> {
+        // Who enqueues waits for no commit that has nothing to say of appends.
+        let stores: &[&str] =
+            if write.outbox.is_some() { &[META, POSITIONS, ROWS, OUTBOX] } else { &[META, POSITIONS, ROWS] };
+        let history = IdbHistory { transaction: self.begin(stores, Mode::WriteStrict)?, stream: self.stream };
+        if stored_fence(&history.transaction.store(META)?, &self.stream).await? != write.fence.0 {
+            return Err(StoreError::Fenced);
+        }
+        if history.position(write.key).await?.map(|position| position.revision()) != write.expected {
+            return Err(StoreError::Conflict);
+        }
+        if let Some(changes) = &write.outbox {
+            change_outbox(&history.transaction.store(OUTBOX)?, changes).await?;
+        }
+        let catalog = Rc::clone(&self.catalog.borrow());
+        let rows = share(&history, &catalog, write.key, &write.rows).await?;
+        // From here to `complete` nothing is awaited: all are asked for, or none is kept.
+        rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
+        history.put_position(write.key, &write.position)?;
+        history.complete().await
+    }
+
+    async fn add_to_outbox(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
+        let transaction = self.begin(&[OUTBOX], Mode::WriteStrict)?;
+        let outbox = transaction.store(OUTBOX)?;
+        let mut head = stored_head(&outbox, key).await?;
+        let entry = head.enqueue(request)?;
+        outbox.put(&numbered_key(&key.0, entry.number), &entry.to_bytes())?;
+        outbox.put(&numbered_key(&key.0, HEAD), &head.to_bytes())?;
+        transaction.complete().await?;
+        Ok(entry.number)
+    }
+
+    async fn read_outbox(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
+        let transaction = self.begin(&[OUTBOX], Mode::Read)?;
+        let outbox = transaction.store(OUTBOX)?;
+        let (first, last) = (numbered_key(&key.0, after.saturating_add(1)), numbered_key(&key.0, u64::MAX));
+        let rows = outbox.page(&first, &last, usize::MAX, max_bytes).await?;
+        rows.iter().map(|(_, row)| OutboxEntry::from_bytes(row).map_err(|_| StoreError::Corrupt)).collect()
+    }
+
+    async fn write_outbox(&self, write: &OutboxWrite) -> Result<(), StoreError> {
+        let transaction = self.begin(&[META, OUTBOX], Mode::WriteStrict)?;
+        let (meta, outbox) = (transaction.store(META)?, transaction.store(OUTBOX)?);
+        if stored_fence(&meta, &self.stream).await? != write.fence.0 {
+            return Err(StoreError::Fenced);
+        }
+        change_outbox(&outbox, &write.changes).await?;
+        transaction.complete().await
+    }
+}
+
+impl Drop for IdbStore {
+    /// Closes the connection after what is in flight, so that it blocks no upgrade or deletion.
+    fn drop(&mut self) {
+        self.database.close();
+    }
+}
+
+impl Store for IdbStore {
+    async fn take_fence(&self) -> Result<Fence, StoreError> {
+        self.raise_fence().await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
+        self.history(false)?.position(key).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
+        self.write(write).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn rows_after(
+        &self,
+        key: PositionKey,
+        after_item: u64,
+        max_bytes: usize,
+    ) -> Result<Vec<Vec<u8>>, StoreError> {
+        self.history(false)?.rows(key, after_item, max_bytes).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
+        self.add_to_outbox(key, request).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
+        self.read_outbox(key, after, max_bytes).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {
+        self.write_outbox(write).await.map_err(|fault| self.explain(fault))
+    }
+}
+
+object! {
+    /// The generation of a stream's owner.
+    pub struct StoredFence {
+        version: VersionOne,
+        generation: u64,
+    }
+}
+
+/// Zero where nobody has owned the stream yet.
+async fn stored_fence(meta: &ObjectStore, stream: &Bytes32) -> Result<u64, StoreError> {
+    let Some(bytes) = meta.get(&stream.0).await? else { return Ok(0) };
+    StoredFence::from_bytes(&bytes).map(|fence| fence.generation).map_err(|_| StoreError::Corrupt)
+}
+
+async fn stored_head(outbox: &ObjectStore, key: OutboxKey) -> Result<OutboxHead, StoreError> {
+    OutboxHead::stored(outbox.get(&numbered_key(&key.0, HEAD)).await?.as_deref())
+}
+
+/// A change that fails half-way leaves the transaction without `complete`, and nothing of it is kept.
+async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<(), StoreError> {
+    let mut head = stored_head(outbox, changes.key).await?;
+    for change in &changes.changes {
+        let key = numbered_key(&changes.key.0, change.number());
+        match head.change(outbox.get(&key).await?.as_deref(), change)? {
+            RowChange::Keep => {}
+            RowChange::Put(row) => outbox.put(&key, &row)?,
+            RowChange::Delete => outbox.delete(&key)?,
+        }
+    }
+    outbox.put(&numbered_key(&changes.key.0, HEAD), &head.to_bytes())
+}

@@ -1,0 +1,177 @@
+//! Separating the users of one database. Every key of a user starts with that user's prefix.
+//!
+//! Versions 1 and 2 had no users and no prefixes. Their data is not copied, so the upgrade needs no free space.
+//! The first user who opens a stream adopts its unprefixed data. Unprefixed topics, feeds and broadcasts belong to the default user.
+
+use remuda_position::feed::prune::{cursor_keys, has_no_items};
+use remuda_position::history::{stream_of, HistoryTransaction};
+use remuda_position::outbox::OutboxKey;
+use remuda_position::{PositionKey, StoreError};
+use remuda_wire::codec::VersionOne;
+use remuda_wire::context::SigningContext;
+use remuda_wire::preimage::{keccak256, key_stream_id};
+use remuda_wire::{object, Bytes32, Canonical};
+
+use super::history::IdbHistory;
+use super::schema::{CATALOG, META, ORDERED, OUTBOX, POSITIONS, ROWS};
+use super::transaction::Mode;
+use super::IdbStore;
+
+const DEFAULT_USER: &str = "default";
+/// Starts every prefix. No table of [`ORDERED`] starts with this byte.
+const PREFIXED: u8 = 0xff;
+const ADOPTION: &[u8] = b"adoption";
+/// Sorts after every key.
+const END: [u8; 128] = [u8::MAX; 128];
+
+object! {
+    /// The owner of a stream's unprefixed data.
+    pub struct Adoption {
+        version: VersionOne,
+        /// The hash of the user's name; zero after that user signed out.
+        user: Bytes32,
+        /// The hash of chain and stream, which is also the outbox key.
+        stream: Bytes32,
+        stream_id: Bytes32,
+    }
+}
+
+fn user_hash(user: &str) -> Bytes32 {
+    keccak256(&[b"remuda/user/v1", user.as_bytes()].concat())
+}
+
+fn prefix(user: &str) -> Vec<u8> {
+    [&[PREFIXED], &user_hash(user).0[..16]].concat()
+}
+
+impl IdbStore {
+    /// Opens one user's data of one stream, with a fence of its own. `may_adopt` is false for a user who cannot have written older data.
+    ///
+    /// # Errors
+    /// As [`IdbStore::open`].
+    pub async fn open_stream(
+        name: &str,
+        user: &str,
+        context: &SigningContext,
+        stream_id: Bytes32,
+        may_adopt: bool,
+    ) -> Result<Self, StoreError> {
+        let mut store = Self::open(name).await?;
+        store.stream = OutboxKey::derive(context, &stream_id).0;
+        if !store
+            .adopt(Adoption { version: VersionOne, user: user_hash(user), stream: store.stream, stream_id }, may_adopt)
+            .await?
+        {
+            store.prefix = prefix(user).into();
+        }
+        Ok(store)
+    }
+
+    /// Opens one user's topics, feeds and broadcasts.
+    ///
+    /// # Errors
+    /// As [`IdbStore::open`].
+    pub async fn open_sources(name: &str, user: Option<&str>) -> Result<Self, StoreError> {
+        let mut store = Self::open(name).await?;
+        if let Some(user) = user.filter(|user| *user != DEFAULT_USER) {
+            store.prefix = prefix(user).into();
+        }
+        Ok(store)
+    }
+
+    /// Whether this handle uses the keys of versions 1 and 2.
+    pub fn is_unprefixed(&self) -> bool {
+        self.prefix.is_empty()
+    }
+
+    /// Whether the stream's unprefixed data is this user's.
+    async fn adopt(&mut self, adoption: Adoption, may_adopt: bool) -> Result<bool, StoreError> {
+        let transaction = self.begin(&[META], Mode::WriteStrict)?;
+        let meta = transaction.store(META)?;
+        // Every client of versions 1 and 2 wrote this key when it started.
+        if !meta.has_name("fence").await? {
+            return Ok(false);
+        }
+        let (key, value) = ([ADOPTION, &adoption.stream.0].concat(), adoption.to_bytes());
+        if let Some(stored) = meta.get(&key).await? {
+            return Ok(stored == value);
+        }
+        if !may_adopt {
+            return Ok(false);
+        }
+        let written = async {
+            meta.put(&key, &value)?;
+            transaction.complete().await
+        };
+        match written.await {
+            // A full database must stay readable. The adoption is then written with the fence.
+            Err(StoreError::Quota) => self.pending_adoption = Some((key, value)),
+            other => other?,
+        }
+        Ok(true)
+    }
+
+    /// Deletes all data of a user in one transaction. Returns the streams whose unprefixed data was among it.
+    ///
+    /// # Errors
+    /// [`StoreError`]: nothing was deleted.
+    pub async fn remove_user(name: &str, user: &str) -> Result<Vec<Bytes32>, StoreError> {
+        const ALL: [&str; 6] = [META, POSITIONS, ROWS, OUTBOX, ORDERED, CATALOG];
+        let store = Self::open(name).await?;
+        let mut history = IdbHistory { transaction: store.begin(&ALL, Mode::WriteStrict)?, stream: Bytes32::ZERO };
+        ALL.into_iter().try_for_each(|name| history.delete_prefix(name, &prefix(user)))?;
+        if user == DEFAULT_USER {
+            history.delete_unprefixed_sources().await?;
+        }
+        let meta = history.transaction.store(META)?;
+        let mut adopted = Vec::new();
+        for (key, value) in meta.page(ADOPTION, &[ADOPTION, &END].concat(), usize::MAX, usize::MAX).await? {
+            let adoption = Adoption::from_bytes(&value).map_err(|_| StoreError::Corrupt)?;
+            if adoption.user == user_hash(user) {
+                history.stream = adoption.stream;
+                history.delete_unprefixed_stream(adoption.stream_id).await?;
+                adopted.push(adoption.stream_id);
+                meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
+            }
+        }
+        history.complete().await?;
+        Ok(adopted)
+    }
+}
+
+impl IdbHistory {
+    fn delete_prefix(&self, store: &str, prefix: &[u8]) -> Result<(), StoreError> {
+        self.transaction.store(store)?.delete_range(prefix, &[prefix, &END].concat())
+    }
+
+    async fn delete_unprefixed_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
+        let mut doomed: Vec<_> = self.catalog().await?.iter().map(|coverage| coverage.key()).collect();
+        let keys = self.transaction.store(POSITIONS)?.keys(&[0], &END, usize::MAX).await?;
+        // Only unprefixed keys are exactly 32 bytes long.
+        for key in keys.into_iter().filter_map(|key| Some(PositionKey(Bytes32(key.try_into().ok()?)))) {
+            if stream_of(self, key).await?.is_some_and(|id| id == stream_id || id == key_stream_id(&stream_id)) {
+                doomed.push(key);
+            }
+        }
+        for key in doomed {
+            self.delete_rows(key, u64::MAX)?;
+            self.delete_position(key)?;
+        }
+        [OUTBOX, META].into_iter().try_for_each(|store| self.delete_prefix(store, &self.stream.0))
+    }
+
+    /// Spares the cursors without items. A BPS publisher that lost its next index would sign one index twice.
+    async fn delete_unprefixed_sources(&self) -> Result<(), StoreError> {
+        let ordered = self.transaction.store(ORDERED)?;
+        let [first, last] = cursor_keys();
+        let mut from = vec![0];
+        for (key, row) in ordered.page(first.as_bytes(), last.as_bytes(), usize::MAX, usize::MAX).await? {
+            if has_no_items(&row) {
+                // No row's key lies between a cursor's key and that key without its last byte.
+                ordered.delete_range(&from, key.split_last().map_or(&key, |(_, before)| before))?;
+                from = [key.as_slice(), &[0]].concat();
+            }
+        }
+        ordered.delete_range(&from, &[PREFIXED])
+    }
+}

@@ -1,0 +1,76 @@
+//! What all connections of this thread share: silence detection after a network change, and `Retry-After`.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::{Rc, Weak};
+
+use crate::clock::{date_ms, jitter, milliseconds, now_ms, Timer};
+use crate::dial::Endpoint;
+
+/// A connection that stays silent this long after a network change is half-open.
+const SILENCE_AFTER_CHANGE_MS: u64 = 6_000;
+/// A longer `Retry-After` is shortened to this, so that one bad header cannot disable a page.
+const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
+
+thread_local! {
+    static WATCHDOGS: RefCell<Vec<Weak<Watchdog>>> = RefCell::default();
+    static RETRY_AT_MS: RefCell<BTreeMap<String, u64>> = RefCell::default();
+}
+
+/// Reports a network change. Every open request and socket must now receive something soon, or it times out.
+pub fn changed() {
+    WATCHDOGS.with_borrow(|all| {
+        for watchdog in all.iter().filter_map(Weak::upgrade) {
+            watchdog.after_change.borrow_mut().get_or_insert_with(|| watchdog.timer(SILENCE_AFTER_CHANGE_MS));
+        }
+    });
+}
+
+/// Ends one connection when it stays silent.
+pub(crate) struct Watchdog {
+    expire: Rc<dyn Fn()>,
+    idle: RefCell<Option<Timer>>,
+    after_change: RefCell<Option<Timer>>,
+}
+
+impl Watchdog {
+    /// Calls `expire` unless it is reset within `timeout_ms`.
+    pub fn start(timeout_ms: u64, expire: Rc<dyn Fn()>) -> Rc<Self> {
+        let watchdog = Rc::new(Self { expire, idle: RefCell::default(), after_change: RefCell::default() });
+        watchdog.reset(Some(timeout_ms));
+        WATCHDOGS.with_borrow_mut(|all| {
+            all.retain(|other| other.strong_count() > 0);
+            all.push(Rc::downgrade(&watchdog));
+        });
+        watchdog
+    }
+
+    /// Records a sign of life. The next one is due within `timeout_ms`, if given.
+    pub fn reset(&self, timeout_ms: Option<u64>) {
+        self.after_change.take();
+        self.idle.replace(timeout_ms.map(|ms| self.timer(ms)));
+    }
+
+    fn timer(&self, ms: u64) -> Timer {
+        let expire = Rc::clone(&self.expire);
+        Timer::after(ms, move || expire())
+    }
+}
+
+/// Records a `Retry-After` header, in seconds or as a date. `date` is the response's `Date` header.
+pub(crate) fn retry_after(endpoint: &Endpoint, header: &str, date: Option<&str>) {
+    let parse = |date| milliseconds(js_sys::Date::parse(date));
+    let delay_ms = match header.parse::<u64>() {
+        Ok(seconds) => seconds.saturating_mul(1_000),
+        Err(_) => parse(header).saturating_sub(date.map_or_else(|| date_ms(now_ms()), parse)),
+    }
+    .min(MAX_RETRY_AFTER_MS);
+    // Clients that were refused together must not return together.
+    let at_ms = now_ms() + delay_ms + jitter() % (delay_ms / 10 + 1);
+    RETRY_AT_MS.with_borrow_mut(|hosts| hosts.insert(endpoint.authority().to_owned(), at_ms));
+}
+
+/// The time before which the endpoint's host asked not to be contacted, if that is in the future.
+pub(crate) fn retry_at_ms(endpoint: &Endpoint) -> Option<u64> {
+    RETRY_AT_MS.with_borrow(|hosts| hosts.get(endpoint.authority()).copied()).filter(|at_ms| *at_ms > now_ms())
+}

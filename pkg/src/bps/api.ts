@@ -1,0 +1,61 @@
+/** The functions of `remuda/bps` over a way to load the WebAssembly. */
+import type { Abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import { lazily } from "../common/lazy.js";
+import type { Cohort, CohortJudgement, PublisherOptions, SubscriberOptions } from "./types.js";
+import { Publisher, Subscriber } from "./cohort.js";
+import type { FeedsModule } from "../feeds/glue.js";
+
+export interface BpsApi {
+  /**
+   * Opens a subscriber: its database, and a worker that receives. What is stored can be read at once, offline too.
+   *
+   * Throws `RemudaError`: `client/no-worker`, `client/no-locks`; `misuse/argument` when an option is malformed; a `store/…` code when the
+   * database cannot be opened.
+   */
+  openSubscriber(options: SubscriberOptions): Promise<Subscriber>;
+
+  /** Opens a publisher. Throws as {@link openSubscriber}. */
+  openPublisher(options: PublisherOptions): Promise<Publisher>;
+
+  /** Judges an update as it was stored (`signed`): `null` when the owner signed it for its index, or the code of why not. */
+  checkUpdate(claim: Cohort & { update: Uint8Array }, options?: Abortable): Promise<string | null>;
+
+  /**
+   * Makes a file of evidence of two updates, each as it was `signed`; null where they do not contradict each other: an author signs the
+   * same words again under another challenge.
+   *
+   * Throws `RemudaError`: `misuse/argument`; a `bps/…` code where one of them is no update of the owner.
+   */
+  evidence(of: Cohort & { a: Uint8Array; b: Uint8Array }, options?: Abortable): Promise<Uint8Array | null>;
+
+  /** Judges a file of evidence that anybody made: its owner and topic are what it is about. */
+  checkEvidence(file: Uint8Array, options?: Abortable): Promise<CohortJudgement>;
+
+  /** The address of the content-addressed chunk of a payload of at most 4,096 bytes. Throws `bps/chunk-length`. */
+  chunkAddress(payload: Uint8Array, options?: Abortable): Promise<string>;
+
+  /** Where an owner's chunk of this identifier is. Throws `misuse/argument`. */
+  socAddress(id: string, owner: string, options?: Abortable): Promise<string>;
+
+  /** The bytes of a single-owner chunk, signed with `secretKey`. Throws `misuse/argument`, `bps/chunk-length`. */
+  singleOwnerChunk(id: string, payload: Uint8Array, secretKey: Uint8Array, options?: Abortable): Promise<Uint8Array>;
+
+  /** The address that a secret key signs as. Throws `misuse/argument`. */
+  ownerOf(secretKey: Uint8Array, options?: Abortable): Promise<string>;
+}
+
+export function bpsApi(load: () => Promise<FeedsModule>): BpsApi {
+  const use = lazily(load, RemudaError.from);
+  return {
+    openSubscriber: (options) => Subscriber.open(options),
+    openPublisher: (options) => Publisher.open(options),
+    checkUpdate: ({ update, ...cohort }, options) => use((module) => module.checkBpsUpdate(cohort, update) ?? null, options),
+    evidence: (of, options) => use((module) => module.bpsEvidence(of) ?? null, options),
+    checkEvidence: (file, options) => use((module) => module.checkBpsEvidence(file), options),
+    chunkAddress: (payload, options) => use((module) => module.chunkAddress(payload), options),
+    socAddress: (id, owner, options) => use((module) => module.socAddress(id, owner), options),
+    singleOwnerChunk: (id, payload, secretKey, options) => use((module) => module.singleOwnerChunk(id, payload, secretKey), options),
+    ownerOf: (secretKey, options) => use((module) => module.ownerOf(secretKey), options),
+  };
+}

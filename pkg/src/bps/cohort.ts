@@ -1,0 +1,100 @@
+import type { CohortStanding, PublisherOptions, PublisherStatus, SubscriberOptions, SubscriberStatus, Update } from "./types.js";
+import type { Abortable } from "../common/abort.js";
+import { toU64 } from "../common/arguments.js";
+import type { ItemIterator } from "../runtime/items.js";
+import { Source, commonOptions } from "../runtime/source.js";
+import type { SourceEvents } from "../runtime/source.js";
+import type { PruneOptions, Usage } from "../runtime/retention.js";
+import { retention } from "../runtime/retention.js";
+import type { Spawn, Supervisor } from "../runtime/supervisor.js";
+import { spawnWorker } from "../feeds/spawn.js";
+import type { PublisherMethods, SubscriberMethods } from "./methods.js";
+import type { CommonStatus, ItemsOptions } from "../runtime/source-types.js";
+
+class CohortSource<Status extends CommonStatus> extends Source<Status, SourceEvents<Status>> {
+  /** Where it durably stands. Throws `RemudaError`: `client/closed`, a `store/…` code. */
+  standing(options: Abortable = {}): Promise<CohortStanding> {
+    return (this.supervisor as Supervisor<SubscriberMethods>).call("standing", [], options.signal);
+  }
+}
+
+/**
+ * The updates of a cohort, received, verified and kept by a worker. Made by `openSubscriber`. It connects again by itself, except when
+ * its broker broke a rule or refused it: then it stays `failed`.
+ */
+export class Subscriber extends CohortSource<SubscriberStatus> {
+  readonly #worker = this.supervisor as Supervisor<SubscriberMethods>;
+
+  /** @internal Use `openSubscriber`. */
+  static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker): Promise<Subscriber> {
+    const { topic, owner, broker, identity, cursor } = options;
+    return new Subscriber(spawn, { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, identity, cursor }).start(options);
+  }
+
+  /**
+   * Verified updates in order, each stored with the cursor before it is handed out, gaps reported with the update behind them.
+   *
+   * Iterating ends when the subscriber is closed. It throws, from `next`: `RemudaError` with the code that stopped it, after the last
+   * stored update; or the reason of `signal`.
+   */
+  updates(options: ItemsOptions = {}): ItemIterator<Update> {
+    return this.iterate(options, (after, maxBytes) => this.read(after, maxBytes));
+  }
+
+  /** Stored updates after an item, about `maxBytes` of them. Throws `RemudaError`: `client/closed`, a `store/…` code. */
+  async read(after: bigint | number, maxBytes: number, options: Abortable = {}): Promise<Update[]> {
+    return this.#worker.call("read", [toU64(after, "after"), maxBytes], options.signal);
+  }
+
+  /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */
+  async prune(options: Omit<PruneOptions, "olderThanMs">): Promise<number> {
+    return this.#worker.call("prune", [retention(options)], options?.signal);
+  }
+
+  /** Deletes its items and its position, and closes it. Throws `client/subscription-in-use` while another tab has it open, and as {@link read}. */
+  async remove(options: Abortable = {}): Promise<void> {
+    await this.#worker.call("remove", [], options.signal);
+    await this.close();
+  }
+
+  /** What is stored. Throws as {@link read}. */
+  usage(options: Abortable = {}): Promise<Usage> {
+    return this.#worker.call("usage", [], options.signal);
+  }
+}
+
+/**
+ * The author's side of a cohort, run by a worker. Made by `openPublisher`. An index is durable as used before its frame is sent, so none
+ * is sent twice, whatever ends the page; publish from one database only.
+ */
+export class Publisher extends CohortSource<PublisherStatus> {
+  readonly #worker = this.supervisor as Supervisor<PublisherMethods>;
+  #owner = "";
+
+  /** @internal Use `openPublisher`. */
+  static async open(options: PublisherOptions, spawn: Spawn = spawnWorker): Promise<Publisher> {
+    const { topic, broker, key, nextIndex } = options;
+    const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key?.owner }, { sign: key?.signer }];
+    // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
+    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, nextIndex, ...named };
+    const publisher = await new Publisher(spawn, opening, methods).start(options);
+    publisher.#owner = await publisher.#worker.call("owner", []);
+    return publisher;
+  }
+
+  /** The address that it signs as. */
+  get owner(): string {
+    return this.#owner;
+  }
+
+  /**
+   * Publishes an update of at most 4,096 bytes; resolves with its index once it is sent. Nothing tells whether it arrived. In a tab that
+   * is a `follower` the owner publishes it.
+   *
+   * Throws `RemudaError`: a `publish/…` code when it is not taken, `close/requested` or `client/closed` when this ends before, a `store/…`
+   * code when its index cannot be made durable.
+   */
+  publish(payload: Uint8Array, options: Abortable = {}): Promise<bigint> {
+    return this.#worker.call("publish", [payload], options.signal);
+  }
+}

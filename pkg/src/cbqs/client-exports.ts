@@ -1,0 +1,32 @@
+/** What every entry of the client exports, beside what depends on what it brings along. */
+export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
+export { DeadLetter } from "./dead-letter.js";
+export { RemudaError } from "../common/error.js";
+export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
+export { Delivery, GroupIterator, UNDECRYPTABLE } from "./group.js";
+export type * from "./group-types.js";
+export { generateHolderKey, holderKey } from "../keys/holder-key.js";
+export type { HolderKey } from "../keys/holder-key.js";
+export * as limits from "./limits.js";
+export { LiveIterator } from "./live.js";
+export type { LiveItem, WithdrawnRecord } from "./live.js";
+export { persistStorage } from "../runtime/page-life.js";
+export type { Persistence } from "../runtime/page-life.js";
+export { Remuda } from "./remuda.js";
+export type { GroupOptions, RemudaEvents, SubscribeOptions } from "./remuda.js";
+export type {
+  ExpectedGeneration,
+  Hydrated,
+  Place,
+  Snapshot,
+  SnapshotGeneration,
+  SnapshotPart,
+  SnapshotSigner,
+} from "./snapshots.js";
+export { Subscription } from "./subscription.js";
+export { TailIterator } from "./tail.js";
+export { AppendTicket } from "./ticket.js";
+export type * from "./types.js";
+export type { VoidHandler } from "./void.js";
+export type { WasmSource } from "../common/wasm.js";
+export type { PruneOptions } from "../runtime/retention.js";

@@ -1,0 +1,44 @@
+import type { DeadLetterRecord, GroupName, Redrive, Redriven } from "./group-types.js";
+import type { ItemSource } from "../runtime/items.js";
+
+type Redriving = (over: Redrive, options: { signal?: AbortSignal }) => Promise<Redriven>;
+
+/**
+ * A record that its group has given up. It stays in the database, also after it was brought back: the event `delivery-state` tells of that, by
+ * whomever it was done.
+ */
+export class DeadLetter {
+  /** The record, and how it died. */
+  readonly record: DeadLetterRecord;
+  readonly #redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>;
+
+  /** @internal Use `Remuda.deadLetters`. */
+  constructor(record: DeadLetterRecord, redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>) {
+    this.record = record;
+    this.#redrive = redrive;
+  }
+
+  /** Its number: what `after` takes. */
+  get item(): bigint {
+    return this.record.item;
+  }
+
+  /** Brings it back: it is given to a consumer again, once, however often it is asked for. Throws as `Remuda.redrive`. */
+  redrive(options: { signal?: AbortSignal } = {}): Promise<Redriven> {
+    return this.#redrive(options);
+  }
+}
+
+/** What is stored of the dead letters of a group, each with its way back. */
+export function deadLetters(stored: ItemSource<DeadLetterRecord>, { lane, group }: GroupName, redrive: Redriving): ItemSource<DeadLetter> {
+  return {
+    ...stored,
+    read: async (...page) => {
+      const records = await stored.read(...page);
+      return records.map((record) => {
+        const { sequence, cycle } = record;
+        return new DeadLetter(record, (options) => redrive({ lane, group, sequence, cycle }, options));
+      });
+    },
+  };
+}

@@ -1,0 +1,102 @@
+/** What the entries of the client have in common; they differ in what they bring along. */
+import type { Abortable } from "../common/abort.js";
+import { abortable } from "../common/abort.js";
+import type { MemberKey } from "../keys/agreement.js";
+import { RemudaError } from "../common/error.js";
+import type { WorkerLike } from "../runtime/supervisor.js";
+import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
+import { invalid } from "../common/arguments.js";
+import { requireBrowser } from "../runtime/supervisor.js";
+import { signOut } from "./sign-out.js";
+import { Remuda } from "./remuda.js";
+import type { ConnectOptions } from "./types.js";
+import { SharedModule } from "../common/shared-module.js";
+import type { WasmSource } from "../common/wasm.js";
+
+/** The functions of an entry of the client. */
+export interface ClientApi {
+  /**
+   * Loads the WebAssembly ahead of `connect`, which does it by itself: to have it ready, or to say where it is. The first call that succeeds
+   * decides; calling again is harmless. `remuda/slim` knows no place of its own: there this comes first, and what needs the WebAssembly throws
+   * `client/not-initialised` before.
+   *
+   * Throws `RemudaError`: `client/wasm-missing`, `client/wasm-forbidden`, `client/wasm-unreachable`, `client/wasm-invalid`, `client/no-wasm`;
+   * or the reason of `signal`.
+   */
+  init(source?: WasmSource | Promise<WasmSource>, options?: Abortable): Promise<void>;
+
+  /**
+   * Starts the worker and opens the database. The network is not waited for: what is stored can be read at once, offline too.
+   *
+   * Throws `RemudaError`:
+   * - `client/no-worker` when the worker does not load, what `init` throws when its WebAssembly does not, `client/no-locks` outside of secure contexts;
+   * - `client/invalid-argument` when an option is malformed, `endpoint/…` when an endpoint is not admitted;
+   * - a `store/…` code when the database cannot be opened, a `decode/…` code when context or grant are not canonical bytes;
+   *
+   * or the reason of `signal`.
+   */
+  connect(options: ConnectOptions): Promise<Remuda>;
+
+  /**
+   * Deletes a user's records, positions, unsent appends and data keys, and the holder and member keys of that name. The user's open clients end with
+   * `client/signed-out`, in every tab. Other users are untouched.
+   *
+   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
+   */
+  signOut(user?: string, options?: { database?: string } & Abortable): Promise<void>;
+
+  /**
+   * The member key of that name, made at the first call and kept in a database of its own. Two tabs that call at once get the same one.
+   *
+   * Throws `RemudaError`: `client/key-not-kept` when the stored key is gone or does not agree with another as its public key does, or nothing can
+   * be kept here; `client/no-webcrypto` outside of secure contexts; `client/key-store` when IndexedDB refuses; or the reason of `signal`.
+   */
+  memberKey(name?: string, options?: Abortable): Promise<MemberKey>;
+
+  /** Makes a member key, and keeps it nowhere. Throws `client/no-webcrypto` outside of secure contexts, or the reason of `signal`. */
+  generateMemberKey(options?: Abortable): Promise<MemberKey>;
+}
+
+/** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. */
+export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker): ClientApi {
+  const shared = new SharedModule(wasm);
+  const software = async () => {
+    const client = await import("../../generated/client/remuda_client.js");
+    await client.default({ module_or_path: await shared.load() });
+    return client;
+  };
+  return {
+    init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
+    connect: (options) => connect(options, start, shared),
+    signOut: (user = "default", { database = "remuda", signal } = {}) =>
+      abortable({ signal }, () =>
+        signOut(user, database, async () => (await software()).Client.removeUser(database, user)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
+      ),
+    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
+    generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
+  };
+}
+
+async function connect(options: ConnectOptions, start: () => Worker, shared: SharedModule): Promise<Remuda> {
+  if (!options) throw invalid("options", "an object", options);
+  options.signal?.throwIfAborted();
+  let loading: Promise<WebAssembly.Module>;
+  const spawn = (): WorkerLike => {
+    // The WebAssembly loads while the worker starts. The worker asks for it, and so receives any failure.
+    loading = shared.load();
+    loading.catch(() => undefined);
+    return (options.worker ?? start)() as WorkerLike;
+  };
+  const remuda = new Remuda(spawn, options, () => loading);
+  if ([options.endpoint ?? []].flat().length > 0 && !options.allowLoopback) {
+    throw RemudaError.client("client/invalid-argument", "endpoint needs allowLoopback");
+  }
+  requireBrowser();
+  try {
+    await abortable(options, () => remuda.open());
+  } catch (thrown) {
+    void remuda.close();
+    throw thrown;
+  }
+  return remuda;
+}

@@ -1,0 +1,30 @@
+/** The WebAssembly and the cryptography that a stream's service uses. */
+import init, { Client, networkChanged, x25519, x25519PublicKey } from "../../generated/client/remuda_client.js";
+import type { MemberKey } from "../keys/agreement.js";
+import { agree } from "../keys/agreement.js";
+import type { Vault } from "../keys/member-vault.js";
+import { openVault, transferKey } from "../keys/member-vault.js";
+import type { ServiceContext } from "../runtime/service.js";
+
+export interface Environment {
+  load(context: ServiceContext): Promise<Pick<typeof Client, "open">>;
+  networkChanged(): void;
+  sign(key: CryptoKey, digest: Uint8Array): Promise<Uint8Array>;
+  agree(key: MemberKey, publicKey: Uint8Array): Promise<Uint8Array>;
+  vault(name: string): Promise<Vault>;
+  /** Wraps data keys on their way to other tabs. */
+  transferKey(): Promise<CryptoKey>;
+}
+
+export const workerEnvironment: Environment = {
+  async load(context) {
+    // The page compiles the module once for all its workers.
+    await init({ module_or_path: await context.callPage<WebAssembly.Module>("wasm") });
+    return Client;
+  },
+  networkChanged,
+  sign: async (key, digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", key, new Uint8Array(digest))),
+  agree: (key, publicKey) => agree(key, publicKey, async () => ({ x25519, x25519PublicKey })),
+  vault: openVault,
+  transferKey,
+};

@@ -1,0 +1,80 @@
+/** What a stream's worker tells its page and the workers of other tabs. */
+import type { Wrapped } from "../keys/wrapping.js";
+import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
+import type { AnySpec } from "./options.js";
+import type {
+  AppendEvent,
+  BatchEvent,
+  Failure,
+  FailureEvent,
+  GapEvent,
+  KeyEvent,
+  OutboxEntry,
+  PaintedRecord,
+  ReceiptsEvent,
+  Status,
+  TransitionEvent,
+} from "./types.js";
+
+/** New rows are durable. */
+export interface CommittedEvent {
+  type: "committed";
+  key: string;
+  lastItem: bigint;
+}
+
+export type ClientEvent =
+  | { type: "status"; status: Status }
+  /** The outbox no longer has this entry. */
+  | { type: "forgotten"; entry: bigint }
+  | CommittedEvent
+  | BatchEvent
+  | ReceiptsEvent
+  | TransitionEvent
+  | GapEvent
+  | AppendEvent
+  | VoidEvent
+  | PaintedEvent
+  | TailFailedEvent
+  | KeyEvent
+  | DeliveryEvent
+  | UndecryptableEvent
+  | DeliveryStateEvent
+  | GroupEvent
+  | FailureEvent;
+
+/** Every own append that is void and not decided. For the page of the owner. */
+export interface VoidEvent {
+  type: "void";
+  appends: readonly OutboxEntry[];
+}
+
+/** A record of a tail. */
+export interface PaintedEvent {
+  type: "painted";
+  key: string;
+  record: PaintedRecord;
+}
+
+/** A tail ended by what repeating cannot help. */
+export interface TailFailedEvent {
+  type: "tail-failed";
+  key: string;
+  failure: Failure;
+}
+
+/** A record that the database holds, to be sent. */
+export interface Enqueued {
+  entry: bigint;
+  messageId: string;
+}
+
+/** A message may be lost. Followers also poll the database, and repeat their subscriptions to every new leader. */
+export type TabMessage =
+  | ClientEvent
+  | { type: "subscribe"; spec: AnySpec }
+  | { type: "unsubscribe"; key: string }
+  | { type: "enqueued" }
+  | { type: "data-key"; generation: bigint; wrapped: Wrapped }
+  /** The leader has put more data keys into the vault. */
+  | { type: "keys-stored" };

@@ -1,0 +1,7 @@
+/** Written by `scripts/bundle.mjs`, after the compiler has run. */
+declare module "*/generated/inline/parts.js" {
+  /** The client's WebAssembly, gzipped, in base64. */
+  export const WASM: string;
+  /** The worker as one module. */
+  export const WORKER: string;
+}

@@ -1,0 +1,63 @@
+/** The method table of a stream. A new method needs its Rust export, one entry here, and its public method in the facade. */
+import { RemudaError } from "../common/error.js";
+import type { Wrapped } from "../keys/wrapping.js";
+import { bind } from "../runtime/rpc.js";
+import type { MethodsOf, MethodTable } from "../runtime/service.js";
+import type { Enqueued } from "./events.js";
+import type { AnySpec } from "./options.js";
+import type { StreamService } from "./service.js";
+import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
+import type { AppendRecord, DataKey, Item, KeyBatch } from "./types.js";
+
+export function streamMethods(service: StreamService) {
+  const { client, context, subscriptions, appends, dataKeys } = service;
+  return {
+    idempotent: {
+      ...bind(client, "key", "boundary", "outbox", "laneId", "prune", "usage"),
+      ...bind(subscriptions, "unsubscribe"),
+      ...bind(appends, "watch"),
+      subscribe(spec: AnySpec): string {
+        const key = subscriptions.subscribe(spec);
+        // A late subscriber learns what has already failed.
+        setTimeout(() => service.emitStatus());
+        return key;
+      },
+      async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
+        const items = await client.read(key, after, maxBytes);
+        if (items.length > 0 || after === 0n) return items;
+        const { lastItem = 0n } = (await client.boundary(key)) ?? {};
+        if (lastItem < after)
+          throw RemudaError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
+        return items;
+      },
+      dismiss: (entry: bigint): Promise<void> => context.callLeader("dismissEntry", entry),
+      async addDataKey(dataKey: DataKey): Promise<void> {
+        client.addDataKey(dataKey.generation, dataKey.key);
+        // The key works in this tab even where it cannot be wrapped for the others.
+        await dataKeys.share(dataKey).catch((thrown: unknown) => context.report(thrown));
+      },
+      wait: (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms)),
+    },
+    once: {
+      append: (record: AppendRecord): Promise<Enqueued> => appends.append(service.dated(record)),
+      async publishKeyBatch(batch: KeyBatch): Promise<Uint8Array> {
+        const dataKey = context.isLeader ? batch.dataKey : await dataKeys.wrap(batch.dataKey);
+        return context.callLeader("uploadKeyBatch", { ...batch, dataKey });
+      },
+    },
+    leader: {
+      ...bind(client, "createLane", "closeLane", "listLanes", "resend"),
+      ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
+      ...bind(client, "decide", "createGroup", "updateGroup", "deleteGroup", "redrive"),
+      ...bind(subscriptions, "remove"),
+      hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
+        subscriptions.hydrate(spec, generation),
+      send: (record: AppendRecord): Promise<Place> => client.send(service.dated(record)),
+      dismissEntry: (entry: bigint): void => client.dismiss(entry),
+      uploadKeyBatch: (batch: Omit<KeyBatch, "dataKey"> & { dataKey: Uint8Array | Wrapped }): Promise<Uint8Array> =>
+        dataKeys.publish(batch),
+    },
+  } satisfies MethodTable;
+}
+
+export type StreamMethods = MethodsOf<ReturnType<typeof streamMethods>>;

@@ -1,0 +1,63 @@
+/** This tab's unsettled appends. Any tab writes to the outbox, and the leader sends from it. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import type { ServiceContext } from "../runtime/service.js";
+import type { Enqueued, TabMessage } from "./events.js";
+import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./types.js";
+
+/** How often a follower reminds the leader of queued appends. */
+const REMIND_MS = 5_000;
+
+export class OwnAppends {
+  readonly #client: Client;
+  readonly #context: ServiceContext;
+  /** The state that the page was last told, by entry. */
+  readonly #states = new Map<bigint, AppendState | null>();
+  #remindedAtMs = 0;
+
+  constructor(client: Client, context: ServiceContext) {
+    this.#client = client;
+    this.#context = context;
+  }
+
+  async append(record: AppendRecord): Promise<Enqueued> {
+    const enqueued: Enqueued = await this.#client.enqueue(record);
+    this.#states.set(enqueued.entry, "queued");
+    this.#wakeLeader();
+    return enqueued;
+  }
+
+  /** Takes over the appends of the page's previous worker. */
+  watch(entries: bigint[]): Promise<void> {
+    for (const entry of entries) this.#states.set(entry, null);
+    return this.poll();
+  }
+
+  update(event: AppendEvent): void {
+    const { entry, state, failure } = event;
+    if (state === "durable" || failure) this.#states.delete(entry);
+    else if (this.#states.has(entry)) this.#states.set(entry, state);
+    this.#context.emit(event);
+  }
+
+  async poll(): Promise<void> {
+    for (const entry of [...this.#states.keys()]) {
+      const [found]: OutboxEntry[] = await this.#client.outbox(entry - 1n, 1);
+      if (!this.#states.has(entry)) continue;
+      if (found?.entry !== entry) {
+        this.#states.delete(entry);
+        this.#context.emit({ type: "forgotten", entry });
+      } else if (this.#states.get(entry) !== found.state) {
+        const { messageId, state, record, failure } = found;
+        this.update({ type: "append", entry, messageId, state, record, failure });
+      }
+    }
+    if (![...this.#states.values()].includes("queued") || Date.now() - this.#remindedAtMs < REMIND_MS) return;
+    this.#remindedAtMs = Date.now();
+    this.#wakeLeader();
+  }
+
+  #wakeLeader(): void {
+    if (this.#context.isLeader) this.#client.enqueued();
+    else this.#context.broadcast({ type: "enqueued" } satisfies TabMessage);
+  }
+}

@@ -1,0 +1,611 @@
+import { deadLetters } from "./dead-letter.js";
+import type { DeadLetter } from "./dead-letter.js";
+import { RemudaError } from "../common/error.js";
+import { acceptGap } from "./gap.js";
+import type { ClientEvent } from "./events.js";
+import { Holdings } from "./holdings.js";
+import { ItemIterator } from "../runtime/items.js";
+import type { ItemSource, Numbered } from "../runtime/items.js";
+import type { Spawn } from "../runtime/supervisor.js";
+import { Supervisor } from "../runtime/supervisor.js";
+import { UNKNOWN } from "./options.js";
+import type { AnySpec } from "./options.js";
+import { Delivery, GroupIterator, Groups } from "./group.js";
+import type {
+  DeadLetterRecord,
+  DeliveryStateEvent,
+  GroupEvent,
+  GroupMutation,
+  GroupName,
+  GroupSettings,
+  LeasedRecord,
+  NewGroup,
+  Redrive,
+  Redriven,
+  UndecryptableEvent,
+} from "./group-types.js";
+import type { PushListener } from "../runtime/pushed.js";
+import { LiveIterator } from "./live.js";
+import type { Place } from "./snapshots.js";
+import { Subscription } from "./subscription.js";
+import { TailIterator } from "./tail.js";
+import { AppendTicket } from "./ticket.js";
+import { VoidAppends } from "./void.js";
+import type { StreamMethods } from "./methods.js";
+import { toId, toU64 } from "../common/arguments.js";
+import { lockName } from "../runtime/locks.js";
+import { Setup } from "./setup.js";
+import type {
+  AppendEvent,
+  AppendRecord,
+  BatchEvent,
+  DataKey,
+  FailureEvent,
+  KeyBatch,
+  KeyEvent,
+  Lane,
+  LaneMutation,
+  LanePage,
+  NewLane,
+  OutboxEntry,
+  PaintedRecord,
+  ReceiptsEvent,
+  Role,
+  ConnectOptions,
+  Status,
+  StorageUsage,
+  SubscriptionSpec,
+  TransitionEvent,
+  GapEvent,
+  Item,
+} from "./types.js";
+
+/** The events of a {@link Remuda}, by name. */
+export interface RemudaEvents {
+  status: CustomEvent<Status>;
+  role: CustomEvent<Role>;
+  batch: CustomEvent<BatchEvent>;
+  receipts: CustomEvent<ReceiptsEvent>;
+  transition: CustomEvent<TransitionEvent>;
+  gap: CustomEvent<GapEvent>;
+  append: CustomEvent<AppendEvent>;
+  key: CustomEvent<KeyEvent>;
+  "delivery-state": CustomEvent<DeliveryStateEvent>;
+  undecryptable: CustomEvent<UndecryptableEvent>;
+  group: CustomEvent<GroupEvent>;
+  failure: CustomEvent<FailureEvent>;
+}
+
+export interface SubscribeOptions {
+  /** Hand out items after this one. Default 0: everything that is stored, then what comes. */
+  after?: bigint;
+  /** Ends the iterators with its reason. */
+  signal?: AbortSignal;
+}
+
+export interface GroupOptions {
+  /** Acknowledges a delivery that was not settled when the next one is asked for: what its loop did by then counts as done. Default false. */
+  autoAck?: boolean;
+  /** Ends the iterator with its reason. */
+  signal?: AbortSignal;
+}
+
+/** About how much of the outbox is read at a time. */
+const OUTBOX_PAGE_BYTES = 1 << 20;
+/** How many lanes are asked for at a time. */
+const LANES_A_PAGE = 256;
+/** What keeps a database from being opened anew. */
+const STORAGE: Record<string, Status["storage"]> = { "store/blocked": "blocked", "store/quota": "quota" };
+
+/**
+ * A stream, received, verified and kept by a worker. Made by `connect`.
+ *
+ * Events: `status`, `role`, `batch`, `receipts`, `transition`, `gap`, `append`, `key`, `delivery-state`, `undecryptable`, `group`, `failure`, each a
+ * `CustomEvent` with its value as `detail`. Of several tabs on one
+ * database one is the `owner` of the connection; all of them see the same items and the same events.
+ */
+export class Remuda extends EventTarget implements AsyncDisposable {
+  #status: Status = UNKNOWN;
+  /** @internal The same in all clients that may see each other's data. */
+  readonly identity: string;
+  readonly #setup: Setup;
+  readonly #worker: Supervisor<StreamMethods>;
+  readonly #holdings: Holdings;
+  /** Who iterates over which tail. */
+  readonly #listeners = new Map<string, Set<PushListener<PaintedRecord>>>();
+  readonly #groups = new Groups();
+  readonly #void: VoidAppends | null;
+  /** How to end the iterators over groups, by key. */
+  readonly #groupEnds = new Map<string, Set<(error: RemudaError | null) => void>>();
+  /** Aborted when the client closes or halts: for what waits for an event. */
+  #ended = new AbortController();
+  /** The appends of this page that have not ended. */
+  readonly #tickets = new Map<bigint, AppendTicket>();
+
+  /** @internal Use `connect`. */
+  constructor(spawn: Spawn, options: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
+    super();
+    const { onVoid = null } = options;
+    this.#setup = new Setup(options, wasm);
+    const { database, user, context, storage } = this.#setup.options;
+    this.identity = storage === "memory" ? lockName(user, context) : lockName(database, user, context);
+    this.#worker = new Supervisor(spawn, {
+      options: this.#setup.options,
+      methods: this.#setup.methods,
+      event: (event: ClientEvent) => this.#happened(event),
+      role: (role) => this.#emit("role", role),
+      failure: (error) => this.#fail(null, error),
+      halted: (error) => this.#end(error),
+      restarting: ({ code }, retryAtMs) => {
+        const health = storage === "memory" ? "memory" : (STORAGE[code] ?? "recovering");
+        this.#setStatus({ ...this.#status, connection: "waiting", retryAtMs, transport: null, storage: health });
+      },
+      restarted: async () => {
+        if (this.#ended.signal.aborted) this.#ended = new AbortController();
+        await this.#holdings.renew();
+        if (this.#tickets.size > 0) await this.#worker.call("watch", [[...this.#tickets.keys()]]);
+        this.#holdings.wake();
+      },
+    });
+    this.#void = onVoid && new VoidAppends(onVoid, {
+      resend: (entry) => this.#worker.call("resend", [entry]),
+      dismiss: (entry) => this.dismiss(entry),
+      failed: (thrown) => this.#fail(null, thrown),
+    });
+    this.#holdings = new Holdings({
+      subscribe: (spec) => this.#worker.call("subscribe", [spec]),
+      unsubscribe: (key) => this.#worker.call("unsubscribe", [key]),
+      left: (key) => {
+        // What is not followed any more can be settled no more.
+        this.#groups.end(key);
+        this.#worker.call("unsubscribe", [key]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
+      },
+    });
+  }
+
+  /** The state of connection, storage and subscriptions, as last reported. */
+  get status(): Status {
+    return this.#status;
+  }
+
+  /** Whether this tab holds the connection. A follower becomes the owner when the other tab ends; a tab that was put to rest begins again as either. */
+  get role(): Role {
+    return this.#worker.role;
+  }
+
+  /** @internal */
+  async open(): Promise<void> {
+    try {
+      await this.#worker.open();
+    } catch (thrown) {
+      await this.close();
+      throw thrown;
+    }
+  }
+
+  /**
+   * Subscribes for as long as something iterates. Nothing happens before the first `next`; each iterator has its own place, and reads from
+   * the database as fast as it is asked, so no consumer delays another or the network.
+   *
+   * Iterating ends when the client is closed. It throws, from `next`:
+   * - `RemudaError` with the code that ended the subscription, after the last stored item: any `verify/…`, `protocol/…`, `decode/…`,
+   *   `admission/…` or `evidence/…` code. What is stored stays, and the position does not move;
+   * - `RemudaError` with a `store/…` code when the database refuses a read;
+   * - `client/invalid-argument` when the lanes or the verification are not possible;
+   * - the reason of `signal`, when that is aborted.
+   */
+  subscribe(spec: SubscriptionSpec & SubscribeOptions): Subscription {
+    const { after = 0n, signal, ...rest } = spec;
+    return new Subscription(
+      this.#items(rest),
+      {
+        spec: rest,
+        worker: this.#worker as Supervisor,
+        acceptGap: (key, aborted) => {
+          const ends = [this.#ended.signal, ...(aborted ? [aborted] : [])];
+          return acceptGap(this, key, () => this.#worker.call("acceptGap", [key]), ends);
+        },
+      },
+      after,
+      signal,
+    );
+  }
+
+  /**
+   * Records of a fast stream as they come, before any proof and before they are stored: to paint with. What a subscription of the same lanes brings
+   * later confirms them. It begins with the first `next`, keeps nothing, and after a cut goes on with what comes then.
+   *
+   * Iterating ends when the client is closed. It throws, from `next`: `RemudaError` with the code that ended the tail, `client/invalid-argument`
+   * when the lanes are not possible, and the reason of `signal`.
+   */
+  tail(options: { lanes: readonly string[] | "all"; signal?: AbortSignal }): TailIterator {
+    return new TailIterator(
+      {
+        acquire: () => this.#holdings.acquire({ lanes: options.lanes, verification: "none" }),
+        release: (key) => this.#holdings.release(key),
+        listen: (key, listener) => {
+          if (this.#ended.signal.aborted) listener.ended(this.#worker.halted);
+          return addTo(this.#listeners, key, listener);
+        },
+      },
+      options.signal,
+    );
+  }
+
+  /**
+   * Records of a fast stream twice: painted as they come, then verified and durable, or withdrawn. See {@link LiveIterator}.
+   * `lanes` are verified by proofs, `"all"` by whole batches. Verified items are handed out after `after`, as by {@link subscribe}.
+   *
+   * It throws, from `next`, what {@link subscribe} and {@link tail} throw.
+   */
+  live(options: { lanes: readonly string[] | "all" } & SubscribeOptions): LiveIterator {
+    const { lanes, after = 0n, signal } = options;
+    const spec: SubscriptionSpec = lanes === "all" ? { lanes, verification: "full-stream" } : { lanes, verification: "scoped-proofs" };
+    const boundary = (key: string) => this.#worker.call("boundary", [key]);
+    return new LiveIterator(this.#items(spec), boundary, this.tail(signal ? { lanes, signal } : { lanes }), toU64(after, "after"), signal);
+  }
+
+  /**
+   * Consumes a group of a standard stream (CIP-39 §11.2): each record is leased to one consumer at a time, until one acknowledges it. Iterators
+   * over one group, of all tabs, share its deliveries. Nothing happens before the first `next`.
+   *
+   * Every receipt of the group is verified, and where its chain was left is kept in the database. A record that cannot be read is not handed
+   * out: `undecryptable` tells what became of it.
+   *
+   * Iterating ends when the client is closed. It throws, from `next`: `RemudaError` with the code that ended the subscription, any `verify/…`,
+   * `protocol/…` or `provider/…` code, `provider/group-not-found` among them; `client/invalid-argument`; the reason of `signal`.
+   */
+  group(options: GroupName & GroupOptions): GroupIterator {
+    const { lane, group, signal, autoAck = false } = options;
+    return new GroupIterator(
+      {
+        acquire: () => this.#holdings.acquire({ lane, group, verification: "group" }),
+        release: (key) => this.#holdings.release(key),
+        listen: (key, { pushed, ended }) => {
+          if (this.#ended.signal.aborted) ended(this.#worker.halted);
+          const undo = [this.#groups.add(key, pushed), addTo(this.#groupEnds, key, ended)];
+          return () => undo.forEach((one) => one());
+        },
+      },
+      autoAck,
+      signal,
+    );
+  }
+
+  /**
+   * The dead letters of a group, with their records: those that there are, then each as it dies, once, in every tab. They are kept in the database,
+   * so `after` goes on behind the last that you are done with. Nothing is leased for it, and it needs CONSUME, as {@link group} does; to bring one
+   * back needs REDRIVE.
+   *
+   * Iterating ends and throws as {@link subscribe} does, `provider/group-not-found` included.
+   */
+  deadLetters(options: GroupName & SubscribeOptions): ItemIterator<DeadLetter> {
+    const { lane, group, after = 0n, signal } = options;
+    const stored = this.#items<DeadLetterRecord>({ lane, group, verification: "dead-letters" });
+    return new ItemIterator(deadLetters(stored, options, (over, more) => this.redrive(over, more)), after, signal);
+  }
+
+  /**
+   * Creates a group. The same configuration again is the same group, and the name of a group that was deleted is never used again:
+   * choose it at random. Throws as {@link createLane}.
+   */
+  async createGroup(group: NewGroup, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
+    return this.#worker.call("createGroup", [group], options.signal);
+  }
+
+  /** Changes a group; records that have entered it keep their terms. Throws as {@link createLane}. */
+  async updateGroup(group: GroupName & GroupSettings, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
+    return this.#worker.call("updateGroup", [group], options.signal);
+  }
+
+  /** Deletes a group for good: its leases are over. Throws as {@link createLane}. */
+  async deleteGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
+    return this.#worker.call("deleteGroup", [group], options.signal);
+  }
+
+  /**
+   * Brings back a record whose cycle is over, a dead letter as long as it is kept: it is given again in a new cycle, once, however often it is
+   * asked for. `sequence` and `cycle` are those of its `delivery-state`. Throws as {@link createLane}.
+   */
+  async redrive(over: Redrive, options: { signal?: AbortSignal } = {}): Promise<Redriven> {
+    return this.#worker.call("redrive", [over], options.signal);
+  }
+
+  /**
+   * Puts a record into the outbox of the database, sealed where the stream is encrypted, and resolves once it is durable there: from then on it
+   * is sent, as the same bytes under the same `messageId`, until its outcome is known, whatever becomes of this page. Offline too. What becomes
+   * of it is said by the {@link AppendTicket}, by `append` events in every tab, and by {@link outbox} to whoever comes later.
+   *
+   * Records of one lane are sent in the order in which they were appended. On a standard stream each becomes one record. A fast stream knows
+   * no retry: there an answer that was lost can make a record appear twice, under one `messageId`, unless the grant lets this client
+   * subscribe to the lane. Readers can tell by `messageId`.
+   *
+   * Throws `RemudaError`, with nothing queued: `store/outbox-full`, another `store/…`, an `encryption/…`, `client/invalid-argument`,
+   * `client/closed`. `client/trap` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
+   */
+  async append(record: AppendRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
+    toId(record?.lane, "lane");
+    const { entry, messageId } = await this.#worker.call("append", [record], options.signal);
+    const ticket = new AppendTicket(entry, messageId);
+    if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
+    else this.#tickets.set(entry, ticket);
+    return ticket;
+  }
+
+  /**
+   * Appends a record now and once, without the outbox: nothing of it is kept, and nobody sends it again. For what the next one supersedes, as
+   * cursors and presence, best with an `expiresAtMs`. Resolves with its place once the provider has taken it.
+   *
+   * Throws as {@link createLane}, an `encryption/…`, and `client/no-session` while there is no connection: it was not sent.
+   */
+  async send(record: AppendRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
+    toId(record?.lane, "lane");
+    return this.#worker.call("send", [record], options.signal);
+  }
+
+  /** What waits to be appended, then the newest of what has ended, ascending. Throws a `store/…`, `client/closed`, the reason of `signal`. */
+  async *outbox(options: { signal?: AbortSignal } = {}): AsyncIterableIterator<OutboxEntry> {
+    let page: OutboxEntry[];
+    let after = 0n;
+    do {
+      page = await this.#worker.call("outbox", [after, OUTBOX_PAGE_BYTES], options.signal);
+      yield* page;
+      after = page.at(-1)?.entry ?? after;
+    } while (page.length > 0);
+  }
+
+  /**
+   * Forgets a `failed` entry of the outbox that was seen, or takes back a `queued` one: it is not sent any more, unless it is on its way
+   * meanwhile. Throws `client/closed`, or the reason of `signal`.
+   */
+  async dismiss(entry: bigint, options: { signal?: AbortSignal } = {}): Promise<void> {
+    await this.#worker.call("dismiss", [toU64(entry, "entry")], options.signal);
+    this.#settle(BigInt(entry), (ticket) => {
+      if (ticket.state === "void") ticket.reject(RemudaError.client("client/outcome-forgotten"));
+    });
+  }
+
+  /**
+   * Creates a lane; its event arrives as an item of the default lane.
+   *
+   * Throws `RemudaError`:
+   * - a `provider/…` code that the provider refused it with;
+   * - `client/owner-unreachable` (not sent), `command/outcome-unknown`, `client/owner-lost` or `client/trap` (outcome unknown);
+   * - `client/invalid-argument`, `client/closed`;
+   *
+   * or the reason of `signal`: it may be done nevertheless.
+   */
+  async createLane(lane: NewLane = {}, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
+    return this.#worker.call("createLane", [lane], options.signal);
+  }
+
+  /** The id of the lane that {@link createLane} makes of this nonce, whether it is there or not. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
+  async laneId(laneNonce: string, options: { signal?: AbortSignal } = {}): Promise<string> {
+    toId(laneNonce, "laneNonce");
+    return this.#worker.call("laneId", [laneNonce], options.signal);
+  }
+
+  /** Closes a lane for good. Throws as {@link createLane}. */
+  async closeLane(lane: string, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
+    toId(lane, "lane");
+    return this.#worker.call("closeLane", [lane], options.signal);
+  }
+
+  /** Every lane, ascending by id, one page after the other. Throws as {@link createLane}. */
+  async *lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
+    const { signal, pageSize: limit = LANES_A_PAGE } = options;
+    let after: string | null = null;
+    do {
+      const page: LanePage = await this.#worker.call("listLanes", [after, limit], signal);
+      yield* page.lanes;
+      after = page.nextAfter;
+    } while (after !== null);
+  }
+
+  /**
+   * Adds the key of an encryption generation, in every tab: items that were `sealed` for want of it can be read from now on.
+   *
+   * Throws `misuse/argument` for a key of another length, or of a stream that was not opened with `dataKeys`, and
+   * `encryption/generation-conflict` when another key of the generation is known.
+   */
+  async addDataKey(dataKey: DataKey, options: { signal?: AbortSignal } = {}): Promise<void> {
+    await this.#worker.call("addDataKey", [{ ...dataKey, generation: toU64(dataKey?.generation, "generation") }], options.signal);
+    this.#setup.addDataKey(dataKey);
+  }
+
+  /**
+   * Publishes a key batch on the key stream, and resolves to its receipt (`KeyBatchReceiptV1`, canonical bytes) once it is durable there: what
+   * the stream's owner activates a next generation with. It is sent as the same bytes until then, however often the connection breaks. The
+   * grant of `keyStream` has APPEND for it. Where another tab holds the connection, that one publishes, and is given the data key.
+   *
+   * Throws as {@link createLane}, and `encryption/empty-rotation`, `encryption/membership-too-large`, `encryption/membership-unknown`;
+   * `verify/key-generation`, `verify/signature` when the rotation key is not the stream's, `verify/envelope-root` when the provider committed something else.
+   */
+  async publishKeyBatch(batch: KeyBatch, options: { signal?: AbortSignal } = {}): Promise<Uint8Array> {
+    return this.#worker.call("publishKeyBatch", [batch], options.signal);
+  }
+
+  /** What this user stores of this stream. Throws a `store/…`, `client/closed`, the reason of `signal`. */
+  async usage(options: { signal?: AbortSignal } = {}): Promise<StorageUsage> {
+    const { subscriptions, outbox }: StorageUsage = await this.#worker.call("usage", [], options.signal);
+    return { bytes: subscriptions.reduce((sum, { bytes }) => sum + bytes, outbox.bytes), subscriptions, outbox };
+  }
+
+  /** Resolves after so many milliseconds, by the clock of the worker, which browsers do not slow down while the page is hidden. Throws `client/closed`, or the reason of `signal`. */
+  async wait(ms: number, options: { signal?: AbortSignal } = {}): Promise<void> {
+    await this.#worker.call("wait", [ms], options.signal);
+  }
+
+  /** `true` reports a network change: the client retries now and reopens connections that stay silent. Pages get it from `connect` already. Throws nothing. */
+  online(isOnline: boolean): void {
+    if (isOnline) this.#worker.online(true);
+  }
+
+  /** @internal The page is put to rest: it lets go of connection, database and lock. */
+  suspend(): void {
+    this.#worker.suspend();
+  }
+
+  /** @internal The page is back. */
+  resume(): void {
+    this.#worker.resume();
+  }
+
+  /**
+   * Closes connection and database; iterators end, pending calls are rejected with `client/closed`. Another tab takes the connection over.
+   * Throws nothing; closing twice is closing once.
+   */
+  async close(): Promise<void> {
+    if (this.#worker.isClosed) return;
+    const closing = this.#worker.close();
+    this.#end(null);
+    await closing;
+  }
+
+  /** `await using remuda = await connect(…)` closes it. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  override addEventListener<Name extends keyof RemudaEvents>(
+    type: Name,
+    listener: (event: RemudaEvents[Name]) => void,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+  override addEventListener(
+    type: string,
+    listener: EventListenerOrEventListenerObject | null,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+  override addEventListener(
+    type: string,
+    listener: ((event: never) => void) | EventListenerOrEventListenerObject | null,
+    options?: boolean | AddEventListenerOptions,
+  ): void {
+    super.addEventListener(type, listener as EventListenerOrEventListenerObject | null, options);
+  }
+
+  /** What is stored of a subscription. */
+  #items<T extends Numbered = Item>(spec: AnySpec): ItemSource<T> {
+    return {
+      acquire: () => this.#holdings.acquire(spec),
+      release: (key) => this.#holdings.release(key),
+      // The worker reads whatever was subscribed to.
+      read: (key, from, maxBytes) => this.#worker.call("read", [key, from, maxBytes]) as Promise<Numbered[]> as Promise<T[]>,
+      watch: (key, changed) => this.#holdings.watch(key, changed),
+      failure: (key) => {
+        const status = this.#status.subscriptions.find((subscription) => subscription.key === key);
+        return status?.state === "failed" ? status.failure : (this.#status.halted ?? null);
+      },
+      isClosed: () => this.#worker.isClosed,
+    };
+  }
+
+  #happened(event: ClientEvent): void {
+    switch (event.type) {
+      case "committed":
+        this.#holdings.committed(event.key, event.lastItem);
+        return;
+      case "status": {
+        const failed = newlyFailed(this.#status, event.status);
+        this.#setStatus(event.status);
+        for (const key of failed) this.#holdings.wake(key);
+        // A new lane set inherits items without a commit.
+        for (const { key, boundary } of event.status.subscriptions) if (boundary) this.#holdings.committed(key, boundary.lastItem);
+        this.#endFailedGroups();
+        return;
+      }
+      case "forgotten":
+        this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));
+        return;
+      case "painted":
+        for (const listener of this.#listeners.get(event.key) ?? []) listener.pushed(event.record);
+        return;
+      case "tail-failed": {
+        const error = RemudaError.fromFailure(event.failure);
+        for (const listener of [...(this.#listeners.get(event.key) ?? [])]) listener.ended(error);
+        return;
+      }
+      case "void":
+        this.#void?.told(event.appends);
+        return;
+      case "delivery":
+        this.#deliver(event);
+        return;
+      case "delivery-state":
+        this.#groups.told(event);
+        break;
+      case "group":
+        if (event.config === null) this.#groups.end(event.key);
+        break;
+      case "append":
+        this.#settle(event.entry, (ticket) => ticket.take(event));
+        break;
+    }
+    this.#emit(event.type, event);
+  }
+
+  #deliver({ type: _, key, ...record }: LeasedRecord & { type: string; key: string }): void {
+    const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
+      this.#worker.call("decide", [key, record.lease, decision], signal);
+    this.#groups.hand(key, new Delivery(record, decide));
+  }
+
+  #endFailedGroups(): void {
+    for (const { key, state, failure } of this.#status.subscriptions) {
+      if (state !== "failed" || !failure) continue;
+      for (const end of [...(this.#groupEnds.get(key) ?? [])]) end(RemudaError.fromFailure(failure));
+    }
+  }
+
+  #settle(entry: bigint, settle: (ticket: AppendTicket) => void): void {
+    const ticket = this.#tickets.get(entry);
+    if (!ticket) return;
+    settle(ticket);
+    if (ticket.hasEnded) this.#tickets.delete(entry);
+  }
+
+  #setStatus(status: Status): void {
+    this.#status = status;
+    this.#emit("status", status);
+  }
+
+  /** Ends every ticket and iterator: with the error that halted the client, or without one when it was closed. */
+  #end(error: RemudaError | null): void {
+    const reason = error ?? RemudaError.client("client/closed");
+    this.#ended.abort(reason);
+    for (const ticket of this.#tickets.values()) ticket.reject(reason);
+    this.#tickets.clear();
+    for (const listeners of [...this.#listeners.values()]) for (const listener of [...listeners]) listener.ended(error);
+    for (const ends of [...this.#groupEnds.values()]) for (const end of [...ends]) end(error);
+    this.#groups.end();
+    const halted = error?.toFailure() ?? null;
+    const subscriptions = this.#status.subscriptions.map((it) => (halted && it.state !== "failed" ? { ...it, state: "failed" as const, failure: halted } : it));
+    this.#setStatus({ ...this.#status, connection: "closed", retryAtMs: null, transport: null, subscriptions, halted });
+    this.#holdings.wake();
+  }
+
+  #fail(key: string | null, thrown: unknown): void {
+    this.#emit("failure", { type: "failure", key, failure: RemudaError.from(thrown).toFailure() });
+  }
+
+  #emit<Name extends keyof RemudaEvents>(type: Name, detail: RemudaEvents[Name]["detail"]): void {
+    this.dispatchEvent(new CustomEvent(type, { detail }));
+  }
+}
+
+/** Adds to a set of a map; call what it returns to take it out. */
+function addTo<T>(map: Map<string, Set<T>>, key: string, value: T): () => void {
+  const set = map.get(key) ?? new Set();
+  map.set(key, set.add(value));
+  return () => {
+    if (set.delete(value) && set.size === 0) map.delete(key);
+  };
+}
+
+/** The subscriptions that have failed since an earlier status, or have failed again. */
+function newlyFailed(before: Status, now: Status): string[] {
+  const failed = (status: Status) => status.subscriptions.filter(({ state }) => state === "failed");
+  const known = new Map(failed(before).map(({ key, failure }) => [key, failure?.atMs]));
+  return failed(now).filter(({ key, failure }) => !known.has(key) || known.get(key) !== failure?.atMs).map(({ key }) => key);
+}

@@ -1,0 +1,179 @@
+/** A stream in its worker. The leader runs the network and broadcasts its events. Followers read the same database. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import { RemudaError } from "../common/error.js";
+import { FORGETFUL, vaultName } from "../keys/member-vault.js";
+import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
+import type { Environment } from "./environment.js";
+import type { ClientEvent, TabMessage } from "./events.js";
+import { streamMethods } from "./methods.js";
+import type { WorkerOptions } from "./options.js";
+import { UNKNOWN } from "./options.js";
+import { OwnAppends } from "./own-appends.js";
+import { SharedKeys } from "./shared-keys.js";
+import { SharedSubscriptions } from "./shared-subscriptions.js";
+import type { AppendRecord, Status } from "./types.js";
+
+/** How often a leader retries its fence while the database is full. */
+const FULL_RETRY_MS = 2_000;
+const EVICTED = { code: "store/evicted", remedy: "surface", meaning: "The browser deleted or closed the database." };
+
+export function streamService(environment: Environment): OpenService {
+  return async (options: WorkerOptions, context) => {
+    const { key, keyStream } = options;
+    const renewal = (isRenewed: boolean, name: string): (() => Promise<Uint8Array>) | null =>
+      isRenewed ? () => context.callPage(name) : null;
+    let vault = FORGETFUL;
+    const client = await (await environment.load(context)).open({
+      ...options,
+      sign: (digest: Uint8Array) => (key ? environment.sign(key, digest) : context.callPage("sign", digest)),
+      renewGrant: renewal(options.renewsGrant, "renewGrant"),
+      members: keyStream && {
+        publicKey: keyStream.memberKey.publicKey,
+        grant: keyStream.grant,
+        renewGrant: renewal(keyStream.renewsGrant, "renewKeyGrant"),
+        agree: (publicKey: Uint8Array) => environment.agree(keyStream.memberKey, publicKey),
+        load: () => vault.load(),
+        keep: async (secret: Uint8Array) => {
+          if (await vault.keep(secret)) context.broadcast({ type: "keys-stored" } satisfies TabMessage);
+        },
+      },
+      onEvent: (event: ClientEvent) => service.handleEvent(event),
+    });
+    const service = new StreamService(client, context, options, environment);
+    if (keyStream && options.storage !== "memory") {
+      vault = await environment.vault(vaultName(options, client.isAdopted));
+      await client.restoreKeys();
+    }
+    return service;
+  };
+}
+
+export class StreamService implements Service {
+  readonly key: string;
+  readonly methods: MethodTable;
+  readonly subscriptions: SharedSubscriptions;
+  readonly appends: OwnAppends;
+  readonly dataKeys: SharedKeys;
+  readonly #environment: Environment;
+  #status: Status;
+
+  constructor(
+    readonly client: Client,
+    readonly context: ServiceContext,
+    options: WorkerOptions,
+    environment: Environment,
+  ) {
+    const isShared = options.storage !== "memory";
+    this.key = `${options.context}:${options.streamId}`;
+    this.#environment = environment;
+    this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
+    this.subscriptions = new SharedSubscriptions(client, context);
+    this.appends = new OwnAppends(client, context);
+    this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
+    this.methods = streamMethods(this);
+  }
+
+  async lead(): Promise<void> {
+    this.#setStatus({ ...UNKNOWN, storage: this.#status.storage });
+    this.subscriptions.announce();
+    while (this.context.isLeader) {
+      const fence = await this.client.claim().catch((thrown: unknown) => this.#awaitSpace(thrown));
+      if (fence === undefined) continue;
+      // The previous leader may have stored results that it could no longer announce.
+      this.poll().catch((thrown: unknown) => this.context.report(thrown));
+      return this.client.run(fence);
+    }
+  }
+
+  async poll(): Promise<void> {
+    await this.subscriptions.poll();
+    await this.appends.poll();
+  }
+
+  async receive(message: TabMessage, from: string): Promise<void> {
+    const { isLeader } = this.context;
+    switch (message.type) {
+      case "data-key":
+        return this.dataKeys.receive(message.generation, message.wrapped);
+      case "subscribe":
+        if (isLeader) this.subscriptions.open(message.spec, from);
+        return;
+      case "unsubscribe":
+        return this.subscriptions.close(message.key, from);
+      case "enqueued":
+        if (isLeader) this.client.enqueued();
+        return;
+      case "keys-stored":
+        return this.client.restoreKeys();
+      case "committed":
+        return this.subscriptions.committed(message.key, message.lastItem);
+      default:
+        if (!isLeader) this.#show(message);
+    }
+  }
+
+  tabJoined(): void {
+    this.context.broadcast({ type: "status", status: this.#status });
+  }
+
+  tabLeft(tab: string): void {
+    this.subscriptions.closeAll(tab);
+  }
+
+  leaderChanged(): void {
+    this.subscriptions.announce();
+  }
+
+  online(isChanged: boolean): void {
+    if (isChanged) this.#environment.networkChanged();
+    this.client.online(true);
+  }
+
+  close(): void {
+    this.client.close();
+  }
+
+  /** Takes an event of this tab's own engine. */
+  handleEvent(event: ClientEvent): void {
+    if (!this.context.isLeader) return;
+    if (event.type === "status") this.#setStatus(event.status);
+    else if (event.type === "delivery") this.subscriptions.deliver(event);
+    else if (event.type === "void") this.context.emit(event);
+    else this.#share(event);
+  }
+
+  emitStatus(): void {
+    this.context.emit({ type: "status", status: this.#status });
+  }
+
+  /** Dates a record by the provider's clock. */
+  dated(record: AppendRecord): AppendRecord & { createdAtMs: bigint } {
+    return { ...record, createdAtMs: BigInt(Date.now() + this.#status.clockOffsetMs) };
+  }
+
+  #setStatus(status: Status): void {
+    // Neither is broadcast: the next leader continues the other tabs' subscriptions.
+    if (status.storage === "evicted") this.context.report(EVICTED);
+    else if (status.halted) this.context.halt(status.halted);
+    else this.#share({ type: "status", status });
+  }
+
+  #share(event: ClientEvent): void {
+    this.context.broadcast(event);
+    this.#show(event);
+  }
+
+  #show(event: ClientEvent): void {
+    if (event.type === "status") this.#status = event.status;
+    if (event.type === "append") this.appends.update(event);
+    else this.context.emit(event);
+  }
+
+  /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */
+  async #awaitSpace(thrown: unknown): Promise<undefined> {
+    if (RemudaError.from(thrown).code !== "store/quota") throw thrown;
+    if (this.#status.connection !== "waiting") this.context.report(thrown);
+    this.#setStatus({ ...UNKNOWN, connection: "waiting", retryAtMs: Date.now() + FULL_RETRY_MS, storage: "quota" });
+    await new Promise((resolve) => setTimeout(resolve, FULL_RETRY_MS));
+  }
+}

@@ -1,0 +1,53 @@
+import { invalid, toHex, toId, toUrl } from "../common/arguments.js";
+import { holderOrigin } from "../keys/holder-key.js";
+import type { Methods } from "../runtime/rpc.js";
+import type { WorkerOptions } from "./options.js";
+import type { ConnectOptions, DataKey } from "./types.js";
+
+/** What each worker of a client opens with, and what only the page can do for it. Renewed grants and added keys pass to the next worker. */
+export class Setup {
+  readonly options: WorkerOptions;
+  readonly methods: Methods;
+
+  constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
+    const { signer, renewGrant, keyStream } = given;
+    const key = typeof signer === "function" ? null : signer;
+    if (typeof signer !== "function" && key?.type !== "private") {
+      // The value may be a secret, so only its type is shown.
+      throw invalid("signer", "the `privateKey` of `holderKey()` or a signing function", typeof signer);
+    }
+    if (keyStream && !keyStream.memberKey?.publicKey) throw invalid("keyStream.memberKey", "the result of `await memberKey()`", typeof keyStream.memberKey);
+    const origin = key && holderOrigin(key);
+    const options: WorkerOptions = {
+      database: given.database ?? "remuda",
+      storage: given.storage ?? "durable",
+      user: given.user ?? origin?.name ?? "default",
+ mayAdopt: given.user !== undefined || !origin || origin.isLegacy || origin.name === "default",
+      context: toHex(given.context),
+      streamId: toId(given.streamId, "streamId"),
+      nodes: [given.node].flat().map((node) => toUrl(node, "node")),
+      quorum: given.quorum ?? null,
+      endpoints: [given.endpoint ?? []].flat().map((endpoint) => toUrl(endpoint, "endpoint")),
+      allowLoopback: given.allowLoopback ?? false,
+      dataKeys: given.dataKeys ?? null,
+      grant: given.grant,
+      key,
+      renewsGrant: Boolean(renewGrant),
+      returnsVoid: Boolean(given.onVoid),
+      reseals: given.staleAppends === "reseal",
+      keyStream: keyStream ? { memberKey: keyStream.memberKey, grant: keyStream.grant, renewsGrant: Boolean(keyStream.renewGrant) } : null,
+    };
+    const renewal = (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> => (target.grant = await renew());
+    this.options = options;
+    this.methods = {
+      wasm,
+      ...(typeof signer === "function" && { sign: signer }),
+      ...(renewGrant && { renewGrant: renewal(options, renewGrant) }),
+      ...(keyStream?.renewGrant && options.keyStream && { renewKeyGrant: renewal(options.keyStream, keyStream.renewGrant) }),
+    };
+  }
+
+  addDataKey(dataKey: DataKey): void {
+    this.options.dataKeys = [...(this.options.dataKeys ?? []), dataKey];
+  }
+}

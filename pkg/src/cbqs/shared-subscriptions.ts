@@ -1,0 +1,115 @@
+/** Which tabs want which subscriptions. The leader opens their union. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import { RemudaError } from "../common/error.js";
+import type { ServiceContext } from "../runtime/service.js";
+import type { TabMessage } from "./events.js";
+import type { DeliveryEvent } from "./group-types.js";
+import type { AnySpec } from "./options.js";
+import type { ExpectedGeneration, Hydrated } from "./snapshots.js";
+
+export class SharedSubscriptions {
+  readonly #client: Client;
+  readonly #context: ServiceContext;
+  readonly #own = new Map<string, { spec: AnySpec; holders: number; lastItem: bigint }>();
+  /** In the leader: the tabs and hydrations that hold each subscription open. */
+  readonly #holders = new Map<string, Set<string | symbol>>();
+  #deliveries = 0;
+
+  constructor(client: Client, context: ServiceContext) {
+    this.#client = client;
+    this.#context = context;
+  }
+
+  /** Subscribing again restarts a subscription that has failed. */
+  subscribe(spec: AnySpec): string {
+    const key = this.#client.key(spec);
+    const own = this.#own.get(key) ?? { spec, holders: 0, lastItem: -1n };
+    this.#own.set(key, { ...own, holders: own.holders + 1 });
+    this.#request(spec);
+    return key;
+  }
+
+  unsubscribe(key: string): void {
+    const own = this.#own.get(key);
+    if (!own || --own.holders > 0) return;
+    this.#own.delete(key);
+    if (this.#context.isLeader) this.close(key, this.#context.tab);
+    else this.#context.broadcast({ type: "unsubscribe", key } satisfies TabMessage);
+  }
+
+  /** Tells a new leader, which may be this tab, what this tab wants. */
+  announce(): void {
+    for (const { spec } of this.#own.values()) this.#request(spec);
+  }
+
+  open(spec: AnySpec, tab: string): void {
+    const key = this.#client.key(spec);
+    const isHydrating = [...(this.#holders.get(key) ?? [])].some((holder) => typeof holder === "symbol");
+    this.#hold(key, tab);
+    // A hydration subscribes by itself, and must not be overtaken.
+    if (!isHydrating) this.#client.subscribe(spec);
+  }
+
+  close(key: string, holder: string | symbol): void {
+    const holders = this.#holders.get(key);
+    if (!holders?.delete(holder) || holders.size > 0) return;
+    this.#holders.delete(key);
+    this.#client.unsubscribe(key);
+  }
+
+  closeAll(tab: string): void {
+    for (const key of [...this.#holders.keys()]) this.close(key, tab);
+  }
+
+  async hydrate(spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> {
+    const [key, holder] = [this.#client.key(spec), Symbol()];
+    this.#hold(key, holder);
+    try {
+      return await this.#client.hydrate(spec, generation);
+    } catch (thrown) {
+      // Malformed snapshots are refused before the hydration subscribes.
+      const isMalformed = /^(misuse|decode)\//.test(RemudaError.from(thrown).code);
+      if (isMalformed && this.#holders.get(key)?.size !== 1) this.#client.subscribe(spec);
+      throw thrown;
+    } finally {
+      this.close(key, holder);
+    }
+  }
+
+  remove(key: string): Promise<void> {
+    if (this.#holders.has(key)) throw RemudaError.client("client/subscription-in-use");
+    return this.#client.remove(key);
+  }
+
+  /** Gives a leased record to the next tab that consumes its group. Without one, the lease expires. */
+  deliver(event: DeliveryEvent): void {
+    const tabs = [...(this.#holders.get(event.key) ?? [])];
+    const to = tabs[this.#deliveries++ % Math.max(tabs.length, 1)];
+    if (to === this.#context.tab) this.#context.emit(event);
+    else if (typeof to === "string") this.#context.broadcast(event, to);
+  }
+
+  /** Tells the page of new items once, whether a message or a poll found them. */
+  committed(key: string, lastItem: bigint): void {
+    const own = this.#own.get(key);
+    if (!own || own.lastItem >= lastItem) return;
+    own.lastItem = lastItem;
+    this.#context.emit({ type: "committed", key, lastItem });
+  }
+
+  async poll(): Promise<void> {
+    for (const key of [...this.#own.keys()]) {
+      const boundary = await this.#client.boundary(key);
+      if (boundary) this.committed(key, boundary.lastItem);
+    }
+  }
+
+  #hold(key: string, holder: string | symbol): void {
+    this.#holders.set(key, (this.#holders.get(key) ?? new Set<string | symbol>()).add(holder));
+  }
+
+  #request(spec: AnySpec): void {
+    if (this.#context.isLeader) this.open(spec, this.#context.tab);
+    else this.#context.broadcast({ type: "subscribe", spec } satisfies TabMessage);
+  }
+}

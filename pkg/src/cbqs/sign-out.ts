@@ -1,0 +1,27 @@
+/** Removing one user's data and keys from this browser. */
+import { invalid } from "../common/arguments.js";
+import { deleteHolderKey } from "../keys/holder-key.js";
+import { deleteMemberKey } from "../keys/member-key.js";
+import { deleteVaults } from "../keys/member-vault.js";
+import { userLocks } from "../runtime/locks.js";
+import { requireBrowser } from "../runtime/supervisor.js";
+
+/** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
+const GRACE_MS = 3_000;
+
+/** `removeRows` returns the streams that the user had adopted from database version 2. */
+export async function signOut(user: string, database: string, removeRows: () => Promise<string[]>): Promise<void> {
+  if (typeof user !== "string") throw invalid("user", "a string", user);
+  requireBrowser();
+  const { session, presence } = userLocks(database, user);
+  const remove = async (): Promise<void> => {
+    await Promise.allSettled([
+      navigator.locks.request(presence, { signal: AbortSignal.timeout(GRACE_MS) }, () => undefined),
+    ]);
+    await deleteVaults(database, user, await removeRows());
+    await deleteMemberKey(user);
+    await deleteHolderKey(user);
+  };
+  // Two tabs that sign out at once must not steal from each other.
+  await navigator.locks.request(`${session}:sign-out`, () => navigator.locks.request(session, { steal: true }, remove));
+}

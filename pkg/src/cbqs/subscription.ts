@@ -1,0 +1,168 @@
+import { toU64 } from "../common/arguments.js";
+import type { PruneOptions } from "../runtime/retention.js";
+import { retention } from "../runtime/retention.js";
+import type { Supervisor } from "../runtime/supervisor.js";
+import type { StreamMethods } from "./methods.js";
+import { RemudaError } from "../common/error.js";
+import { ItemIterator } from "../runtime/items.js";
+import type { ItemSource } from "../runtime/items.js";
+import { signDraft } from "./snapshots.js";
+import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
+import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
+
+/** What a subscription needs of its client. */
+export interface SubscriptionOwner {
+  spec: SubscriptionSpec;
+  worker: Supervisor;
+  acceptGap(key: string, signal?: AbortSignal): Promise<void>;
+}
+
+/** How much a recording holds at most, unless said otherwise. */
+const RECORDING_BYTES = 64 * 1024 * 1024;
+
+/**
+ * A subscription: iterate it. Iterators are independent of each other; each one holds the subscription open while it lasts. Every method throws the
+ * reason of its `signal` once that is aborted.
+ */
+export class Subscription implements AsyncIterable<Item> {
+  readonly #source: ItemSource;
+  readonly #owner: SubscriptionOwner;
+  readonly #worker: Supervisor<StreamMethods>;
+  readonly #after: bigint;
+  readonly #signal: AbortSignal | undefined;
+
+  /** @internal Use `Remuda.subscribe`. */
+  constructor(
+    source: ItemSource,
+    owner: SubscriptionOwner,
+    after: bigint,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#source = source;
+    this.#owner = owner;
+    this.#worker = owner.worker as Supervisor<StreamMethods>;
+    this.#after = after;
+    this.#signal = signal;
+  }
+
+  [Symbol.asyncIterator](): ItemIterator {
+    return new ItemIterator(this.#source, this.#after, this.#signal);
+  }
+
+  /** What iterating gives, as a stream: it reads from the database as it is read. */
+  readable(): ReadableStream<Item> {
+    return this[Symbol.asyncIterator]().readable();
+  }
+
+  /** Its key, the same in every tab: what `status` and the events name it by. Throws as {@link boundary} does. */
+  key(options: { signal?: AbortSignal } = {}): Promise<string> {
+    return this.#worker.call("key", [this.#owner.spec], options.signal);
+  }
+
+  /**
+   * The durable position, from the database; null when nothing is stored. Throws `RemudaError`: `client/closed`,
+   * `client/invalid-argument`, or a `store/…` code.
+   */
+  async boundary({ signal }: { signal?: AbortSignal } = {}): Promise<Boundary | null> {
+    return this.#worker.call("boundary", [await this.#key(signal)], signal);
+  }
+
+  /**
+   * Verifies snapshots by every check of CIP-39 §15, and has the position begin behind them, in one transaction: a `snapshot` item names them, and
+   * what follows is complete from there. Hydrate from `contents`, then iterate with `after: lastItem`. To begin a new database with snapshots, call
+   * this before anything iterates: what was verified already is never taken back.
+   *
+   * Throws `RemudaError`, with nothing changed: an `admission/…`, `verify/…` or `decode/…` of the snapshots; `client/snapshot-rollback` when the
+   * position is there or further along; `client/hydrating`; a `store/…`; what a read of the chain failed with; and as `createLane`. A database that was
+   * to begin with them begins nowhere else by itself: its subscription has failed, and goes on when somebody subscribes or hydrates again.
+   */
+  hydrate(generation: ExpectedGeneration, options: { signal?: AbortSignal } = {}): Promise<Hydrated> {
+    return this.#worker.call("hydrate", [this.#owner.spec, generation], options.signal);
+  }
+
+  /**
+   * Publishes snapshots of a replica that holds exactly the items through `lastItem`: their manifests are bound to the receipt there, and signed.
+   * Keep the replica to what this subscription brings, so that nothing provisional is ever in a snapshot. Store `bytes` first, and promote the
+   * generation only once all of it is stored.
+   *
+   * Throws `RemudaError`: `client/snapshot-place` when no receipt of late ends with `lastItem`, since it is within a batch or too far back;
+   * `client/snapshot-scope`; and as `createLane`.
+   */
+  publishSnapshots(
+    lastItem: bigint,
+    parts: readonly SnapshotPart[],
+    signer: SnapshotSigner,
+    { signal }: { signal?: AbortSignal } = {},
+  ): Promise<SnapshotGeneration> {
+    return this.#held(signal, async (key) => signDraft(await this.#worker.call("draftSnapshots", [key, toU64(lastItem, "lastItem"), [...parts]], signal), parts, signer));
+  }
+
+  /**
+   * Goes on from the signed floor that this subscription failed behind: a `gap` item says what is missing, and what follows is complete from there.
+   * Where a snapshot can be had, `hydrate` instead. Throws `client/no-floor` where there is none, and as `createLane`.
+   */
+  acceptGap({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
+    return this.#held(signal, (key) => this.#owner.acceptGap(key, signal));
+  }
+
+  /**
+   * Records what this subscription is sent from here on, until the function that it resolves to is called: that ends the recording and gives it.
+   * The subscription starts again at its durable position, also one that has failed: a `failure` that is told from here on is of what is recorded. A
+   * client makes one recording at a time: a second one takes the place of the first. Throws as `createLane`; the end throws `client/no-recording` when
+   * the connection went to another tab meanwhile.
+   */
+  async record({ maxBytes = RECORDING_BYTES, signal }: { maxBytes?: number; signal?: AbortSignal } = {}): Promise<() => Promise<Recording>> {
+    const key = await this.#source.acquire();
+    try {
+      await this.#worker.call("startRecording", [key, maxBytes], signal);
+    } catch (thrown) {
+      this.#source.release(key);
+      throw thrown;
+    }
+    let isHeld = true;
+    return async () => {
+      try {
+        const recording = await this.#worker.call("stopRecording", []);
+        if (!recording) throw RemudaError.client("client/no-recording");
+        return recording;
+      } finally {
+        if (isHeld) this.#source.release(key);
+        isHeld = false;
+      }
+    };
+  }
+
+  /** Committed items after one, ascending, about `maxBytes` of them; none when there are none. Throws as {@link boundary} does. */
+  async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
+    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), maxBytes], signal);
+  }
+
+  /**
+   * Deletes the oldest stored items and resolves to their count. The position, unsent appends and the items of other subscriptions stay.
+   * An iterator that had not reached the deleted items throws `client/items-pruned`. Throws as {@link boundary} does.
+   */
+  async prune(options: PruneOptions): Promise<number> {
+    return Number(await this.#worker.call("prune", [await this.#key(options?.signal), retention(options)], options?.signal));
+  }
+
+  /** Deletes its items and its position. Throws `client/subscription-in-use` while any tab iterates it, and as {@link boundary} does. */
+  async remove({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
+    await this.#worker.call("remove", [await this.#key(signal)], signal);
+  }
+
+  #key(signal: AbortSignal | undefined): Promise<string> {
+    return this.key(signal && { signal });
+  }
+
+  /** Holds the subscription open for one question. */
+  async #held<T>(signal: AbortSignal | undefined, ask: (key: string) => Promise<T>): Promise<T> {
+    signal?.throwIfAborted();
+    const key = await this.#source.acquire();
+    try {
+      signal?.throwIfAborted();
+      return await ask(key);
+    } finally {
+      this.#source.release(key);
+    }
+  }
+}

@@ -1,0 +1,46 @@
+/** Accepts the ordinary spellings of arguments, and names the argument when it cannot. */
+import { RemudaError } from "./error.js";
+
+export function invalid(name: string, expected: string, value: unknown): RemudaError {
+  const isShown = value === null || !["object", "function"].includes(typeof value);
+  const actual = isShown ? String(value).slice(0, 80) : `this ${typeof value}`;
+  return RemudaError.client("client/invalid-argument", `\`${name}\` must be ${expected}, not ${actual}`);
+}
+
+/** Lower-case hexadecimal without `0x`. */
+export function toHex(value: string): string {
+  return String(value).toLowerCase().replace(/^0x/, "");
+}
+
+export function toId(value: string, name: string): string {
+  const id = toHex(value);
+  if (!/^[0-9a-f]{64}$/.test(id)) throw invalid(name, "64 hex digits", value);
+  return id;
+}
+
+export function toU64(value: bigint | number, name: string): bigint {
+  const isWhole =
+    typeof value === "bigint" || Number.isSafeInteger(value) || (typeof value === "string" && /^\d+$/.test(value));
+  if (!isWhole || value < 0 || BigInt(value) >> 64n)
+    throw invalid(name, "a whole number or bigint from 0 to 2^64 - 1", value);
+  return BigInt(value);
+}
+
+/** Resolves a relative URL against the page. An absolute one stays exactly as given. */
+export function toUrl(value: string | URL, name: string, scheme: "http" | "ws" = "http"): string {
+  if (typeof value !== "string" && !(value instanceof URL)) throw invalid(name, "a URL", value);
+  if (/^[^/]*:/.test(String(value))) return String(value);
+  try {
+    return new URL(value, globalThis.document?.baseURI ?? globalThis.location?.href).href.replace(/^http/, scheme);
+  } catch {
+    throw invalid(name, "an absolute URL", value);
+  }
+}
+
+/** Copies arrays and plain objects. Frameworks wrap them in proxies, which `postMessage` refuses. */
+export function plain<T>(value: T, depth = 8): T {
+  if (typeof value !== "object" || value === null || depth === 0) return value;
+  if (Array.isArray(value)) return Array.from(value, (item) => plain(item, depth - 1)) as T;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item, depth - 1)])) as T;
+}

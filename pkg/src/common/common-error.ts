@@ -1,0 +1,98 @@
+import type { FailureCode, Verdicts } from "./codes.js";
+import type { Failure, Remedy } from "../cbqs/types.js";
+
+/** What any entry can fail with by itself. Errors of the wire, the verifier and the database keep the codes that the client gives them. */
+const COMMON = {
+  "client/invalid-argument": ["fix-request", "An argument is not what this method takes."],
+  "client/no-wasm": ["surface", "There is no WebAssembly here."],
+  "client/trap": ["retry", "The WebAssembly code trapped."],
+  "client/wasm-forbidden": ["fix-request", "The content security policy forbids WebAssembly: `script-src` needs 'wasm-unsafe-eval'."],
+  "client/wasm-invalid": ["fix-request", "The WebAssembly is damaged, or this browser is too old for it."],
+  "client/wasm-missing": ["fix-request", "There is no WebAssembly at its address: the bundler left it out, or it was moved."],
+  "client/wasm-unreachable": ["retry", "The WebAssembly did not load: no connection, or `connect-src` forbids it."],
+  "client/unexpected": ["surface", "An error that this client does not know."],
+} as const satisfies Record<string, readonly [Remedy, string]>;
+
+/** Every code that an error of this package has. */
+export type ErrorCode = keyof Verdicts | FailureCode;
+
+/** What is to be done about a code: of a verdict always the same. */
+export type RemedyOf<Code extends ErrorCode> = Code extends keyof Verdicts ? Verdicts[Code] : Remedy;
+
+/** Every error of this package, told apart by its code. */
+export type KnownError = {
+  [Code in ErrorCode]: CommonError & { readonly code: Code; readonly remedy: RemedyOf<Code> };
+}[ErrorCode];
+
+/** An error as a structured clone. */
+export interface ErrorData {
+  code: string;
+  remedy: Remedy;
+  meaning: string;
+  rule?: string;
+  details?: string;
+}
+
+/** Every error that this package throws, abortion by the caller's own signal aside. */
+export class CommonError extends Error {
+  override readonly name = "RemudaError";
+  /** `plane/reason`, stable: what a program should look at. */
+  readonly code: ErrorCode;
+  /** What the caller should do. */
+  readonly remedy: Remedy;
+  /** One sentence for a person. */
+  readonly meaning: string;
+  /** Where the rule is written, for instance `CIP-39 §12.2.1`. */
+  readonly rule?: string;
+  /** What is known of this one, for a person: an address, a status, an argument. */
+  readonly details?: string;
+
+  constructor(data: ErrorData, options?: ErrorOptions) {
+    super(`${data.code}: ${data.meaning}${data.details ? ` (${data.details})` : ""}`, options);
+    // A code that this version does not know is a code nevertheless.
+    this.code = data.code as ErrorCode;
+    this.remedy = data.remedy;
+    this.meaning = data.meaning;
+    if (data.rule !== undefined) this.rule = data.rule;
+    if (data.details) this.details = data.details;
+  }
+
+  /** Whether something that was thrown is an error of this package: then its `code` tells which. */
+  static is(thrown: unknown): thrown is KnownError {
+    return thrown instanceof CommonError;
+  }
+
+  /** An error of this package itself. */
+  static client(code: keyof typeof COMMON, details?: string, cause?: unknown): CommonError {
+    const [remedy, meaning] = COMMON[code];
+    return new CommonError({ code, remedy, meaning, ...(details && { details }) }, cause === undefined ? undefined : { cause });
+  }
+
+  /** Whatever was thrown, as an error with a code. Nothing is lost: what has no code becomes `client/unexpected`, or `client/trap`. */
+  static from(thrown: unknown): CommonError {
+    if (thrown instanceof CommonError) return thrown;
+    if (isTrap(thrown)) return CommonError.client("client/trap", describe(thrown), thrown);
+    return CommonError.client("client/unexpected", describe(thrown), thrown);
+  }
+
+  /** As a failure of now. */
+  toFailure(): Failure {
+    return {
+      code: this.code,
+      remedy: this.remedy,
+      rule: this.rule ?? "",
+      meaning: this.details ? `${this.meaning} (${this.details})` : this.meaning,
+      atMs: Date.now(),
+    };
+  }
+}
+
+/** Whether WebAssembly code trapped: its instance must not be used again. */
+export function isTrap(thrown: unknown): boolean {
+  return typeof WebAssembly !== "undefined" && thrown instanceof WebAssembly.RuntimeError;
+}
+
+/** What was thrown, for a person. */
+export function describe(thrown: unknown): string {
+  return thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown);
+}

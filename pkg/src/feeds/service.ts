@@ -1,0 +1,27 @@
+/** Watchtower and BPS share one WebAssembly module and one worker script. */
+import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
+import { publisherMethods, subscriberMethods } from "../bps/methods.js";
+import type { OpenService } from "../runtime/service.js";
+import { openSource } from "../runtime/source-service.js";
+import { feedMethods } from "../watchtower/methods.js";
+
+export function feedsService(load: () => Promise<typeof Wasm>): OpenService {
+  return async (options: { kind: "Feed" | "Subscriber" | "Publisher" }, context) => {
+    const { Feed, Subscriber, Publisher, networkChanged } = await load();
+    const bps = { networkChanged, isFailureFinal: true };
+    switch (options.kind) {
+      case "Feed":
+        return openSource(
+          { open: Feed.open, methods: feedMethods, networkChanged, isFailureFinal: false },
+          options,
+          context,
+        );
+      case "Subscriber":
+        return openSource({ open: Subscriber.open, methods: subscriberMethods, ...bps }, options, context);
+      case "Publisher": {
+        const sign = (message: Uint8Array): Promise<Uint8Array> => context.callPage("sign", message);
+        return openSource({ open: Publisher.open, methods: publisherMethods, ...bps }, { ...options, sign }, context);
+      }
+    }
+  };
+}

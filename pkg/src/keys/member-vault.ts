@@ -1,0 +1,78 @@
+/** The data keys that a member has, at rest: wrapped, in a database apart from the records that they open. */
+import { RemudaError } from "../common/error.js";
+import type { KeyStore } from "./key-store.js";
+import { deleteKeys, openKeyStore } from "./key-store.js";
+import type { Wrapped } from "./wrapping.js";
+import { unwrap, wrap, wrappingKey } from "./wrapping.js";
+
+export interface Vault {
+  /** What was kept; null when there is nothing, or nothing that opens. The caller erases it. */
+  load(): Promise<Uint8Array | null>;
+  /** Keeps it instead of what was kept, where something can be kept here; erases it in any case. True when it was kept. */
+  keep(secret: Uint8Array): Promise<boolean>;
+}
+
+const DATABASE = "remuda-data-keys";
+
+/** Keeps nothing: every start follows the key stream again from the rows of the database. */
+export const FORGETFUL: Vault = {
+  load: async () => null,
+  keep: async (secret) => {
+    secret.fill(0);
+    return false;
+  },
+};
+
+/** The vault of that name; {@link FORGETFUL} where this browser keeps no key that no script can read. */
+export async function openVault(name: string, open: (database: string) => Promise<KeyStore> = openKeyStore): Promise<Vault> {
+  try {
+    const store = await open(DATABASE);
+    const key = await wrappingKey(store, "wrapping");
+    return key ? vault(store, key, name) : FORGETFUL;
+  } catch {
+    return FORGETFUL;
+  }
+}
+
+/** A stream that was adopted from database version 2 retains the name that its vault had then. */
+export function vaultName({ database, user, context, streamId }: Record<"database" | "user" | "context" | "streamId", string>, isAdopted: boolean): string {
+  return isAdopted ? `${database}:${streamId}` : `${JSON.stringify([database, user])}${context}:${streamId}`;
+}
+
+export function deleteVaults(database: string, user: string, adopted: string[]): Promise<void> {
+  const prefix = `stream:${JSON.stringify([database, user])}`;
+  return deleteKeys(DATABASE, IDBKeyRange.bound(prefix, `${prefix}\uffff`), ...adopted.map((streamId) => `stream:${database}:${streamId}`));
+}
+
+/** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
+export async function transferKey(): Promise<CryptoKey> {
+  const store = await openKeyStore(DATABASE);
+  const key = await wrappingKey(store, "wrapping").finally(store.close);
+  if (!key) throw RemudaError.client("client/key-not-kept");
+  return key;
+}
+
+function vault(store: KeyStore, key: CryptoKey, name: string): Vault {
+  const entry = `stream:${name}`;
+  return {
+    load: async () => {
+      try {
+        const wrapped = (await store.get(entry)) as Wrapped | undefined;
+        return wrapped ? await unwrap(key, wrapped, entry) : null;
+      } catch {
+        // Of another wrapping key, or damaged: as good as nothing.
+        return null;
+      }
+    },
+    keep: async (secret) => {
+      try {
+        await store.put(entry, await wrap(key, secret, entry));
+        return true;
+      } catch {
+        return false;
+      } finally {
+        secret.fill(0);
+      }
+    },
+  };
+}

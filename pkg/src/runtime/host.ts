@@ -1,0 +1,194 @@
+/** The worker's side of the runtime. It opens one service, routes the page's calls to it, and joins its leader election. */
+import { errorData, isTrap, RemudaError } from "../common/error.js";
+import type { Channel, Origin } from "./leader.js";
+import { Election } from "./leader.js";
+import { hold, lockName, userLocks } from "./locks.js";
+import type { Call } from "./rpc.js";
+import { Caller, invoke, respond } from "./rpc.js";
+import type { FromWorker, OpenService, Service, ServiceContext, ServiceOptions, ToWorker } from "./service.js";
+
+/** How long the network gets to close. */
+const CLOSE_MS = 1_000;
+/** Errors after which a new worker continues from the database. */
+const RESTARTS: readonly string[] = ["store/evicted", "store/fenced", "client/owner-replaced"];
+
+export class Host implements ServiceContext {
+  readonly tab: string = crypto.randomUUID();
+  isLeader = false;
+  readonly #open: OpenService;
+  readonly #origin: Origin;
+  readonly #post: (message: FromWorker) => void;
+  readonly #page: Caller;
+  /** Rejects the leader methods in progress. */
+  readonly #interrupts = new Set<(error: unknown) => void>();
+  #service: Service | undefined;
+  #election: Election | undefined;
+  #leading: Promise<void> | undefined;
+  /** Why networking has ended. */
+  #stopped: RemudaError | undefined;
+  #isBroken = false;
+
+  constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
+    this.#open = open;
+    this.#origin = origin;
+    this.#post = (message) => this.#isBroken || post(message);
+    this.#page = new Caller(this.#post);
+  }
+
+  receive(message: ToWorker): void {
+    if (this.#isBroken) return;
+    if (message.type === "call") void respond(message, () => this.#run(message), this.#post);
+    else if (message.type === "online") this.#service?.online(message.isChanged);
+    else this.#page.receive(message);
+  }
+
+  emit(event: object): void {
+    this.#post({ type: "event", event });
+  }
+
+  broadcast(message: object, to?: string): void {
+    this.#election?.broadcast(message, to);
+  }
+
+  callPage<T>(name: string, ...args: unknown[]): Promise<T> {
+    return this.#page.call(name, args);
+  }
+
+  async callLeader<T>(name: string, ...args: unknown[]): Promise<T> {
+    if (this.#stopped) throw this.#stopped;
+    if (this.#election && !this.isLeader) return this.#election.callLeader(name, args);
+    const result = invoke(this.#service?.methods.leader ?? {}, name, args) as T;
+    return new Promise<T>((resolve, reject) => {
+      this.#interrupts.add(reject);
+      Promise.resolve(result)
+        .then(resolve, reject)
+        .finally(() => this.#interrupts.delete(reject));
+    });
+  }
+
+  report(thrown: unknown): void {
+    if (needsRestart(thrown)) this.abandon(thrown);
+    else this.#post({ type: "failure", error: errorData(thrown) });
+  }
+
+  halt(thrown: unknown): void {
+    if (needsRestart(thrown)) this.abandon(thrown);
+    if (this.#stopped) return;
+    this.#stop(thrown);
+    this.#service?.close();
+    this.#post({ type: "halted", error: errorData(thrown) });
+    this.#post({ type: "role", role: "follower" });
+  }
+
+  async exclusively(task: () => Promise<void>): Promise<void> {
+    if (await this.#election?.hasPeers()) throw RemudaError.client("client/subscription-in-use");
+    this.halt(RemudaError.client("client/closed"));
+    await this.#leading;
+    await task();
+  }
+
+  /** Ends this worker. Its page decides whether another one follows. */
+  abandon(thrown: unknown): void {
+    this.#post({ type: "broken", error: errorData(thrown) });
+    this.#isBroken = true;
+    this.#stop(thrown);
+  }
+
+  async #run({ name, args }: Call): Promise<unknown> {
+    try {
+      if (!this.#service) return await this.#start(args[0] as ServiceOptions);
+      if (name === "close") return await this.#close();
+      const { idempotent, once, leader } = this.#service.methods;
+      return await (name in leader
+        ? this.callLeader(name, ...args)
+        : invoke(name in once ? once : idempotent, name, args));
+    } catch (thrown) {
+      if (needsRestart(thrown)) this.abandon(thrown);
+      throw thrown;
+    }
+  }
+
+  /** Returns the names of the idempotent methods. */
+  async #start(options: ServiceOptions): Promise<string[]> {
+    const { database, storage, user } = options;
+    if (storage !== "memory" && user !== null) {
+      const untilTerminated = new Promise<void>(() => undefined);
+      const signedOut = (): void => this.abandon(RemudaError.client("client/signed-out"));
+      for (const name of Object.values(userLocks(database, user))) {
+        await hold(this.#origin.locks, name, { mode: "shared" }, untilTerminated, signedOut).catch(
+          (thrown: unknown) => {
+            throw RemudaError.client("client/no-locks", String(thrown), thrown);
+          },
+        );
+      }
+    }
+    const service = await this.#open(options as never, this);
+    this.#service = service;
+    // Other tabs cannot read this worker's memory, so it shares nothing with them.
+    if (storage === "memory") {
+      this.#lead(service);
+    } else {
+      this.#election = new Election(this.#origin, lockName(database, user, service.key), {
+        tab: this.tab,
+        service,
+        elected: () => this.#lead(service),
+        run: (call) => this.#run(call),
+        report: (thrown) => this.report(thrown),
+      });
+      await this.#election.join();
+    }
+    if (!this.isLeader) this.#post({ type: "role", role: "follower" });
+    return Object.keys(service.methods.idempotent);
+  }
+
+  #lead(service: Service): void {
+    this.isLeader = true;
+    this.#post({ type: "role", role: "owner" });
+    const ended = (thrown: unknown = RemudaError.client("client/stopped")): void => {
+      if (!this.#stopped) this.abandon(thrown);
+    };
+    this.#leading = service.lead().then(ended, ended);
+  }
+
+  async #close(): Promise<void> {
+    this.#stopped ??= RemudaError.client("client/closed");
+    this.isLeader = false;
+    this.#service?.close();
+    // The lock passes only after the last write.
+    await Promise.race([this.#leading, new Promise((resolve) => setTimeout(resolve, CLOSE_MS))]);
+    this.#stop(this.#stopped);
+  }
+
+  #stop(thrown: unknown): void {
+    this.#stopped ??= RemudaError.from(thrown);
+    this.isLeader = false;
+    this.#election?.leave(this.#stopped);
+    for (const reject of this.#interrupts) reject(this.#stopped);
+  }
+}
+
+function needsRestart(thrown: unknown): boolean {
+  return isTrap(thrown) || RESTARTS.includes(RemudaError.from(thrown).code);
+}
+
+/** The locks and channels of this thread. */
+export function currentOrigin(): Origin {
+  return { locks: globalThis.navigator?.locks, channel: (name) => new BroadcastChannel(name) as Channel };
+}
+
+/** Serves one protocol in this dedicated worker. */
+export function serve(open: OpenService): void {
+  const host = new Host(open, currentOrigin(), (message) => self.postMessage(message));
+  const uncaught = (event: Event, thrown: unknown): void => {
+    event.preventDefault();
+    host.report(thrown);
+  };
+  // A panic in a wasm task rejects no promise of ours.
+  self.addEventListener("error", (event) => uncaught(event, event.error ?? event.message));
+  self.addEventListener("unhandledrejection", (event) => uncaught(event, event.reason));
+  // A module that was compiled in another agent cluster cannot be received.
+  self.addEventListener("messageerror", () =>
+    host.abandon(RemudaError.client("client/wasm-invalid", "the worker could not read it")),
+  );
+  self.onmessage = ({ data }: MessageEvent<ToWorker>) => host.receive(data);
+}

@@ -1,0 +1,211 @@
+/**
+ * Leader election among tabs, and the messages between them.
+ *
+ * The leader holds a Web Lock. The browser passes a closed tab's lock on at once. A frozen tab retains it, so the others steal it after
+ * a silent lease. The database's fence refuses whatever the frozen tab writes when it wakes.
+ */
+import { RemudaError } from "../common/error.js";
+import type { Locks } from "./locks.js";
+import { hold, untilAborted } from "./locks.js";
+import type { Call, Reply } from "./rpc.js";
+import { Caller, respond } from "./rpc.js";
+import type { Service } from "./service.js";
+
+const HEARTBEAT_MS = 1_000;
+/** How long a leader may be silent. */
+export const LEASE_MS = 10_000;
+/** How often a follower looks in the database. */
+export const POLL_MS = 250;
+/** How long a call waits for a leader to take it. */
+export const TAKE_MS = 30_000;
+
+type Payload =
+  { type: "hello" | "alive" } | { type: "service"; message: object } | { type: "taken"; id: number } | Call | Reply;
+export type BetweenTabs = Payload & { from: string; to: string | undefined };
+
+/** The part of `BroadcastChannel` that is used. */
+export interface Channel {
+  postMessage(message: BetweenTabs): void;
+  onmessage: ((event: { data: BetweenTabs }) => void) | null;
+  close(): void;
+}
+
+/** What the tabs of an origin share. */
+export interface Origin {
+  locks: Locks;
+  channel(name: string): Channel;
+}
+
+export interface Candidate {
+  tab: string;
+  service: Service;
+  elected(): void;
+  /** Runs a leader method. */
+  run(call: Call): unknown;
+  report(thrown: unknown): void;
+}
+
+export class Election {
+  readonly #locks: Locks;
+  readonly #name: string;
+  readonly #channel: Channel;
+  readonly #candidate: Candidate;
+  readonly #end = new AbortController();
+  readonly #ended = untilAborted(this.#end.signal);
+  readonly #calls = new Caller((call) => this.#forward(call));
+  /** The timeouts of the calls that no leader has taken. Only those may go to the next leader. */
+  readonly #untaken = new Map<number, ReturnType<typeof setTimeout>>();
+  readonly #watched = new Set<string>();
+  #leader: string | undefined;
+  /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
+  #silentMs = 0;
+  #isPolling = false;
+  #timer: ReturnType<typeof setInterval> | undefined;
+
+  constructor(origin: Origin, name: string, candidate: Candidate) {
+    this.#locks = origin.locks;
+    this.#name = name;
+    this.#candidate = candidate;
+    this.#channel = origin.channel(name);
+    this.#channel.onmessage = ({ data }) => this.#guard(this.#receive(data));
+  }
+
+  /** Leads at once if nobody does, and queues for it otherwise. */
+  async join(): Promise<void> {
+    await hold(this.#locks, this.#name + this.#candidate.tab, {}, this.#ended);
+    await this.#claim({ ifAvailable: true });
+    if (this.#isLeader || this.#end.signal.aborted) return;
+    this.#timer = setInterval(() => this.#tick(), POLL_MS);
+    this.#post({ type: "hello" });
+    this.#guard(this.#claim({ signal: this.#end.signal }));
+  }
+
+  /** Releases the locks and rejects unanswered calls with `error`. */
+  leave(error: unknown): void {
+    clearInterval(this.#timer);
+    for (const timer of this.#untaken.values()) clearTimeout(timer);
+    this.#calls.reject(error);
+    this.#end.abort(error);
+    this.#channel.close();
+  }
+
+  broadcast(message: object, to?: string): void {
+    this.#post({ type: "service", message }, to);
+  }
+
+  /** Throws `client/owner-unreachable` if no leader took the call, and `client/owner-lost` if one ended before it replied. */
+  callLeader<T>(name: string, args: unknown[]): Promise<T> {
+    return this.#calls.call(name, args);
+  }
+
+  /** Whether any other tab has the same service open. */
+  async hasPeers(): Promise<boolean> {
+    return !this.#isLeader || ((await this.#locks.query()).pending ?? []).some(({ name }) => name === this.#name);
+  }
+
+  get #isLeader(): boolean {
+    return this.#leader === this.#candidate.tab;
+  }
+
+  async #claim(options: Parameters<Locks["request"]>[1]): Promise<void> {
+    const replaced = (): void => this.#candidate.report(RemudaError.client("client/owner-replaced"));
+    const isHeld = await hold(this.#locks, this.#name, options, this.#ended, replaced);
+    if (!isHeld || this.#isLeader || this.#end.signal.aborted) return;
+    clearInterval(this.#timer);
+    this.#timer = setInterval(() => this.#post({ type: "alive" }), HEARTBEAT_MS);
+    this.#post({ type: "alive" });
+    this.#candidate.elected();
+    this.#setLeader(this.#candidate.tab);
+  }
+
+  #tick(): void {
+    this.#silentMs += POLL_MS;
+    if (this.#silentMs >= LEASE_MS) {
+      this.#silentMs = 0;
+      this.#guard(this.#claim({ steal: true }));
+    }
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    this.#guard(this.#candidate.service.poll().finally(() => (this.#isPolling = false)));
+  }
+
+  #setLeader(tab: string): void {
+    this.#leader = tab;
+    this.#calls.reject(RemudaError.client("client/owner-lost"), ({ id }) => !this.#untaken.has(id));
+    this.#calls.resend();
+  }
+
+  #forward(call: Call): void {
+    this.#taken(call.id);
+    if (this.#isLeader) {
+      void respond(
+        call,
+        () => this.#candidate.run(call),
+        (reply) => this.#calls.receive(reply),
+      );
+      return;
+    }
+    const giveUp = (): void => {
+      this.#taken(call.id);
+      this.#calls.reject(RemudaError.client("client/owner-unreachable"), (other) => other === call);
+    };
+    this.#untaken.set(call.id, setTimeout(giveUp, TAKE_MS));
+    if (this.#leader) this.#post(call, this.#leader);
+  }
+
+  #taken(id: number): void {
+    clearTimeout(this.#untaken.get(id));
+    this.#untaken.delete(id);
+  }
+
+  async #receive(message: BetweenTabs): Promise<void> {
+    const { from, to } = message;
+    const { tab, service } = this.#candidate;
+    if (to !== undefined && to !== tab) return;
+    switch (message.type) {
+      case "hello":
+        if (!this.#isLeader) return;
+        this.#post({ type: "alive" });
+        return service.tabJoined();
+      case "alive":
+        this.#silentMs = 0;
+        if (this.#isLeader || this.#leader === from) return;
+        this.#setLeader(from);
+        return service.leaderChanged?.();
+      case "service":
+        if (this.#isLeader) this.#watch(from);
+        return service.receive(message.message as never, from);
+      case "call":
+        this.#post({ type: "taken", id: message.id }, from);
+        return respond(
+          message,
+          () => this.#candidate.run(message),
+          (reply) => this.#post(reply, from),
+        );
+      case "taken":
+        return this.#taken(message.id);
+      default:
+        return this.#calls.receive(message);
+    }
+  }
+
+  /** A tab holds its own lock for life, so getting that lock means that the tab has ended. */
+  #watch(tab: string): void {
+    if (this.#watched.has(tab)) return;
+    this.#watched.add(tab);
+    const left = async (): Promise<void> => {
+      this.#watched.delete(tab);
+      this.#candidate.service.tabLeft?.(tab);
+    };
+    this.#guard(this.#locks.request(this.#name + tab, { signal: this.#end.signal }, left));
+  }
+
+  #post(payload: Payload, to?: string): void {
+    if (!this.#end.signal.aborted) this.#channel.postMessage({ ...payload, from: this.#candidate.tab, to });
+  }
+
+  #guard(task: Promise<void>): void {
+    // Leaving aborts the queued lock requests.
+    task.catch((thrown: unknown) => this.#end.signal.aborted || this.#candidate.report(thrown));
+  }
+}

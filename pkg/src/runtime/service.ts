@@ -1,0 +1,77 @@
+/** The contract between the runtime and a protocol. */
+import type { Role } from "../cbqs/types.js";
+import type { ErrorData } from "../common/error.js";
+import type { Call, Methods, Reply } from "./rpc.js";
+
+/** What every protocol opens with. */
+export interface ServiceOptions {
+  database: string;
+  storage: "durable" | "memory";
+  /** Null for data that belongs to no user. */
+  user: string | null;
+}
+
+/** A protocol's methods, by where they run and whether they may run twice. */
+export interface MethodTable {
+  /** Run in the calling tab, and again if its worker restarts before the reply. */
+  idempotent: Methods;
+  /** Run in the calling tab, at most once. */
+  once: Methods;
+  /** Run in the leader's tab, at most once. */
+  leader: Methods;
+}
+
+/** The methods of a table, as a facade calls them. */
+export type MethodsOf<Table extends MethodTable> = Table["idempotent"] & Table["once"] & Table["leader"];
+
+/** One open stream, feed, broadcast or topic set in a worker. */
+export interface Service {
+  /** Tabs with the same database, user and key elect one leader. */
+  key: string;
+  methods: MethodTable;
+  /** Runs the network until `close`. Called when this tab becomes the leader. */
+  lead(): Promise<void>;
+  /** Looks in the database for what a lost message would have said. Called regularly in followers. */
+  poll(): Promise<void>;
+  /** Takes what another tab's service sent. */
+  receive(message: never, from: string): void | Promise<void>;
+  /** In the leader: another tab opened. */
+  tabJoined(): void;
+  /** In the leader: a tab that sent a message has ended. */
+  tabLeft?(tab: string): void;
+  /** In a follower: another tab leads now. */
+  leaderChanged?(): void;
+  /** Retries now. `isChanged` says that open connections may be dead. */
+  online(isChanged: boolean): void;
+  close(): void;
+}
+
+/** What the runtime offers a service. */
+export interface ServiceContext {
+  readonly tab: string;
+  readonly isLeader: boolean;
+  /** Sends an event to this tab's page. */
+  emit(event: object): void;
+  /** Sends a message to the service of one other tab, or of all. It must hold no secret. */
+  broadcast(message: object, to?: string): void;
+  callPage<T>(name: string, ...args: unknown[]): Promise<T>;
+  callLeader<T>(name: string, ...args: unknown[]): Promise<T>;
+  /** Reports an error to the page. A trap or a lost database restarts the worker. */
+  report(thrown: unknown): void;
+  /** Stops networking for good and lets another tab lead. Stored data stays readable. */
+  halt(thrown: unknown): void;
+  /** Stops networking, then runs `task`. Throws `client/subscription-in-use` if another tab has the service open. */
+  exclusively(task: () => Promise<void>): Promise<void>;
+}
+
+export type OpenService = (options: never, context: ServiceContext) => Promise<Service>;
+
+export type ToWorker = Call | Reply | { type: "online"; isChanged: boolean };
+
+export type FromWorker =
+  | Call
+  | Reply
+  | { type: "role"; role: Role }
+  | { type: "event"; event: object }
+  /** A `broken` worker must be replaced. A `halted` one still reads. */
+  | { type: "failure" | "broken" | "halted"; error: ErrorData };

@@ -1,0 +1,231 @@
+/** The page's side of the runtime. It calls one worker, and replaces it when it breaks or the page was suspended. */
+import type { Role } from "../cbqs/types.js";
+import { abortable } from "../common/abort.js";
+import { plain } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { followPage } from "./page-life.js";
+import type { Methods } from "./rpc.js";
+import { Caller, invoke, respond } from "./rpc.js";
+import type { FromWorker, ServiceOptions, ToWorker } from "./service.js";
+
+/** The part of `Worker` that is used. */
+export interface WorkerLike {
+  postMessage(message: ToWorker): void;
+  onmessage: ((event: { data: FromWorker }) => void) | null;
+  onerror: ((event: { message?: string; preventDefault?(): void }) => void) | null;
+  terminate(): void;
+}
+
+export type Spawn = () => WorkerLike;
+
+/** What a supervisor needs of the public class in front of it. */
+export interface Facade {
+  /** What each worker opens with. */
+  readonly options: ServiceOptions;
+  /** What the worker may call in the page. */
+  readonly methods: Methods;
+  event(event: never): void;
+  role(role: Role): void;
+  failure(error: RemudaError): void;
+  /** Nothing more will be received or sent. */
+  halted(error: RemudaError): void;
+  restarting?(error: RemudaError, retryAtMs: number): void;
+  /** A new worker has opened. It knows nothing that the previous one was told. */
+  restarted(): Promise<void>;
+}
+
+/** The delay before a restart doubles from the first to the second. */
+const MIN_RESTART_MS = 250;
+const MAX_RESTART_MS = 30_000;
+/** A worker that lived this long resets the delay. */
+const HEALTHY_MS = 60_000;
+
+/** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
+export function requireBrowser(): void {
+  if (typeof Worker === "undefined") throw RemudaError.client("client/no-worker");
+  if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
+}
+
+export class Supervisor<Table extends Methods = Methods> {
+  role: Role = "follower";
+  isClosed = false;
+  /** Why networking has ended for good. */
+  halted: RemudaError | null = null;
+  /** Rises whenever a worker ends. */
+  generation = 0;
+  readonly #spawn: Spawn;
+  readonly #facade: Facade;
+  readonly #end = new AbortController();
+  readonly #calls = new Caller((call) => {
+    // Other calls wait until a worker is open.
+    if (this.#isOpen || call.name === "open") this.#worker?.postMessage(call);
+  });
+  readonly #spawned = new WeakSet<WorkerLike>();
+  #worker: WorkerLike | null = null;
+  #idempotent: string[] = [];
+  #isOpen = false;
+  #isSuspended = false;
+  #restarts = 0;
+  #startedAtMs = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(spawn: Spawn, facade: Facade) {
+    this.#spawn = spawn;
+    this.#facade = facade;
+  }
+
+  /** Starts the first worker. */
+  async open(): Promise<void> {
+    await this.#start();
+    followPage(this, this.#end.signal);
+  }
+
+  /** Aborting `signal` ends the wait, not the call. */
+  call<Name extends keyof Table & string>(
+    name: Name,
+    args: Parameters<Table[Name]>,
+    signal?: AbortSignal,
+  ): Promise<Awaited<ReturnType<Table[Name]>>> {
+    return abortable({ signal }, () => {
+      if (this.isClosed) throw RemudaError.client("client/closed");
+      this.#end.signal.throwIfAborted();
+      return this.#calls.call(name, plain(args));
+    });
+  }
+
+  /** Retries now. `isChanged` says that open connections may be dead. */
+  online(isChanged: boolean): void {
+    if (this.#isOpen) this.#worker?.postMessage({ type: "online", isChanged });
+  }
+
+  /** Ends the worker, and so its connection and locks, until {@link resume}. A worker whose storage is its memory is spared. */
+  suspend(): void {
+    if (this.#isSuspended || this.#end.signal.aborted || this.#facade.options.storage === "memory") return;
+    this.#isSuspended = true;
+    this.#terminate(RemudaError.client("client/suspended"));
+  }
+
+  resume(): void {
+    if (!this.#isSuspended || this.#end.signal.aborted) return;
+    this.#isSuspended = false;
+    void this.#restart();
+  }
+
+  /** Rejects unanswered calls with `client/closed`, and resolves once the worker has ended. */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    const closed = RemudaError.client("client/closed");
+    this.#finish(closed);
+    // A worker that breaks while closing has ended too.
+    if (this.#isOpen) await Promise.allSettled([this.#calls.call("close", [])]);
+    this.#terminate(closed);
+  }
+
+  async #start(): Promise<void> {
+    this.#startedAtMs = Date.now();
+    let worker: WorkerLike;
+    try {
+      worker = this.#spawn();
+    } catch (thrown) {
+      throw RemudaError.is(thrown) ? thrown : RemudaError.client("client/no-worker", String(thrown), thrown);
+    }
+    if (this.#spawned.has(worker))
+      throw RemudaError.client("client/invalid-argument", "`worker` must return a new Worker on every call");
+    this.#spawned.add(worker);
+    this.#worker = worker;
+    this.halted = null;
+    worker.onmessage = ({ data }) => this.#worker === worker && this.#receive(worker, data);
+    worker.onerror = (event) => {
+      event.preventDefault?.();
+      if (this.#worker === worker) this.#broke(RemudaError.client("client/no-worker", event.message));
+    };
+    this.#idempotent = await this.#calls.call("open", [plain(this.#facade.options)]);
+    this.#isOpen = this.#worker === worker;
+    this.#calls.resend();
+  }
+
+  #receive(worker: WorkerLike, message: FromWorker): void {
+    switch (message.type) {
+      case "call":
+        void respond(
+          message,
+          () => invoke(this.#facade.methods, message.name, message.args),
+          (reply) => worker.postMessage(reply),
+        );
+        break;
+      case "role":
+        if (this.role === message.role) break;
+        this.role = message.role;
+        this.#facade.role(message.role);
+        break;
+      case "event":
+        if (!this.isClosed && !this.halted) this.#facade.event(message.event as never);
+        break;
+      case "failure":
+        this.#facade.failure(new RemudaError(message.error));
+        break;
+      case "halted":
+        this.#halt(new RemudaError(message.error));
+        break;
+      case "broken":
+        this.#broke(new RemudaError(message.error));
+        break;
+      default:
+        this.#calls.receive(message);
+    }
+  }
+
+  #broke(error: RemudaError): void {
+    // A failed `open` is handled by whoever awaits it.
+    if (this.#isOpen && !this.isClosed) this.#recover(error);
+    else this.#terminate(error);
+  }
+
+  #recover(error: RemudaError): void {
+    this.#terminate(error);
+    this.#facade.failure(error);
+    if (this.isClosed) return;
+    if (error.remedy === "fix-request" || error.code === "store/newer-version") {
+      this.#finish(error);
+      this.#halt(error);
+      return;
+    }
+    if (Date.now() - this.#startedAtMs >= HEALTHY_MS) this.#restarts = 0;
+    const delayMs = Math.min(MIN_RESTART_MS * 2 ** this.#restarts++, MAX_RESTART_MS);
+    this.#timer = setTimeout(() => void this.#restart(), delayMs);
+    this.#facade.restarting?.(error, Date.now() + delayMs);
+  }
+
+  async #restart(): Promise<void> {
+    try {
+      await this.#start();
+      await this.#facade.restarted();
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      if (!this.#end.signal.aborted && error.code !== "client/suspended") this.#recover(error);
+    }
+  }
+
+  #halt(error: RemudaError): void {
+    this.halted = error;
+    this.#facade.halted(error);
+  }
+
+  /** No worker will follow. */
+  #finish(error: RemudaError): void {
+    this.#end.abort(error);
+    this.#calls.reject(error);
+  }
+
+  #terminate(error: RemudaError): void {
+    const wasOpen = this.#isOpen;
+    clearTimeout(this.#timer);
+    this.#worker?.terminate();
+    this.#worker = null;
+    this.#isOpen = false;
+    this.generation += 1;
+    // A call that may already have taken effect must not be repeated.
+    this.#calls.reject(error, ({ name }) => (wasOpen ? !this.#idempotent.includes(name) : name === "open"));
+  }
+}

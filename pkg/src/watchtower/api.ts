@@ -1,0 +1,115 @@
+/** The functions of `remuda/watchtower` over a way to load the WebAssembly. */
+import type { Abortable } from "../common/abort.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import type { Use } from "../common/lazy.js";
+import { lazily } from "../common/lazy.js";
+import { Feed } from "./feed.js";
+import type { FeedsModule, WasmFeedPublisher } from "../feeds/glue.js";
+import type {
+  ContentKeyIdentity,
+  Draft,
+  FeedJudgement,
+  FeedOptions,
+  FeedPublisherOptions,
+  KeyEntry,
+  MessageSigner,
+  Published,
+  Stream,
+  WrappedDekAad,
+} from "./types.js";
+
+/** Composes, seals and signs the messages of one stream. Whoever has it submits them. */
+export class FeedPublisher {
+  readonly #use: Use<FeedsModule>;
+  readonly #wasm: WasmFeedPublisher;
+  #signer: MessageSigner;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  /** @internal Use `feedPublisher`. */
+  constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner) {
+    this.#use = use;
+    this.#wasm = wasm;
+    this.#signer = signer;
+  }
+
+  /**
+   * Signs a message for the next sequence; calls that overlap are done one after the other. A sequence is taken once its message is
+   * signed: keep what this answers before you submit it, for signing another message for its sequence is equivocation.
+   *
+   * Throws `RemudaError`: `misuse/argument`, `watchtower/payload-too-large`, `watchtower/signature` when the signer has another key, or
+   * what the signer throws.
+   */
+  publish(draft: Draft, options?: Abortable): Promise<Published> {
+    return this.#inOrder(() => this.#wasm.publish(draft, (bytes: Uint8Array) => sign(this.#signer, bytes)), options);
+  }
+
+  /** Signs with another key from the next message on. Throws `watchtower/key-schedule` for what is no key. */
+  rotate(signingKeyId: bigint, publicKey: string, signer: MessageSigner, options?: Abortable): Promise<void> {
+    return this.#inOrder(async () => {
+      this.#wasm.rotate(signingKeyId, publicKey);
+      this.#signer = signer;
+    }, options);
+  }
+
+  #inOrder<T>(task: () => Promise<T>, options: Abortable = {}): Promise<T> {
+    return abortable(options, () => {
+      const turn = this.#turn.then(() => this.#use(task));
+      this.#turn = turn.catch(() => undefined);
+      return turn;
+    });
+  }
+}
+
+async function sign(signer: MessageSigner, bytes: Uint8Array): Promise<Uint8Array> {
+  if (typeof signer === "function") return signer(bytes);
+  return new Uint8Array(await crypto.subtle.sign("Ed25519", signer, new Uint8Array(bytes)));
+}
+
+export interface WatchtowerApi {
+  /**
+   * Opens a feed: its database, and a worker that follows it. What is stored can be read at once, offline too.
+   *
+   * Throws `RemudaError`: `client/no-worker`, `client/no-locks`; `misuse/argument` when an option is malformed; `watchtower/filter` for a
+   * filter that is none; a `store/…` code when the database cannot be opened.
+   */
+  openFeed(options: FeedOptions): Promise<Feed>;
+
+  /** Begins to publish behind `headSequence`. Throws `misuse/argument`, `watchtower/key-schedule` for what is no key. */
+  feedPublisher(of: FeedPublisherOptions, options?: Abortable): Promise<FeedPublisher>;
+
+  /**
+   * Makes a file of evidence of two messages, each as it was `signed`; null where they do not contradict each other.
+   *
+   * Throws `RemudaError`: `misuse/argument`; a `watchtower/…` code where one of them is not signed under the schedule.
+   */
+  evidence(of: { stream: Stream; schedule: readonly KeyEntry[]; a: Uint8Array; b: Uint8Array }, options?: Abortable): Promise<Uint8Array | null>;
+
+  /**
+   * Judges a file of evidence that anybody made. Give the schedule that you trust: without one the file's own is taken, which only says
+   * that whoever has those keys contradicted themselves.
+   */
+  checkEvidence(file: Uint8Array, trusted?: { schedule?: readonly KeyEntry[] }, options?: Abortable): Promise<FeedJudgement>;
+
+  /** `derive_content_key`: the content key of an epoch, from the publisher's stream secret. */
+  deriveContentKey(of: { streamSecret: Uint8Array; chainId: bigint; stream: Stream; keyEpoch: bigint }, options?: Abortable): Promise<Uint8Array>;
+
+  /** `content_key_identity_bytes`: what is hashed to the curve. */
+  contentKeyIdentity(identity: ContentKeyIdentity, options?: Abortable): Promise<Uint8Array>;
+
+  /** `base_wrapped_dek_aad`: what a wrapped content key is bound to. */
+  wrappedDekAad(of: WrappedDekAad, options?: Abortable): Promise<Uint8Array>;
+}
+
+export function watchtowerApi(load: () => Promise<FeedsModule>): WatchtowerApi {
+  const use = lazily(load, RemudaError.from);
+  return {
+    openFeed: (options) => Feed.open(options),
+    feedPublisher: ({ signer, ...of }, options) => use((module) => new FeedPublisher(use, new module.FeedPublisher(of), signer), options),
+    evidence: (of, options) => use((module) => module.watchtowerEvidence(of) ?? null, options),
+    checkEvidence: (file, trusted = {}, options) => use((module) => module.checkWatchtowerEvidence(trusted, file), options),
+    deriveContentKey: (of, options) => use((module) => module.deriveContentKey(of), options),
+    contentKeyIdentity: (identity, options) => use((module) => module.contentKeyIdentity(identity), options),
+    wrappedDekAad: (of, options) => use((module) => module.wrappedDekAad(of), options),
+  };
+}

@@ -1,0 +1,110 @@
+import type { Abortable } from "../common/abort.js";
+import { toU64 } from "../common/arguments.js";
+import type { ItemIterator } from "../runtime/items.js";
+import { Source, commonOptions } from "../runtime/source.js";
+import type { SourceEvents } from "../runtime/source.js";
+import type { PruneOptions, Usage } from "../runtime/retention.js";
+import { retention } from "../runtime/retention.js";
+import type { Spawn, Supervisor } from "../runtime/supervisor.js";
+import { spawnWorker } from "../feeds/spawn.js";
+import type { FeedMethods } from "./methods.js";
+import type { ItemsOptions } from "../runtime/source-types.js";
+import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, TooOldChoice } from "./types.js";
+
+/** The events of a {@link Feed}, by name. */
+export interface FeedEvents extends SourceEvents<FeedStatus> {
+  /** Messages wait for the content key of this epoch: {@link Feed.giveKey}. */
+  "access-required": CustomEvent<{ keyEpoch: bigint }>;
+  /** The position is no longer retained: {@link Feed.choose}. */
+  "cursor-too-old": CustomEvent<CursorTooOld>;
+  /** The publisher signed two messages for one sequence: a file to show to others, null where this database has not both. */
+  equivocation: CustomEvent<{ evidence: Uint8Array | null }>;
+}
+
+/**
+ * A Watchtower feed, pulled, verified and kept by a worker. Made by `openFeed`.
+ *
+ * An answer that is refused stops the feed: what was verified before it is stored, the position stays, and `retry` asks again.
+ */
+export class Feed extends Source<FeedStatus, FeedEvents> {
+  readonly #worker = this.supervisor as Supervisor<FeedMethods>;
+  /** Part of the options, so that a restarted worker has every key. */
+  #keys: { keyEpoch: bigint; key: Uint8Array }[] = [];
+
+  /** @internal Use `openFeed`. */
+  static async open(options: FeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
+    const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = options;
+    const keys = [options.keys ?? []].flat();
+    const feed = new Feed(spawn, {
+      kind: "Feed",
+      ...commonOptions(options),
+      stream,
+      start,
+      schedule,
+      keys,
+      mode,
+      ...(filter && { filter: JSON.stringify(filter) }),
+      ...(cadence && { cadence: { leastMs: BigInt(Math.round(cadence.leastMs)), mostMs: BigInt(Math.round(cadence.mostMs)) } }),
+      ...(whenTooOld && { whenTooOld }),
+    });
+    feed.#keys = keys;
+    return feed.start(options);
+  }
+
+  /**
+   * Verified messages and gaps in order, each stored before it is handed out. Iterators are independent of each other.
+   *
+   * Iterating ends when the feed is closed. It throws, from `next`: `RemudaError` with the `watchtower/…` or `store/…` code that stopped
+   * the feed, after the last stored item; or the reason of `signal`.
+   */
+  items(options: ItemsOptions = {}): ItemIterator<FeedItem> {
+    return this.iterate(options, (after, maxBytes) => this.read(after, maxBytes));
+  }
+
+  /** Stored items after one, about `maxBytes` of them. Throws `RemudaError`: `client/closed`, a `store/…` code. */
+  async read(after: bigint | number, maxBytes: number, options: Abortable = {}): Promise<FeedItem[]> {
+    return this.#worker.call("read", [toU64(after, "after"), maxBytes], options.signal);
+  }
+
+  /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */
+  async prune(options: PruneOptions): Promise<number> {
+    return this.#worker.call("prune", [retention(options)], options?.signal);
+  }
+
+  /** Deletes its items and its position, and closes it. Throws `client/subscription-in-use` while another tab has it open, and as {@link read}. */
+  async remove(options: Abortable = {}): Promise<void> {
+    await this.#worker.call("remove", [], options.signal);
+    await this.close();
+  }
+
+  /** What is stored. Throws as {@link read}. */
+  usage(options: Abortable = {}): Promise<Usage> {
+    return this.#worker.call("usage", [], options.signal);
+  }
+
+  /** Where it durably stands. Throws as {@link read}. */
+  standing(options: Abortable = {}): Promise<FeedStanding> {
+    return this.#worker.call("standing", [], options.signal);
+  }
+
+  /** Takes the content key of an epoch: what waits for it is stored. Throws `misuse/argument` for a key of another length. */
+  async giveKey(keyEpoch: bigint, key: Uint8Array, options: Abortable = {}): Promise<void> {
+    await this.#worker.call("giveKey", [toU64(keyEpoch, "keyEpoch"), key], options.signal);
+    this.#keys.push({ keyEpoch, key: key.slice() });
+  }
+
+  /** Goes on after `cursor-too-old`: with the oldest that is retained, or at the head. What is lost becomes an item. */
+  choose(choice: TooOldChoice, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("choose", [choice], options.signal);
+  }
+
+  /** Asks again after a failure, from where it stands. */
+  retry(options: Abortable = {}): Promise<void> {
+    return this.#worker.call("retry", [], options.signal);
+  }
+
+  /** Hands in a message that came some other way, one encoded `StreamMessage`. It counts when it is the next one and verifies. */
+  push(message: Uint8Array, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("push", [message], options.signal);
+  }
+}
