@@ -84,6 +84,8 @@ pub struct Chain {
     /// The latest finalized view, as the node has it.
     view: watch::Sender<FinalizedView>,
     fault: Mutex<Option<Fault>>,
+    /// Admits one new block at a time.
+    finalizing: Mutex<()>,
     store: Arc<Store>,
     clock: Clock,
 }
@@ -121,7 +123,15 @@ impl Chain {
         finalize(&store, height, records.as_ref())?;
         history.extend(records.map(|records| (height, Arc::new(records))));
         let view = watch::Sender::new(view_at(&instance, height));
-        Ok(Self { context, history: RwLock::new(history), view, fault: Mutex::default(), store, clock })
+        Ok(Self {
+            context,
+            history: RwLock::new(history),
+            view,
+            fault: Mutex::default(),
+            finalizing: Mutex::default(),
+            store,
+            clock,
+        })
     }
 
     pub(crate) fn create_tables(transaction: &WriteTransaction) -> anyhow::Result<()> {
@@ -230,10 +240,11 @@ impl Chain {
     }
 
     fn finalize_next(&self, records: Option<Records>) -> anyhow::Result<()> {
-        // One block at a time.
-        let mut history = self.history.write().unwrap_or_else(PoisonError::into_inner);
+        let _finalizing = self.finalizing.lock().unwrap_or_else(PoisonError::into_inner);
         let height = self.view.borrow().height.saturating_add(1);
         finalize(&self.store, height, records.as_ref())?;
+        // Locked only after the write. Other write transactions read the history, so the opposite order deadlocks.
+        let mut history = self.history.write().unwrap_or_else(PoisonError::into_inner);
         history.extend(records.map(|records| (height, Arc::new(records))));
         drop(history);
         self.view.send_replace(view_at(&self.context.chain_instance_id, height));

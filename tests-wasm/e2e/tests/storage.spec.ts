@@ -217,3 +217,9 @@ test("a feed is removed with its position once no other tab has it open", async 
     { items: 0, bytes: 0 },
   ]);
 });
+
+test("the provider prunes while it finalizes blocks, without a deadlock", async ({ site }) => {
+  const provider = await site.stream(...STANDARD, "--block-ms", "1");
+  const outcomes = await Promise.allSettled(Array.from({ length: 200 }, () => provider.control("collect", {})));
+  expect(outcomes.filter(({ status }) => status === "rejected")).toEqual([]);
+});
