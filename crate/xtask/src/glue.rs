@@ -73,6 +73,8 @@ impl Glue<'_> {
 
         let binaryen = stamp::read(&workspace.node_modules().join("binaryen/package.json"))?;
         let runs = match self.build {
+            // No page of an application downloads the test provider, and optimising it takes the longest.
+            Build::Release if *name == "remuda_testing" => &[&["--strip-debug"][..]],
             Build::Release => FAST,
             Build::Small => SMALL,
             Build::Dev => &[],
