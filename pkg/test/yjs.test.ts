@@ -44,6 +44,14 @@ let b: Browser;
 beforeEach(() => void (b = new Browser()));
 afterEach(() => b.close());
 
+test("a halt of the client rejects what waits for it", async () => {
+  const { text, provider } = await open(b);
+  text.insert(0, "a");
+  const waits = Promise.allSettled([provider.whenSynced, provider.whenDurable()]);
+  b.client.emit({ type: "status", status: status({ connection: "closed", halted: { ...FAILED.failure, atMs: 0 } }) });
+  expect(await waits).toMatchObject(Array(2).fill({ reason: { code: FAILED.failure.code } }));
+});
+
 describe("own edits", () => {
   test("reach the outbox when the provider is destroyed before it has loaded", async () => {
     const provider = new RemudaProvider(b.open(), ROOM, new Y.Doc());

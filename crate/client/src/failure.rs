@@ -50,7 +50,7 @@ impl Failure {
             code: "outbox/unverified".into(),
             remedy: Remedy::Surface,
             rule: "CIP-39 §12".into(),
-            meaning: "The provider acknowledged the record, but this client cannot see its checkpoint. Confirmation needs a grant with CONSUME and REPLAY.".into(),
+            meaning: "The provider acknowledged the record, but this client cannot see its checkpoint. The checkpoint was missed or pruned, or the grant lacks CONSUME or REPLAY.".into(),
         }
     }
 

@@ -375,7 +375,11 @@ impl LongPollChannel {
         let mut grant = (0, 0);
         let mut candidate = turn;
         for _ in live.ids() {
-            let target = self.targets.get(&candidate).copied().unwrap_or(self.slow_start.limit(self.default_target));
+            let target = self
+                .targets
+                .get(&candidate)
+                .copied()
+                .unwrap_or(self.slow_start.limit(self.default_target, live.ids().count()));
             if let Some(low) = live.credit(&candidate).and_then(|outstanding| target.top_up(outstanding)) {
                 (turn, grant) = (candidate, low);
                 self.slow_start.granted(now_ms);

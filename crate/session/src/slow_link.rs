@@ -18,12 +18,14 @@ pub(crate) struct SlowStart {
 
 impl SlowStart {
     /// Limits `target`. Half of the limit still admits the largest message.
-    pub fn limit(&self, target: CreditTarget) -> CreditTarget {
+    pub fn limit(&self, target: CreditTarget, subscriptions: usize) -> CreditTarget {
         let bytes = u64::try_from((2 * MAX_INLINE_MESSAGE_BYTES) << self.doublings).unwrap_or(u64::MAX);
-        CreditTarget { bytes: target.bytes.min(bytes), ..target }
+        // With several subscriptions, one that ran out of records would wait behind the held poll of another.
+        let records = if subscriptions == 1 { 16 << (2 * self.doublings) } else { u32::MAX };
+        CreditTarget { records: target.records.min(records), bytes: target.bytes.min(bytes) }
     }
 
-    /// Doubles the limit if the previous credit was used within two seconds, and halves it otherwise.
+    /// Raises the limit if the previous credit was used within two seconds, and lowers it otherwise.
     pub fn granted(&mut self, now_ms: u64) {
         let was_quick = self.granted_at_ms.replace(now_ms).is_some_and(|at_ms| now_ms.saturating_sub(at_ms) < 2_000);
         self.doublings = if was_quick { (self.doublings + 1).min(6) } else { self.doublings.saturating_sub(1) };

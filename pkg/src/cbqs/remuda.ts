@@ -78,7 +78,7 @@ export interface RemudaEvents {
 
 export interface SubscribeOptions {
   /** Hand out items after this one. Default 0: everything that is stored, then what comes. */
-  after?: bigint;
+  after?: bigint | number;
   /** Ends the iterators with its reason. */
   signal?: AbortSignal;
 }

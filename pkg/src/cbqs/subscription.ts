@@ -28,14 +28,14 @@ export class Subscription implements AsyncIterable<Item> {
   readonly #source: ItemSource;
   readonly #owner: SubscriptionOwner;
   readonly #worker: Supervisor<StreamMethods>;
-  readonly #after: bigint;
+  readonly #after: bigint | number;
   readonly #signal: AbortSignal | undefined;
 
   /** @internal Use `Remuda.subscribe`. */
   constructor(
     source: ItemSource,
     owner: SubscriptionOwner,
-    after: bigint,
+    after: bigint | number,
     signal: AbortSignal | undefined,
   ) {
     this.#source = source;

@@ -48,7 +48,7 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
   #unwatch: (() => void) | null = null;
   readonly #onAbort = () => this.#changed();
 
-  constructor(source: ItemSource<T>, after: bigint, signal?: AbortSignal) {
+  constructor(source: ItemSource<T>, after: bigint | number, signal?: AbortSignal) {
     super();
     this.#source = source;
     this.#after = toU64(after, "after");

@@ -36,7 +36,7 @@ export interface SourceStanding {
 
 export interface ItemsOptions {
   /** Hand out items after this one. Default 0: everything that is stored, then what comes. */
-  after?: bigint;
+  after?: bigint | number;
   /** Ends the iterator with its reason. */
   signal?: AbortSignal;
 }

@@ -45,7 +45,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly awareness: Awareness;
   /** Resolves when what this browser has stored is in `doc`: offline too. */
   readonly whenLoaded: Promise<void>;
-  /** Resolves when `doc` holds everything that the stream held on connecting. */
+  /** Resolves when `doc` holds everything that the stream held on connecting. Rejects with what halted the client. */
   readonly whenSynced: Promise<void>;
   shouldConnect = false;
   wsconnected = false;
@@ -56,6 +56,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly #replica: Replica;
   readonly #edits: Edits;
   readonly #presence: Presence;
+  /** Rejects when the client has halted or never opened. */
+  readonly #halted: Promise<never>;
+  #halt!: (error: RemudaError) => void;
   #loaded!: () => void;
   #synced!: () => void;
   #isLoaded = false;
@@ -80,8 +83,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.roomname = typeof room === "string" ? room : room.document;
     this.doc = doc;
     this.awareness = options.awareness ?? new Awareness(doc);
-    this.whenLoaded = new Promise((resolve) => (this.#loaded = resolve));
-    this.whenSynced = new Promise((resolve) => (this.#synced = resolve));
+    this.#halted = new Promise((_, reject) => (this.#halt = reject));
+    this.whenLoaded = Promise.race([new Promise<void>((resolve) => (this.#loaded = resolve)), this.#halted]);
+    this.whenSynced = Promise.race([new Promise<void>((resolve) => (this.#synced = resolve)), this.#halted]);
+    // Nobody has to await them: the `closed` event reports the same error.
+    void Promise.allSettled([this.whenLoaded, this.whenSynced]);
     this.#replica = new Replica(doc.gc);
     this.#edits = new Edits({
       createLane: async () => createLane(await remuda, room, "document"),
@@ -128,9 +134,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this.#durable?.checkpoint ?? null;
   }
 
-  /** Resolves when every own edit up to now is durable at the provider, by its signature. Throws the reason of `signal`. */
+  /** Resolves when every own edit up to now is durable at the provider, by its signature. Throws what halted the client, or the reason of `signal`. */
   whenDurable(options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.#edits.whenDurable());
+    return abortable(options, () => Promise.race([this.#edits.whenDurable(), this.#halted]));
   }
 
   /** Connects, or while it is connected appends once more what was refused. */
@@ -214,7 +220,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
         return await run();
       } catch (thrown) {
         const error = RemudaError.from(thrown);
-        if (signal.aborted || error.code === "client/closed" || !passes(error)) throw error;
+        if (signal.aborted || error.code === "client/closed" || remuda.status.halted || !passes(error)) throw error;
         this.emit("connection-error", [error, this]);
         await remuda.wait(TURN_MS);
       }
@@ -412,8 +418,10 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   // --- what is told
 
   #closed(error: RemudaError): void {
+    const isHalted = !this.#session || this.#session.remuda.status.halted;
     this.disconnect();
     if (error.code === "client/closed") return;
+    if (isHalted) this.#halt(error);
     this.emit("connection-error", [error, this]);
     this.emit("closed", [{ code: CLOSED, reason: error.message, error }, this]);
   }

@@ -259,8 +259,12 @@ impl Engine {
         if let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.is_internal()) {
             (internal.boundary, internal.failure, internal.attempts, internal.refusals) =
                 (admission.planned().clone(), None, 0, 0);
-            if let Told::Batch(batch, _) = told {
-                self.watermarks = Watermarks::verified(self.watermarks, batch.broker_epoch, batch.last_sequence);
+            match told {
+                Told::Batch(batch, _) => {
+                    self.watermarks = Watermarks::verified(self.watermarks, batch.broker_epoch, batch.last_sequence);
+                }
+                Told::Begun(_) => self.begun(key, 0),
+                _ => {}
             }
             return;
         }
@@ -434,6 +438,7 @@ impl Engine {
         if self.subscriptions.get(&key).is_some_and(|it| matches!(it.spec, SubscriptionSpec::Group(_))) {
             self.accept_gap(key, now_ms);
         }
+        self.resume_internal(key, now_ms);
         self.tell(Event::StatusChanged);
     }
 }

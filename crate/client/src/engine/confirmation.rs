@@ -63,6 +63,24 @@ impl Engine {
         }
     }
 
+    /// An internal subscription whose cursor the provider refuses continues at the signed floor, or else at the live head.
+    /// The appends that it skips fail as unverified.
+    pub(super) fn resume_internal(&mut self, key: PositionKey, now_ms: u64) {
+        let is_refused = |it: &Subscription| {
+            it.state == SubscriptionState::Failed
+                && it.failure().is_some_and(|(failure, _)| failure.code.starts_with("provider/"))
+        };
+        let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.is_internal() && is_refused(it)) else {
+            return;
+        };
+        if internal.floor.is_some() {
+            self.accept_gap(key, now_ms);
+        } else if internal.boundary.cursor().is_some() {
+            (internal.boundary, internal.failure) = (Boundary::empty(key), None);
+            internal.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        }
+    }
+
     /// Whether nothing follows the lane although the grant allows it.
     fn needs_subscription(&self, lane: &Bytes32) -> bool {
         let grant = &self.config.grant;

@@ -84,10 +84,8 @@ impl Exchange {
             let before = subscription.credit();
             subscription.grant_credit(credit);
             let filled = fill(state, &mut outbox, self);
-            // One request grants credit to one subscription. Holding it would starve the others that have none yet.
-            let starves = before.records == 0
-                && credit.records > 0
-                && state.subscriptions.iter().any(|it| it.credit().records == 0);
+            // One request grants credit to one subscription. Holding it would starve the others that have none.
+            let starves = credit.records > 0 && state.subscriptions.iter().any(|it| it.credit().records == 0);
             if filled.is_ok() && (outbox.has_frames() || over || starves) {
                 return Ok(outbox.into_bytes());
             }
