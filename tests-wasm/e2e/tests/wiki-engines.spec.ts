@@ -41,8 +41,14 @@ class Writer {
   async sees(texts: readonly string[]): Promise<void> {
     const count = () =>
       this.tab.evaluate((texts) => {
-        const paragraphs = [...document.querySelectorAll('[data-testid="editor"] p')].map(({ textContent }) => textContent);
-        return texts.filter((text) => paragraphs.filter((paragraph) => paragraph.includes(text)).length !== 1);
+        const paragraphs = [...document.querySelectorAll('[data-testid="editor"] p')].map((paragraph) => {
+          // Another member's cursor puts a name into the middle of the text.
+          const copy = paragraph.cloneNode(true) as Element;
+          for (const cursor of copy.querySelectorAll(".ProseMirror-widget")) cursor.remove();
+          return copy.textContent;
+        });
+        const wrong = texts.filter((text) => paragraphs.filter((paragraph) => paragraph.includes(text)).length !== 1);
+        return wrong.map((text) => `${text} in: ${paragraphs.slice(-8).join(" | ")}`);
       }, texts);
     await expect.poll(count, { message: "what is not there, or not once", ...WAIT }).toEqual([]);
   }
