@@ -5,7 +5,7 @@ import type { MemberKey } from "../keys/agreement.js";
 import { RemudaError } from "../common/error.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
-import { invalid } from "../common/arguments.js";
+import { invalid, toId } from "../common/arguments.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { signOut } from "./sign-out.js";
 import { Remuda } from "./remuda.js";
@@ -80,6 +80,11 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
 async function connect(options: ConnectOptions, start: () => Worker, shared: SharedModule): Promise<Remuda> {
   if (!options) throw invalid("options", "an object", options);
   options.signal?.throwIfAborted();
+  toId(options.streamId, "streamId");
+  if ([options.endpoint ?? []].flat().length > 0 && !options.allowLoopback) {
+    throw RemudaError.client("client/invalid-argument", "endpoint needs allowLoopback");
+  }
+  requireBrowser();
   let loading: Promise<WebAssembly.Module>;
   const spawn = (): WorkerLike => {
     // The WebAssembly loads while the worker starts. The worker asks for it, and so receives any failure.
@@ -88,10 +93,6 @@ async function connect(options: ConnectOptions, start: () => Worker, shared: Sha
     return (options.worker ?? start)() as WorkerLike;
   };
   const remuda = new Remuda(spawn, options, () => loading);
-  if ([options.endpoint ?? []].flat().length > 0 && !options.allowLoopback) {
-    throw RemudaError.client("client/invalid-argument", "endpoint needs allowLoopback");
-  }
-  requireBrowser();
   try {
     await abortable(options, () => remuda.open());
   } catch (thrown) {
