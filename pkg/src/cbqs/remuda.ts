@@ -108,7 +108,8 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   #status: Status = UNKNOWN;
   /** @internal The same in all clients that may see each other's data. */
   readonly identity: string;
-  readonly #setup: Setup;
+  /** @internal */
+  readonly setup: Setup;
   readonly #worker: Supervisor<StreamMethods>;
   readonly #holdings: Holdings;
   /** Who iterates over which tail. */
@@ -126,12 +127,12 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   constructor(spawn: Spawn, options: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     super();
     const { onVoid = null } = options;
-    this.#setup = new Setup(options, wasm);
-    const { database, user, context, storage } = this.#setup.options;
+    this.setup = new Setup(options, wasm);
+    const { database, user, context, storage } = this.setup.options;
     this.identity = storage === "memory" ? lockName(user, context) : lockName(database, user, context);
     this.#worker = new Supervisor(spawn, {
-      options: this.#setup.options,
-      methods: this.#setup.methods,
+      options: this.setup.options,
+      methods: this.setup.methods,
       event: (event: ClientEvent) => this.#happened(event),
       role: (role) => this.#emit("role", role),
       failure: (error) => this.#fail(null, error),
@@ -410,7 +411,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    */
   async addDataKey(dataKey: DataKey, options: { signal?: AbortSignal } = {}): Promise<void> {
     await this.#worker.call("addDataKey", [{ ...dataKey, generation: toU64(dataKey?.generation, "generation") }], options.signal);
-    this.#setup.addDataKey(dataKey);
+    this.setup.addDataKey(dataKey);
   }
 
   /**

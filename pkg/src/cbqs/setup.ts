@@ -8,6 +8,8 @@ import type { ConnectOptions, DataKey } from "./types.js";
 export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
+  /** Signs a digest as the holder of the grant. */
+  readonly sign: (digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>;
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     const { signer, renewGrant, keyStream } = given;
@@ -39,6 +41,7 @@ export class Setup {
     };
     const renewal = (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> => (target.grant = await renew());
     this.options = options;
+    this.sign = typeof signer === "function" ? signer : async (digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", signer, digest));
     this.methods = {
       wasm,
       ...(typeof signer === "function" && { sign: signer }),
