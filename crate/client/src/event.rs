@@ -8,6 +8,7 @@ use remuda_position::PositionKey;
 use remuda_session::Transport;
 use remuda_verify::fast::Assurance;
 use remuda_verify::snapshot::SnapshotCheck;
+use remuda_wire::audit::HeldObject;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::transition::TransitionKind;
@@ -195,6 +196,13 @@ pub enum Event {
         key: TailKey,
         /// Why.
         failure: Failure,
+    },
+    /// Checkpoints, transitions or append receipts were verified. They may not be stored yet.
+    Signed {
+        /// The key that signed them.
+        provider_key: Bytes32,
+        /// In stream order.
+        objects: Vec<HeldObject>,
     },
     /// A recording ended; `None` when there was none.
     Recorded(Option<Recording>),

@@ -1,10 +1,14 @@
 //! Records what a session received as an audit file (`RESOLUTIONS.md` §8): whoever opens it judges what was judged here.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
+use remuda_verify::retention::CURSOR_TOO_OLD;
 use remuda_wire::audit::{AuditHead, AuditItem, AuditMagic, HeldObject};
 use remuda_wire::chain::BrokerState;
+use remuda_wire::codec::Text;
 use remuda_wire::context::SigningContext;
+use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
 use remuda_wire::request::OpenSubscriptionRequest;
 use remuda_wire::{bound, Bytes, Bytes32, Canonical, List};
@@ -28,17 +32,28 @@ pub(crate) struct Recorder {
     count: u32,
     max_bytes: usize,
     has_ended: bool,
+    /// The file shows that the provider ended the latest subscription, so another may follow it.
+    is_refused: bool,
     is_complete: bool,
 }
 
 impl Recorder {
     /// A recording of at most `max_bytes` of items.
     pub(crate) const fn new(max_bytes: usize) -> Self {
-        Self { chain: List::EMPTY, items: Vec::new(), count: 0, max_bytes, has_ended: false, is_complete: true }
+        Self {
+            chain: List::EMPTY,
+            items: Vec::new(),
+            count: 0,
+            max_bytes,
+            has_ended: false,
+            is_refused: false,
+            is_complete: true,
+        }
     }
 
     /// What is asked for, before its frames.
     pub(crate) fn subscription(&mut self, request: &OpenSubscriptionRequest) {
+        self.is_refused = false;
         self.item(&AuditItem::Subscription(request.clone()));
     }
 
@@ -48,6 +63,23 @@ impl Recorder {
             Ok(bytes) => self.item(&AuditItem::ServerFrame(bytes)),
             Err(_) => self.is_complete = false,
         }
+    }
+
+    /// A refused cursor. An audit checks whether the anchor in `details` justifies the refusal.
+    pub(crate) fn cursor_too_old(&mut self, subscription_id: Bytes32, details: &[u8]) {
+        let (Ok(message), Ok(details)) = (Text::new(String::new()), Bytes::new(details.to_vec())) else {
+            self.is_complete = false;
+            return;
+        };
+        let subscription_id = Some(subscription_id);
+        self.frame(ServerMessage::Error(CbqsError {
+            request_id: None,
+            subscription_id,
+            code: CURSOR_TOO_OLD,
+            message,
+            details,
+        }));
+        self.is_refused = true;
     }
 
     /// A signed object of an answer.
@@ -65,7 +97,7 @@ impl Recorder {
 
     /// Nothing is taken any more: what comes was asked for anew, and an audit would not know that the earlier asking is over.
     pub(crate) const fn end(&mut self) {
-        self.has_ended = true;
+        self.has_ended |= !self.is_refused;
     }
 
     /// After the first item that has no room none is taken: a file with a hole would accuse an honest provider.

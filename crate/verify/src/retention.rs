@@ -11,6 +11,9 @@ use remuda_wire::{Canonical, Reader};
 use crate::authentic::{Authority, KeySource};
 use crate::evidence::AuthenticatedObject;
 
+/// The error code of `CursorTooOld` (§17).
+pub const CURSOR_TOO_OLD: u16 = 3917;
+
 /// A refusal that its anchor justifies: what was asked for lies behind a signed floor.
 ///
 /// Made only by [`judge_cursor_too_old`].

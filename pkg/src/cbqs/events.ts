@@ -23,11 +23,20 @@ export interface CommittedEvent {
   lastItem: bigint;
 }
 
+/** Checkpoints, transitions or append receipts were verified. They may not be stored yet. */
+export interface SignedEvent {
+  type: "signed";
+  providerKey: string;
+  /** Each is a `HeldObjectV1`, which `verifyReceipt` takes. */
+  objects: Uint8Array[];
+}
+
 export type ClientEvent =
   | { type: "status"; status: Status }
   /** The outbox no longer has this entry. */
   | { type: "forgotten"; entry: bigint }
   | CommittedEvent
+  | SignedEvent
   | BatchEvent
   | ReceiptsEvent
   | TransitionEvent

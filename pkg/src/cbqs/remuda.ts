@@ -2,7 +2,7 @@ import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
 import { RemudaError } from "../common/error.js";
 import { acceptGap } from "./gap.js";
-import type { ClientEvent } from "./events.js";
+import type { ClientEvent, SignedEvent } from "./events.js";
 import { Holdings } from "./holdings.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource, Numbered } from "../runtime/items.js";
@@ -66,6 +66,7 @@ export interface RemudaEvents {
   role: CustomEvent<Role>;
   batch: CustomEvent<BatchEvent>;
   receipts: CustomEvent<ReceiptsEvent>;
+  signed: CustomEvent<SignedEvent>;
   transition: CustomEvent<TransitionEvent>;
   gap: CustomEvent<GapEvent>;
   append: CustomEvent<AppendEvent>;
@@ -167,6 +168,11 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   /** The state of connection, storage and subscriptions, as last reported. */
   get status(): Status {
     return this.#status;
+  }
+
+  /** @internal */
+  get worker(): Supervisor<StreamMethods> {
+    return this.#worker;
   }
 
   /** Whether this tab holds the connection. A follower becomes the owner when the other tab ends; a tab that was put to rest begins again as either. */

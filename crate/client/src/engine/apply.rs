@@ -127,6 +127,7 @@ impl Engine {
                     assurance: batch.assurance(),
                 };
                 let receipt = Box::new((**receipt).clone());
+                self.emit_signed([*receipt]);
                 self.recognise_appends(key, &batch, now_ms);
                 self.admit_batch(key, batch, summary, receipt, now_ms)?;
                 self.adopt_reached(key);
@@ -148,6 +149,7 @@ impl Engine {
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
                 (subscription.unproven_since_ms, subscription.is_stalled) = (None, false);
                 let transition = adopted.transition();
+                self.emit_signed([**transition]);
                 let (kind, to_epoch) = (transition.kind, transition.replacement_broker_epoch);
                 let from_epoch = transition.previous_lineage.map(|lineage| lineage.broker_epoch);
                 let returned = from_epoch.map_or(0, |epoch| self.return_void_appends(key, epoch));
@@ -203,6 +205,7 @@ impl Engine {
             return Ok(());
         }
         let Some(segment) = verifier.take_segment() else { return Ok(()) };
+        self.emit_signed(segment.records().iter().filter_map(|(_, record)| record.delivery().append_receipt));
         let summary = SegmentSummary {
             last_sequence: segment.end().last_sequence.unwrap_or_default(),
             receipt: segment.records().last().map_or(Bytes32::ZERO, |(receipt, _)| *receipt),

@@ -55,8 +55,8 @@ impl Engine {
     /// What is about to be judged.
     pub(super) fn record_work(&mut self, key: &PositionKey, work: &Work) {
         let Some(recorder) = self.recorder_of(key) else { return };
-        if let Work::TooOld(_, too_old) = work {
-            recorder.held(too_old.anchor);
+        if let Work::TooOld(subscription_id, too_old) = work {
+            recorder.cursor_too_old(*subscription_id, &too_old.details);
         }
         recorder.frame(match work {
             Work::Delivery(delivery) => ServerMessage::Delivery((**delivery).clone()),
@@ -69,6 +69,13 @@ impl Engine {
             // Not reached yet, or no frame.
             Work::Transition(..) | Work::Ended(..) | Work::TooOld(..) | Work::Begin(..) | Work::Answer(..) => return,
         });
+    }
+
+    /// Emits verified objects, so that an application can compare them with another client's.
+    pub(super) fn emit_signed(&mut self, objects: impl IntoIterator<Item = impl Into<HeldObject>>) {
+        if let Some(provider_key) = self.keys.stream().map(|stream| stream.provider_signing_key.0) {
+            self.tell(Event::Signed { provider_key, objects: objects.into_iter().map(Into::into).collect() });
+        }
     }
 
     /// The receipt in an answer.

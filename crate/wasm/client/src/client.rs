@@ -230,16 +230,16 @@ impl Client {
         Ok(())
     }
 
-    /// Begins a recording of what a subscription is sent, of at most `max_bytes`; one that is under way is dropped. Resolves
+    /// Begins a recording of what a subscription is sent, of at most `max_bytes`. Resolves to the recording that it replaces, or null,
     /// once it has begun: failures that are told later are of what is recorded.
     ///
     /// # Errors
     /// Throws `misuse/argument`.
     #[wasm_bindgen(js_name = startRecording)]
-    pub async fn start_recording(&self, key: String, max_bytes: u32) -> Result<(), JsValue> {
+    pub async fn start_recording(&self, key: String, max_bytes: u32) -> Result<JsValue, JsValue> {
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
         let key = PositionKey(digest(&key, "key")?);
-        self.0.recorded(Command::StartRecording(key, max_bytes)).await.map(drop)
+        self.0.recorded(Command::StartRecording(key, max_bytes)).await
     }
 
     /// Ends the recording: `{ file, items, isComplete }`, or null when there is none.
@@ -581,7 +581,11 @@ impl Inner {
                 self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
             }
             Event::Stale(appends) => appends.iter().for_each(|(number, append)| self.reseal(*number, append)),
-            Event::Append(_) | Event::Unconfirmed(_) | Event::Failure { .. } | Event::TailFailed { .. } => {}
+            Event::Append(_)
+            | Event::Signed { .. }
+            | Event::Unconfirmed(_)
+            | Event::Failure { .. }
+            | Event::TailFailed { .. } => {}
         }
         if let Some(event) = to_js::event(event) {
             self.tell(&event);

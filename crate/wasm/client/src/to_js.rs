@@ -342,6 +342,14 @@ pub fn event(event: &Event) -> Option<JsValue> {
             .with("committedAtMs", &batch.committed_at_ms)
             .with("assurance", assurance_name(batch.assurance.into()))
             .with("lastItem", last_item),
+        Event::Signed { provider_key, objects } => {
+            let objects: Array = objects
+                .iter()
+                .map(remuda_wire::Canonical::to_bytes)
+                .map(|bytes| Uint8Array::from(&bytes[..]))
+                .collect();
+            Builder::new().with("type", "signed").with("providerKey", provider_key).with_value("objects", &objects)
+        }
         Event::Segment { key, segment, last_item } => Builder::new()
             .with("type", "receipts")
             .with("key", &key.0)
