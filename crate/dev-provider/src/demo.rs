@@ -55,7 +55,10 @@ pub fn info(chain: &Chain, site: &Site, address: &str) -> Info {
             DeliveryClass::Standard => "standard",
         },
         key_stream_id: stream.linked_stream_id.map(|id| id.to_string()),
-        rotation_seed: keys.rotation_number(stream).map(|number| hex::encode(keys.rotation(number).to_bytes())),
+        rotation_seed: keys
+            .rotation_number(stream)
+            .filter(|_| !crate::application::owns_keys(site))
+            .map(|number| hex::encode(keys.rotation(number).to_bytes())),
         admin_key: stream.admin_key.0.to_string(),
         provider_key: stream.provider_signing_key.0.to_string(),
         endpoint: format!("http://{address}/cbqs"),

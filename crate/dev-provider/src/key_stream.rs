@@ -185,6 +185,11 @@ impl KeyStream {
         Ok(has_members)
     }
 
+    /// The digest of the batch that was committed last.
+    pub(crate) fn last_batch(&self) -> anyhow::Result<Option<Bytes32>> {
+        Ok(self.log.store.meta(TAIL)?.map(|tail| Bytes32::from_bytes(&tail)).transpose()?)
+    }
+
     fn stage_in(transaction: &WriteTransaction, digest: &Bytes32) -> anyhow::Result<Option<Stage>> {
         let table = transaction.open_table(STAGES)?;
         let row = table.get(&digest.0)?;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use axum::http::{header, HeaderName, HeaderValue, Response};
+use axum::http::{header, HeaderName, HeaderValue, Response, Uri};
 use axum::middleware::map_response;
 use axum::Router;
 use tower_http::services::ServeDir;
@@ -11,6 +11,11 @@ use tower_http::services::ServeDir;
 const POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self' http://127.0.0.1:* \
                       http://localhost:* ws://127.0.0.1:* ws://localhost:*; worker-src 'self'; style-src 'self'; img-src 'self' data:; object-src 'none'; \
                       base-uri 'none'";
+
+/// The wiki also shows images from other sites, and reads the `style` attributes of pasted text.
+const WIKI_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self' \
+                           http://127.0.0.1:* http://localhost:* ws://127.0.0.1:* ws://localhost:*; \
+                           style-src 'self' 'unsafe-inline'; img-src 'self' data: https:; object-src 'none'; base-uri 'none'";
 
 /// Files of `directory` wherever no other route answers. HTML is revalidated each time; hashed files may be kept.
 pub fn serve(router: Router, directory: &Path) -> Router {
@@ -27,14 +32,14 @@ pub fn names(directory: &Path) -> Vec<String> {
     names
 }
 
-async fn with_headers<B>(mut response: Response<B>) -> Response<B> {
+async fn with_headers<B>(uri: Uri, mut response: Response<B>) -> Response<B> {
     let headers = response.headers_mut();
     let is_html = headers.get(header::CONTENT_TYPE).is_some_and(|mime| mime.as_bytes().starts_with(b"text/html"));
     if is_html {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
     for (name, value) in [
-        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::CONTENT_SECURITY_POLICY, if uri.path() == "/wiki.html" { WIKI_POLICY } else { POLICY }),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
     ] {

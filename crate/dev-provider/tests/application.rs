@@ -126,3 +126,27 @@ fn a_blob_is_what_its_address_says_and_stays_within_its_room() {
     assert!(headers.contains("immutable"), "{headers}");
     assert_eq!(provider.http("GET", &abc.replace("ba", "bb"), "", &[]).0, 404);
 }
+
+#[test]
+fn the_wiki_hides_its_root_and_changes_the_key_when_a_member_is_removed() {
+    let (data, arguments) = (fresh_directory("wiki"), ["--encrypted", "--lanes", "465"]);
+    let access =
+        |provider: &Provider, number| ask(provider, "POST", "/app/access", &json!({ "holderKey": key(number) }));
+    let provider = Provider::start(&data, &arguments);
+    assert_eq!(access(&provider, 1).0, 403);
+    join(&provider, 1, "Ada");
+    join(&provider, 2, "Eve");
+    let unusable = json!({ "name": "Zero", "hpkeKey": "00".repeat(32) });
+    assert_eq!(ask(&provider, "PUT", &format!("/app/members/{}", key(3)), &unusable).0, 200);
+    let before = access(&provider, 2).1["dataKeys"].clone();
+    assert_eq!(before.as_array().map(Vec::len), Some(1));
+    assert_eq!(ask(&provider, "DELETE", &format!("/app/members/{}", key(2)), &Value::Null).0, 204);
+
+    provider.kill();
+    let provider = Provider::start(&data, &arguments);
+    assert_eq!(access(&provider, 2).0, 403);
+    let after = access(&provider, 1).1["dataKeys"].clone();
+    assert_eq!((&after[0], &after[1]["generation"]), (&before[0], &json!("1")));
+    assert_ne!(after[1]["key"], before[0]["key"]);
+    assert!(provider.json("GET", "/demo/info", "")["rotationSeed"].is_null());
+}

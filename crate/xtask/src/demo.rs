@@ -18,7 +18,7 @@ const DEFAULTS: [(&str, &str); 4] =
     [("--pages", pages::PAGES), ("--data", ".cache/demo"), ("--writer", "20"), ("--feed-rate", "1")];
 /// Data folders of the wiki's two encrypted streams. The wiki looks for them on the two ports after its own.
 const WIKIS: [&str; 2] = [".cache/demo-wiki-2", ".cache/demo-wiki-2-room"];
-/// As many lanes as one subscription can prove (CIP-39 §18).
+/// Ready-made lanes for the sample pages. New pages create their own.
 const WIKI_LANES: &str = "512";
 
 /// Serves until interrupted. `arguments` go to the provider that serves the pages.

@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use redb::{ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
+use remuda_wire::key::HpkePublicKey;
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 
@@ -62,9 +63,9 @@ pub(super) struct Members {
 #[serde(rename_all = "camelCase")]
 pub(super) struct Joined {
     member: Member,
-    grant: String,
+    pub(super) grant: String,
     /// Of the key stream of an encrypted stream.
-    key_grant: Option<String>,
+    pub(super) key_grant: Option<String>,
 }
 
 /// Makes somebody a member, or renews their grants. These are signed within the transaction: a removal comes before it,
@@ -82,22 +83,38 @@ pub(super) fn join(site: &Site, request: Join) -> Decided<Joined> {
             Ok(member) => member,
             Err(denied) => return Ok(Err(denied)),
         };
-        let signed = |stream, verbs: &[&str]| {
-            let request = GrantRequest {
-                holder_key: member.holder_key.clone(),
-                stream,
-                verbs: Some(verbs.iter().map(|verb| (*verb).to_owned()).collect()),
-                hpke_key: member.hpke_key.clone(),
-                lane_creates_per_min: Some(256),
-                ..GrantRequest::default()
-            };
-            Ok::<_, anyhow::Error>(demo::grant(&request, &broker.chain, &broker.keys)?.grant)
-        };
-        let grant = signed(None, &["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"])?;
-        let key_stream = broker.chain.records().key_stream.as_ref().map(|stream| stream.stream_id.to_string());
-        let key_grant = key_stream.map(|stream| signed(Some(stream), &["APPEND", "REPLAY"])).transpose()?;
-        Ok(Ok(Joined { member, grant, key_grant }))
+        with_grants(broker, member).map(Ok)
     })
+}
+
+pub(super) fn with_grants(broker: &Broker, member: Member) -> anyhow::Result<Joined> {
+    let signed = |stream, verbs: &[&str]| {
+        let request = GrantRequest {
+            holder_key: member.holder_key.clone(),
+            stream,
+            verbs: Some(verbs.iter().map(|verb| (*verb).to_owned()).collect()),
+            hpke_key: member.hpke_key.clone(),
+            lane_creates_per_min: Some(256),
+            ..GrantRequest::default()
+        };
+        Ok::<_, anyhow::Error>(demo::grant(&request, &broker.chain, &broker.keys)?.grant)
+    };
+    let grant = signed(None, &["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"])?;
+    let key_stream = broker.chain.records().key_stream.as_ref().map(|stream| stream.stream_id.to_string());
+    let key_grant = key_stream.map(|stream| signed(Some(stream), &["APPEND", "REPLAY"])).transpose()?;
+    Ok(Joined { member, grant, key_grant })
+}
+
+/// The member with this key, unless removed.
+pub(super) fn current(transaction: &WriteTransaction, holder: &str) -> anyhow::Result<Option<Member>> {
+    let Ok(holder) = bytes32(holder) else { return Ok(None) };
+    Ok(row(transaction, &holder)?.filter(|member| member.removed_at_ms.is_none()))
+}
+
+/// The HPKE keys of the members who were not removed.
+pub(super) fn recipients(store: &Store) -> anyhow::Result<Vec<HpkePublicKey>> {
+    let members = list(store)?.members.into_iter().filter(|member| member.removed_at_ms.is_none());
+    members.filter_map(|member| member.hpke_key).map(|key| bytes32(&key).map(HpkePublicKey)).collect()
 }
 
 /// Adds, renames or readmits a member, whoever asks.

@@ -5,6 +5,8 @@
 //! POST   /app/join            a name and keys in, a member with grants out
 //! GET    /app/members         PUT, DELETE /app/members/HOLDER_KEY
 //! POST   /app/generation      activates the encryption generation whose key batch was committed (§9.4)
+//! GET    /app/wiki            POST /app/access              the demo wiki and its access endpoint
+//! GET    /app/members/HOLDER_KEY/snapshot-keys              keys of the wiki snapshots of release c33c22d
 //! GET    /app/values          GET, PUT /app/values/NAME     JSON with a version
 //! GET    /app/blobs/SHA256    PUT the same                  immutable bytes: snapshots, attachments
 //! ```
@@ -24,7 +26,14 @@ use crate::site::Site;
 
 mod blobs;
 mod members;
+mod owner;
 mod values;
+mod wiki;
+
+/// Whether the wiki manages this stream's keys. The rotation seed is secret then, and also if the store cannot be read.
+pub(crate) fn owns_keys(site: &Site) -> bool {
+    !matches!(owner::Owner::stored(site.exchange.broker.store()), Ok(None))
+}
 
 pub(crate) fn create_tables(transaction: &WriteTransaction) -> anyhow::Result<()> {
     transaction.open_table(members::MEMBERS)?;
@@ -56,6 +65,9 @@ pub fn routes() -> Router<Arc<Site>> {
     let blob = put(blobs::put).get(blobs::get).layer(DefaultBodyLimit::max(blobs::MAX_BLOB_BYTES));
     let value = put(values::put).get(values::get).layer(DefaultBodyLimit::max(values::MAX_VALUE_BYTES));
     Router::new()
+        .route("/app/wiki", get(wiki::info))
+        .route("/app/access", post(wiki::access))
+        .route("/app/members/{holder}/snapshot-keys", get(wiki::snapshot_keys))
         .route("/app/join", post(join))
         .route("/app/members", get(list))
         .route("/app/members/{holder}", put(admit).delete(remove))
@@ -91,6 +103,9 @@ async fn remove(State(site): State<Arc<Site>>, Path(holder): Path<String>) -> Re
         let exchange = &exchange.exchange;
         if let Err(denied) = members::remove(&exchange.broker, &holder)? {
             return Ok(Err(denied));
+        }
+        if let Some(owner) = owner::Owner::stored(exchange.broker.store())? {
+            owner.rotate(exchange, members::recipients(exchange.broker.store())?)?;
         }
         exchange.broker.chain.perform(Operation::BumpAuthorization, &exchange.broker.keys)?;
         Ok(Ok(StatusCode::NO_CONTENT))
