@@ -5,6 +5,7 @@ mod beginning;
 mod commands;
 mod confirmation;
 mod dead_letters;
+mod follow;
 mod grant;
 mod group;
 mod holder;

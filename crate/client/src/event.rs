@@ -4,12 +4,14 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::OutboxEntry;
-use remuda_position::PositionKey;
+use remuda_position::{DeliveredRecord, PositionKey};
 use remuda_session::Transport;
 use remuda_verify::fast::Assurance;
 use remuda_verify::snapshot::SnapshotCheck;
 use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::transition::TransitionKind;
 use remuda_wire::Bytes32;
@@ -183,6 +185,20 @@ pub enum Event {
         /// What.
         failure: Failure,
     },
+    /// A subscription that stores nothing has verified a batch.
+    Followed {
+        /// Which subscription.
+        key: PositionKey,
+        /// The batch.
+        batch: Rc<FollowedBatch>,
+    },
+    /// The answer to [`crate::Engine::archive`].
+    Archive {
+        /// Which call.
+        id: CommandId,
+        /// `client/no-session` before the first chain read.
+        outcome: Result<alloc::boxed::Box<crate::Archive>, Failure>,
+    },
     /// A record of a tail came: in order, and nothing of it is proven.
     Painted {
         /// Of which tail.
@@ -223,4 +239,15 @@ pub enum Event {
         /// How.
         outcome: CommandOutcome,
     },
+}
+
+/// A verified batch that the engine does not store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FollowedBatch {
+    /// The end of the batch that it provably follows. `None` for the first batch of a subscription from the head.
+    pub after: Option<FastRecordId>,
+    /// Its checkpoint.
+    pub receipt: CheckpointReceipt,
+    /// Its records in the subscribed lanes.
+    pub records: Vec<DeliveredRecord>,
 }

@@ -25,6 +25,7 @@ struct KeysAt {
     provider: Option<PublicKey>,
     /// `None` as well where the view is gone: unlike the provider's this key can have been another one then.
     rotation: Option<SigningPublicKey>,
+    admin: Option<SigningPublicKey>,
 }
 
 /// The keys of one stream by view, and the first read that later ones must agree with.
@@ -77,6 +78,7 @@ impl KeyBook {
         let keys = stream.map_or_else(KeysAt::default, |stream| KeysAt {
             provider: self.key(&stream.provider_signing_key),
             rotation: stream.rotation_key,
+            admin: Some(stream.admin_key),
         });
         if self.first_key.is_none() {
             self.first_key.clone_from(&keys.provider);
@@ -99,7 +101,7 @@ impl KeyBook {
     /// (`RESOLUTIONS.md` §9). Without an earlier read nothing is settled.
     pub fn handle_gone(&mut self, view: &FinalizedView) {
         if let Some(key) = self.first_key.clone() {
-            self.remember(view, KeysAt { provider: Some(key), rotation: None });
+            self.remember(view, KeysAt { provider: Some(key), rotation: None, admin: None });
         }
     }
 
@@ -107,6 +109,11 @@ impl KeyBook {
     pub fn rotation_key_at(&self, view: &FinalizedView) -> Option<RotationKeyAt> {
         let key = self.keys.get(&name(view))?.rotation?;
         Some(RotationKeyAt { height: view.height, key })
+    }
+
+    /// The admin key that the stream had at this view, where that was read.
+    pub fn admin_key_at(&self, view: &FinalizedView) -> Option<SigningPublicKey> {
+        self.keys.get(&name(view))?.admin
     }
 
     /// The key that is known already, with what it learnt, or a new one.

@@ -74,6 +74,14 @@ impl Keyring {
         self.keys.get(&generation)
     }
 
+    /// The key of a generation, unless two different ones were given.
+    pub(crate) fn sealing_key(&self, generation: u64) -> Result<&SecretBytes, Failure> {
+        if self.disputed.contains(&generation) {
+            return Err(generation_conflict());
+        }
+        self.keys.get(&generation).ok_or_else(no_key)
+    }
+
     /// Takes the active generation of the stream record: from now on nothing is sealed under another (§9.4). A later one may be
     /// known already, and is inert; an earlier one is over. A generation never falls.
     pub fn set_active(&mut self, generation: u64) {
@@ -89,10 +97,7 @@ impl Keyring {
     pub fn seal(&self, request: AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
         let newest = || self.keys.keys().next_back().copied();
         let generation = self.active.or_else(newest).ok_or_else(no_key)?;
-        let key = self.keys.get(&generation).ok_or_else(no_key)?;
-        if self.disputed.contains(&generation) {
-            return Err(generation_conflict());
-        }
+        let key = self.sealing_key(generation)?;
         let mut request = AppendRequest { encryption_generation: generation, nonce, ..request };
         let sealed = seal_payload(key, &request.header(), &request.payload).map_err(|_| too_large())?;
         request.payload = Bytes::new(sealed).map_err(|_| too_large())?;
@@ -139,7 +144,7 @@ fn generation_conflict() -> Failure {
     }
 }
 
-fn no_key() -> Failure {
+pub(crate) fn no_key() -> Failure {
     Failure {
         code: NO_KEY.into(),
         remedy: Remedy::Surface,

@@ -16,6 +16,7 @@ extern crate alloc;
 
 mod answer_check;
 mod append_check;
+mod archive;
 mod chain_quorum;
 mod command;
 mod durable_receipts;
@@ -37,10 +38,11 @@ mod verifier;
 mod watermarks;
 mod work;
 
+pub use archive::Archive;
 pub use chain_quorum::{ChainAnswer, ChainConclusion, ChainQuorum};
 pub use command::{Append, CommandId, CommandOutcome};
 pub use engine::{Engine, EngineConfig, Output, SnapshotDraft, SnapshotPart, TailKey};
-pub use event::{BatchSummary, Connection, Event, Hydrated, SegmentSummary, TransitionSummary};
+pub use event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
 pub use failure::Failure;
 pub use group::{undecryptable, Decision, GroupId, GroupNews};
 pub use keyring::{Keyring, OpenedPayload};

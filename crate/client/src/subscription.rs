@@ -197,6 +197,8 @@ pub struct Subscription {
     /// When the oldest record that awaits its checkpoint arrived.
     pub(crate) unproven_since_ms: Option<u64>,
     pub(crate) is_stalled: bool,
+    /// Whether its batches go to the application instead of the database.
+    pub(crate) is_transient: bool,
     /// Only for an internal subscription: when it closes, unless another append needs it.
     pub(crate) expires_at_ms: Option<u64>,
 }
@@ -227,6 +229,7 @@ impl Subscription {
             discarded: 0,
             unproven_since_ms: None,
             is_stalled: false,
+            is_transient: false,
             expires_at_ms: None,
         }
     }
@@ -345,7 +348,7 @@ impl Subscription {
 
     /// Whether a position that only moves is written later: it was written not long ago.
     pub(crate) const fn moves_later(&self, now_ms: u64) -> bool {
-        now_ms < self.moved_at_ms.saturating_add(MOVE_EVERY_MS)
+        !self.is_transient && now_ms < self.moved_at_ms.saturating_add(MOVE_EVERY_MS)
     }
 
     /// Moves past a batch that has nothing for it. `passage` was planned from where it is.

@@ -58,6 +58,7 @@ impl Broker {
         };
         anchor.signature = sign(&self.keys.provider, &anchor);
         self.store().write(|transaction| {
+            crate::snapshots::history::expire(self, transaction, floor, &last)?;
             Store::prune_batches_in(transaction, epoch, &last)?;
             transaction.open_table(FLOORS)?.insert(epoch, anchor.to_bytes().as_slice())?;
             Ok(())

@@ -37,6 +37,7 @@ pub fn router(site: Arc<Site>, beside: Router, control: bool) -> Router {
         .route("/demo/info", get(info))
         .route("/demo/grant", post(grant))
         .merge(application::routes())
+        .merge(crate::snapshots::routes())
         .with_state(site)
         .merge(beside)
         .layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES))

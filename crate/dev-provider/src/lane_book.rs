@@ -16,7 +16,7 @@ use remuda_wire::{object, Bytes, Bytes24, Bytes32, Canonical};
 use crate::refusal::{Code, Refusal};
 use crate::store::{Store, StoredRecord};
 
-const LANES: TableDefinition<'_, &[u8; 32], &[u8]> = TableDefinition::new("lanes");
+pub(crate) const LANES: TableDefinition<'_, &[u8; 32], &[u8]> = TableDefinition::new("lanes");
 /// The window of `max_lane_creates_per_min`.
 const MINUTE_MS: u64 = 60_000;
 

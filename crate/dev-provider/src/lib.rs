@@ -11,6 +11,7 @@
 //! | [`subscription`], [`deliver`], [`outbox`], [`signal`] | what a subscription is owed, in which order, under which credit (§12.2.1) |
 //! | [`lie`], [`fault`], [`control`] | every falsehood by name with the verdict that must catch it; what goes wrong; both at run time |
 //! | [`http`], `websocket`, [`demo`], `pages`, [`writer`] | the routes, demo grants, static files, and a writer that fills the lanes |
+//! | [`snapshots`] | the snapshot store: the newest snapshot of each lane, and the batches after it (§15) |
 //! | [`application`] | an application's service beside the provider: members, values, blobs (§16.2) |
 //! | `watchtower`, `bps`, `backend` | a Watchtower feed, a BPS broker and the backend of the streaming document, honest and lying |
 //!
@@ -53,6 +54,7 @@ pub mod session;
 pub mod settings;
 pub mod signal;
 pub mod site;
+pub mod snapshots;
 pub mod store;
 pub mod subscription;
 pub mod time;

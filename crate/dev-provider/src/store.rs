@@ -23,6 +23,7 @@ use crate::application;
 use crate::chain::Chain;
 use crate::floor;
 use crate::refusal::Refusal;
+use crate::snapshots;
 
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 const RECORDS: TableDefinition<'_, (u64, u64), &[u8]> = TableDefinition::new("records");
@@ -102,7 +103,9 @@ impl Store {
         floor::create_tables(&transaction)?;
         application::create_tables(&transaction)?;
         transaction.commit()?;
-        Ok(Self { database, commits: AtomicU64::new(0) })
+        let store = Self { database, commits: AtomicU64::new(0) };
+        snapshots::index::open(&store)?;
+        Ok(store)
     }
 
     /// The database, for reads.
@@ -261,6 +264,7 @@ impl Store {
             }
             let key = (receipt.broker_epoch, receipt.last_sequence);
             transaction.open_table(CHECKPOINTS)?.insert(key, receipt.to_bytes().as_slice())?;
+            snapshots::index::add(transaction, receipt, records)?;
             with(transaction)
         })
     }

@@ -93,7 +93,8 @@ pub struct StoredSnapshotPart {
 }
 
 impl StoredSnapshotPart {
-    fn as_part(&self) -> SnapshotPart<'_> {
+    /// The same, borrowed.
+    pub fn as_part(&self) -> SnapshotPart<'_> {
         SnapshotPart {
             lane_id: self.lane_id,
             bytes: &self.bytes,
@@ -108,6 +109,10 @@ impl StoredSnapshotPart {
 pub enum Command {
     /// Subscribe.
     Subscribe(SubscriptionSpec),
+    /// Subscribe after a checkpoint, and store nothing.
+    Follow(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
+    /// Report the grant and the keys that verify snapshots.
+    Archive(CommandId, Option<FinalizedView>),
     /// Unsubscribe.
     Unsubscribe(PositionKey),
     /// Begin a tail.
@@ -321,6 +326,8 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Subscribe(spec)) => {
                 engine.subscribe(spec);
             }
+            Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
+            Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),
             Input::Command(Command::Tail(scope)) => {
                 engine.tail(scope, now);

@@ -18,7 +18,7 @@ use remuda_wire::{Bytes32, Remedy};
 use super::{Engine, EngineConfig, Output};
 use crate::answer_check::check_answer;
 use crate::command::{Asker, CommandOutcome, PendingRequest};
-use crate::event::{BatchSummary, Connection, Event, Hydrated, SegmentSummary, TransitionSummary};
+use crate::event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
 use crate::failure::Failure;
 use crate::group::GroupNews;
 use crate::outbox::Writer;
@@ -112,6 +112,11 @@ impl Engine {
                 (subscription.unproven_since_ms, subscription.is_stalled) =
                     ((verifier.waiting() > 0).then_some(now_ms), false);
                 let receipt = batch.receipt();
+                let followed = subscription.is_transient.then(|| FollowedBatch {
+                    after: subscription.boundary.cursor(),
+                    receipt: **receipt,
+                    records: batch.records().to_vec(),
+                });
                 subscription.seen.verified(receipt.broker_epoch, receipt.last_sequence);
                 self.happened(receipt.committed_at_ms, now_ms);
                 let summary = BatchSummary {
@@ -130,6 +135,9 @@ impl Engine {
                 self.emit_signed([*receipt]);
                 self.recognise_appends(key, &batch, now_ms);
                 self.admit_batch(key, batch, summary, receipt, now_ms)?;
+                if let Some(batch) = followed {
+                    self.tell(Event::Followed { key, batch: Rc::new(batch) });
+                }
                 self.adopt_reached(key);
                 Ok(())
             }
@@ -269,6 +277,14 @@ impl Engine {
                 Told::Begun(_) => self.begun(key, 0),
                 _ => {}
             }
+            return;
+        }
+        if let Some(transient) = self.subscriptions.get_mut(&key).filter(|it| it.is_transient) {
+            (transient.boundary, transient.failure, transient.attempts, transient.refusals) =
+                (admission.planned().clone(), None, 0, 0);
+            self.tell_committed(key, told, 0, 0);
+            self.receipts.remove(&key);
+            self.tell(Event::StatusChanged);
             return;
         }
         let passed = self.subscriptions.get_mut(&key).and_then(|it| it.passed.take());

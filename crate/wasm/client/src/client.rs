@@ -38,7 +38,7 @@ use crate::options::{
     optional_function, optional_text, text, texts, AskedFor,
 };
 use crate::thrown::{bad_argument, store_error, thrown};
-use crate::{group, options, snapshots, to_js};
+use crate::{archive, group, options, snapshots, to_js};
 
 /// How far a subscription may be sent ahead: some batches of the default size.
 pub(crate) const CREDIT: CreditTarget = CreditTarget { records: 4_096, bytes: 8 * 1024 * 1024 };
@@ -564,6 +564,11 @@ impl Inner {
             | Event::DeadLetters { key, last_item }
             | Event::Transition { key, last_item, .. }
             | Event::Gap { key, last_item } => self.tell_committed(*key, *last_item),
+            Event::Archive { id, outcome } => self.settle(*id, archive::settled(outcome)),
+            Event::Followed { key, batch } => {
+                let keyring = self.keyring.as_ref().map(RefCell::borrow);
+                self.tell(&archive::followed(*key, batch, keyring.as_deref()));
+            }
             Event::Painted { key, record } => {
                 let keyring = self.keyring.as_ref().map(RefCell::borrow);
                 self.tell(&to_js::painted(*key, record, keyring.as_deref()));

@@ -81,7 +81,11 @@ pub fn drafted(outcome: &Result<SnapshotDraft, Failure>) -> Result<JsValue, JsVa
     Ok(Builder::new().with("receipt", &draft.receipt.to_bytes()[..]).with_value("manifests", &manifests).build())
 }
 
-fn list<T>(list: &JsValue, name: &str, read: impl Fn(&JsValue) -> Result<T, JsValue>) -> Result<Vec<T>, JsValue> {
+pub(crate) fn list<T>(
+    list: &JsValue,
+    name: &str,
+    read: impl Fn(&JsValue) -> Result<T, JsValue>,
+) -> Result<Vec<T>, JsValue> {
     let entries: &Array = list.dyn_ref().ok_or_else(|| bad_argument(&format!("`{name}` is a list")))?;
     if usize::try_from(entries.length()).is_ok_and(|length| length > MAX_SNAPSHOTS) {
         return Err(bad_argument(&format!("`{name}` has at most {MAX_SNAPSHOTS} entries")));
@@ -110,7 +114,7 @@ fn fetched(snapshot: &JsValue) -> Result<FetchedSnapshot, JsValue> {
     })
 }
 
-fn part(part: &JsValue) -> Result<StoredSnapshotPart, JsValue> {
+pub(crate) fn part(part: &JsValue) -> Result<StoredSnapshotPart, JsValue> {
     Ok(StoredSnapshotPart {
         lane_id: lane(part)?,
         bytes: content(part)?,

@@ -316,6 +316,8 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Hydrated { .. }
         | Event::Drafted { .. }
         | Event::Painted { .. }
+        | Event::Followed { .. }
+        | Event::Archive { .. }
         | Event::Recorded(_)
         | Event::Void(_)
         | Event::Stale(_)

@@ -1,0 +1,184 @@
+//! Writing snapshots of single lanes, and verifying what a snapshot store returns (§15).
+//!
+//! Any member whose grant allows APPEND on a lane may sign its snapshot: that member can change the content anyway.
+
+use alloc::vec::Vec;
+
+use remuda_verify::authentic::{Authority, KeySource, Verified};
+use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
+use remuda_verify::payload::{open_payload, seal_payload};
+use remuda_verify::signature::{verify_signature, PublicKey};
+use remuda_verify::snapshot::{SnapshotBundle, SnapshotExpectation};
+use remuda_wire::archive::{LaneBatch, SnapshotFile};
+use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::context::FinalizedView;
+use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::key::SigningPublicKey;
+use remuda_wire::preimage::keccak256;
+use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
+use remuda_wire::scope::LaneScope;
+use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
+use remuda_wire::verdict::{AdmissionRefused, Refusal, VerifyError};
+use remuda_wire::{bound, object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
+
+use crate::keyring::no_key;
+use crate::{Failure, Keyring, SnapshotPart};
+
+object! {
+    /// The client's grant and the stream's keys, from verified chain reads.
+    pub struct Archive {
+        grant: StreamGrant,
+        provider_key: SigningPublicKey,
+        admin_key: SigningPublicKey,
+        /// The admin key at the view that was asked for, once that view has been read.
+        earlier_admin_key: Option<SigningPublicKey>,
+        encrypted: bool,
+        generation: u64,
+    }
+}
+
+/// Version 1 never changes a stream's provider key (`RESOLUTIONS.md` §9), so one key serves every view.
+struct ProviderKey(Option<PublicKey>);
+
+impl KeySource for ProviderKey {
+    fn key_at(&self, _: &FinalizedView) -> Option<&PublicKey> {
+        self.0.as_ref()
+    }
+}
+
+impl Archive {
+    fn keys(&self) -> ProviderKey {
+        ProviderKey(PublicKey::from_signing_key(&self.provider_key))
+    }
+
+    /// Checks that the provider signed `object` for this stream.
+    ///
+    /// # Errors
+    /// Those of [`Authority::authenticate`].
+    pub fn authenticate(&self, object: HeldObject) -> Result<Verified<HeldObject>, Refusal> {
+        let StreamGrant { context, stream_id, .. } = &self.grant;
+        Ok(Authority { context, stream_id, keys: &self.keys() }.authenticate_held(object)?)
+    }
+
+    /// Checks that each batch has exactly the lane's records under a signed checkpoint. It cannot tell whether a
+    /// batch between them was left out.
+    ///
+    /// # Errors
+    /// Those of a subscription with scoped proofs.
+    pub fn verify_batches(&self, lane: Bytes32, batches: &[LaneBatch]) -> Result<(), Refusal> {
+        let config = FastSubscriptionConfig {
+            context: self.grant.context.clone(),
+            stream_id: self.grant.stream_id,
+            encrypted: self.encrypted,
+            subscription_id: Bytes32::ZERO,
+            verification: Verification::ScopedProofs(LaneScope::Exact(lane)),
+        };
+        let (mut verifier, keys) = (FastSubscription::new(config, FastState::default()), self.keys());
+        for batch in batches {
+            verifier.forget();
+            batch.records.iter().try_for_each(|record| verifier.handle_delivery(record, ()))?;
+            verifier.handle_checkpoint(batch.checkpoint.clone(), &keys)?;
+        }
+        Ok(())
+    }
+
+    /// An unsigned manifest that binds `part` to a checkpoint.
+    pub fn manifest(receipt: &CheckpointReceipt, part: &SnapshotPart<'_>) -> SnapshotManifest {
+        SnapshotManifest {
+            context: receipt.context.clone(),
+            stream_id: receipt.stream_id,
+            scope: part.lane_id.map_or(SnapshotScope::Stream, SnapshotScope::Lane),
+            snapshot_hash: keccak256(part.bytes),
+            cbfs_reference: part.cbfs_reference.clone(),
+            covered_through: SnapshotCoverage::CheckpointReceiptDigest(receipt.digest()),
+            encryption_generation: part.encryption_generation,
+            provider_anchor: receipt.digest(),
+            application_signature: Signature::ZERO,
+        }
+    }
+
+    /// An unsigned snapshot, encrypted under the active data key if the stream is encrypted. `nonce` must be random.
+    ///
+    /// # Errors
+    /// `encryption/no-key`, `encryption/generation-conflict`; `admission/batch-too-large` above 64 MiB.
+    pub fn seal(
+        &self,
+        lane: Bytes32,
+        receipt: CheckpointReceipt,
+        mut content: Vec<u8>,
+        keyring: Option<&Keyring>,
+        nonce: Bytes24,
+    ) -> Result<SnapshotFile, Failure> {
+        if self.encrypted {
+            let key = keyring.ok_or_else(no_key)?.sealing_key(self.generation)?;
+            let sealed = seal_payload(key, &header(lane, &receipt, self.generation, nonce), &content);
+            content = [&nonce.0[..], &sealed.map_err(Refusal::from)?].concat();
+        }
+        let too_large = |_| Refusal::from(AdmissionRefused::BatchTooLarge);
+        let part = SnapshotPart {
+            lane_id: Some(lane),
+            bytes: &content,
+            cbfs_reference: Bytes::new(lane.0.to_vec()).map_err(too_large)?,
+            encryption_generation: self.generation,
+        };
+        let manifest = Self::manifest(&receipt, &part);
+        let content = Bytes::new(content).map_err(too_large)?;
+        Ok(SnapshotFile { version: VersionOne, receipt, grant: self.grant.clone(), content, manifest })
+    }
+
+    /// Whether the file's grant let its holder append to the lane, and had not expired before the checkpoint.
+    pub fn authorizes(&self, lane: &Bytes32, file: &SnapshotFile) -> bool {
+        let (grant, digest) = (&file.grant, file.grant.digest());
+        let mut admins = [Some(self.admin_key), self.earlier_admin_key].into_iter().flatten();
+        (&grant.context, grant.stream_id) == (&self.grant.context, self.grant.stream_id)
+            && grant.verbs.contains(Verb::Append)
+            && grant.lane_scope.contains(lane)
+            && file.receipt.committed_at_ms <= grant.expires_at_ms.saturating_add(bound::MAX_CLOCK_SKEW_MS)
+            && admins.any(|admin| verify_signature(&admin.0, &digest.0, &grant.signature).is_ok())
+    }
+
+    /// Makes every check of §15, then returns the decrypted content.
+    ///
+    /// # Errors
+    /// Those of [`SnapshotExpectation::verify`]; `encryption/no-key`; `verify/aead`.
+    pub fn open(&self, lane: Bytes32, file: SnapshotFile, keyring: Option<&Keyring>) -> Result<Vec<u8>, Failure> {
+        let (signer, generation) = (file.grant.holder_signing_key, file.manifest.encryption_generation);
+        let authorized = self.authorizes(&lane, &file).then_some(signer);
+        let expected = SnapshotExpectation {
+            context: &self.grant.context,
+            stream_id: &self.grant.stream_id,
+            authorized_keys: authorized.as_slice(),
+            scope: &SnapshotScope::Lane(lane),
+            cbfs_reference: &lane.0,
+            encryption_generation: if self.encrypted { generation } else { 0 },
+        };
+        let receipt = &HeldObject::CheckpointReceipt(file.receipt);
+        let bundle =
+            SnapshotBundle { manifest: &file.manifest, receipt, bytes: &file.content, application_key: &signer };
+        expected.verify(&bundle, &self.keys())?;
+        if !self.encrypted {
+            return Ok(file.content.into_vec());
+        }
+        let key = keyring.and_then(|keyring| keyring.key(generation)).ok_or_else(no_key)?;
+        let (nonce, sealed) = file.content.split_first_chunk().ok_or(Refusal::from(VerifyError::Aead))?;
+        Ok(open_payload(key, &header(lane, &file.receipt, generation, Bytes24(*nonce)), sealed)
+            .map_err(Refusal::from)?)
+    }
+}
+
+/// The associated data of a snapshot. Only client records are decrypted, so a snapshot cannot pass for a record.
+fn header(lane_id: Bytes32, receipt: &CheckpointReceipt, encryption_generation: u64, nonce: Bytes24) -> RecordHeader {
+    RecordHeader {
+        stream_id: receipt.stream_id,
+        lane_id,
+        origin: RecordOrigin::ProviderEvent,
+        kind: RecordKind::Application,
+        client_message_id: receipt.digest(),
+        created_at_ms: 0,
+        visible_after_ms: 0,
+        expires_at_ms: 0,
+        encryption_generation,
+        nonce,
+    }
+}

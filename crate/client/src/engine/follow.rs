@@ -1,0 +1,42 @@
+//! Subscriptions for a caller that stores its own state and position, such as a Yjs document.
+
+use alloc::boxed::Box;
+
+use remuda_position::{Anchor, Boundary, CheckpointEnd, FastPosition, PositionKey, StoredPosition};
+use remuda_wire::context::FinalizedView;
+
+use super::{Engine, Output};
+use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
+use crate::{Archive, CommandId, Event, Failure};
+
+impl Engine {
+    /// Subscribes to a fast stream after a checkpoint, or at its head, and stores nothing. Each verified batch is an
+    /// [`Event::Followed`]. `key` is random, and [`Engine::unsubscribe`] takes it.
+    pub fn follow(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
+        let position =
+            FastPosition { revision: 1, anchor: Anchor::Provider, checkpoint: after, adopted: None, last_item: 0 };
+        let boundary = after.map_or(Boundary::empty(key), |_| Boundary::stored(key, StoredPosition::Fast(position)));
+        let mut subscription = Subscription::new(spec, boundary);
+        subscription.is_transient = true;
+        subscription.load = Load::Done;
+        subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        self.subscriptions.entry(key).or_insert(subscription);
+        self.open_due(now_ms);
+    }
+
+    /// Answers at once with an [`Event::Archive`]. An unknown `view` is read for a later call.
+    pub fn archive(&mut self, id: CommandId, view: Option<FinalizedView>) {
+        let archive = self.keys.stream().map(|stream| Archive {
+            grant: self.config.grant.clone(),
+            provider_key: stream.provider_signing_key,
+            admin_key: stream.admin_key,
+            earlier_admin_key: view.as_ref().and_then(|view| self.keys.admin_key_at(view)),
+            encrypted: stream.encrypted,
+            generation: stream.encryption_generation,
+        });
+        if view.as_ref().is_some_and(|view| !self.keys.knows(view)) {
+            self.outputs.push_back(Output::ReadChain { view });
+        }
+        self.tell(Event::Archive { id, outcome: archive.map(Box::new).ok_or_else(Failure::no_session) });
+    }
+}

@@ -1,0 +1,212 @@
+//! The exports behind Yjs documents: a subscription that stores nothing, and the formats of the snapshot store.
+//! They run in the tab that holds the connection, and throw `client/no-session` before its first chain read.
+
+use std::cell::RefCell;
+
+use js_sys::{Array, Uint8Array};
+use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
+use remuda_position::{
+    CheckpointEnd, DeliveredRecord, ItemAssurance, PositionKey, StoredItem, StoredItemBody, StoredTransition,
+};
+use remuda_web::clock::random_bytes;
+use remuda_web::driver::Command;
+use remuda_wire::archive::{HistoryPage, SnapshotFile};
+use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::context::FinalizedView;
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::grant::Verb;
+use remuda_wire::record::RecordKind;
+use remuda_wire::transition::BrokerEpochTransition;
+use remuda_wire::{Bytes24, Canonical, Signed};
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::JsValue;
+
+use crate::client::Client;
+use crate::object::{Builder, ToJs};
+use crate::options::{asked_for, digest, object, optional, text, unsigned, AskedFor};
+use crate::thrown::{bad_argument, thrown};
+use crate::{snapshots, to_js};
+
+#[wasm_bindgen]
+impl Client {
+    /// Subscribes without storing. `spec` also has a random `id`, which is its key, and the checkpoint `after`.
+    ///
+    /// # Errors
+    /// As [`Client::subscribe`].
+    pub fn follow(&self, spec: &JsValue) -> Result<(), JsValue> {
+        let AskedFor::Subscription(lanes) = asked_for(spec)? else { return Err(bad_argument("a tail has no proofs")) };
+        let end = |after: JsValue| -> Result<_, JsValue> {
+            Ok(CheckpointEnd {
+                broker_epoch: unsigned(&after, "brokerEpoch")?,
+                last_sequence: unsigned(&after, "sequence")?,
+                digest: digest(&text(&after, "checkpoint")?, "checkpoint")?,
+            })
+        };
+        let key = PositionKey(digest(&text(spec, "id")?, "id")?);
+        self.send(Command::Follow(key, lanes, optional(spec, "after").map(end).transpose()?));
+        Ok(())
+    }
+
+    /// Reads the stream's chain record again.
+    #[wasm_bindgen(js_name = readChain)]
+    pub fn read_chain(&self) {
+        self.send(Command::ReadChain);
+    }
+
+    /// The current grant and encryption generation: `{ grant, canAppend, lanes, generation }`.
+    ///
+    /// # Errors
+    /// Throws `client/no-session`.
+    pub async fn permissions(&self) -> Result<JsValue, JsValue> {
+        let Archive { grant, generation, .. } = self.archive(None).await?;
+        let lanes =
+            grant.lane_scope.lanes().map(|lanes| JsValue::from(lanes.iter().map(ToJs::to_js).collect::<Array>()));
+        Ok(Builder::new()
+            .with("grant", &grant.to_bytes()[..])
+            .with("canAppend", &grant.verbs.contains(Verb::Append))
+            .with("lanes", &lanes)
+            .with("generation", &generation)
+            .build())
+    }
+
+    /// Authenticates a checkpoint receipt.
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or `verify/…`.
+    #[wasm_bindgen(js_name = verifyCheckpoint)]
+    pub async fn verify_checkpoint(&self, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
+        let receipt: CheckpointReceipt = object(&bytes)?;
+        self.archive(None).await?.authenticate(receipt.into()).map_err(refused)?;
+        Ok(checkpoint(&receipt))
+    }
+
+    /// Authenticates a change of broker epoch.
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or `verify/…`.
+    #[wasm_bindgen(js_name = verifyTransition)]
+    pub async fn verify_transition(&self, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
+        let transition: BrokerEpochTransition = object(&bytes)?;
+        let digest = self.archive(None).await?.authenticate(transition.into()).map_err(refused)?.digest();
+        let body = StoredItemBody::Transition(StoredTransition { digest, transition });
+        Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None))
+    }
+
+    /// Verifies and decrypts a page of a lane's history: `{ expired, batches }`.
+    ///
+    /// # Errors
+    /// Throws a `decode/…`, `protocol/…` or `verify/…`.
+    #[wasm_bindgen(js_name = verifyHistory)]
+    pub async fn verify_history(&self, lane: String, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
+        let page: HistoryPage = object(&bytes)?;
+        self.archive(None).await?.verify_batches(digest(&lane, "lane")?, &page.batches).map_err(refused)?;
+        let batches: Array = self.with_keyring(|keys| {
+            page.batches.iter().map(|it| batch(&it.checkpoint.receipt, &mut it.records.iter(), keys).build()).collect()
+        });
+        let expired = page.expired.map(|id| place(id.broker_epoch, id.sequence));
+        Ok(Builder::new().with("expired", &expired.unwrap_or_default()).with_value("batches", &batches).build())
+    }
+
+    /// Composes a snapshot: `{ file, digest }`. The signature of `digest` belongs in the file's last 64 bytes.
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or `encryption/…`.
+    #[wasm_bindgen(js_name = sealSnapshot)]
+    pub async fn seal_snapshot(&self, lane: String, receipt: Vec<u8>, content: Vec<u8>) -> Result<JsValue, JsValue> {
+        let (archive, lane, receipt) = (self.archive(None).await?, digest(&lane, "lane")?, object(&receipt)?);
+        let nonce = Bytes24(random_bytes().map_err(|_| bad_argument("without randomness nothing is sealed"))?);
+        let file = self.with_keyring(|keys| archive.seal(lane, receipt, content, keys, nonce)).map_err(refused)?;
+        Ok(Builder::new().with("file", &file.to_bytes()[..]).with("digest", &file.manifest.digest().0[..]).build())
+    }
+
+    /// Verifies and decrypts a snapshot: `{ end, generation, content }`.
+    ///
+    /// # Errors
+    /// Throws a `decode/…`, `admission/…` or `verify/…`, or `encryption/no-key`.
+    #[wasm_bindgen(js_name = openSnapshot)]
+    pub async fn open_snapshot(&self, lane: String, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
+        let (lane, file): (_, SnapshotFile) = (digest(&lane, "lane")?, object(&bytes)?);
+        let mut archive = self.archive(None).await?;
+        if !archive.authorizes(&lane, &file) {
+            // The admin key may have been rotated since.
+            archive = self.archive(Some(file.receipt.served_at)).await?;
+        }
+        let opened = Builder::new()
+            .with("end", &checkpoint(&file.receipt))
+            .with("generation", &file.manifest.encryption_generation);
+        let content = self.with_keyring(|keys| archive.open(lane, file, keys)).map_err(refused)?;
+        Ok(opened.with("content", &content[..]).build())
+    }
+
+    /// As [`Client::draft_snapshots`], for a given checkpoint receipt.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `decode/…`.
+    #[wasm_bindgen(js_name = draftSnapshotsAt)]
+    pub fn draft_snapshots_at(&self, receipt: &[u8], parts: &Array) -> Result<JsValue, JsValue> {
+        let receipt = object(receipt)?;
+        let parts = snapshots::list(parts, "parts", snapshots::part)?;
+        let manifests = parts.iter().map(|part| Archive::manifest(&receipt, &part.as_part())).collect();
+        snapshots::drafted(&Ok(SnapshotDraft { receipt: HeldObject::CheckpointReceipt(receipt), manifests }))
+    }
+}
+
+impl Client {
+    async fn archive(&self, view: Option<FinalizedView>) -> Result<Archive, JsValue> {
+        object(&Uint8Array::from(self.settled(|id| Command::Archive(id, view)).await?).to_vec())
+    }
+
+    fn with_keyring<T>(&self, read: impl FnOnce(Option<&Keyring>) -> T) -> T {
+        read(self.0.keyring.as_ref().map(RefCell::borrow).as_deref())
+    }
+}
+
+/// The answer to `Command::Archive`, as the value of a promise.
+pub fn settled(outcome: &Result<Box<Archive>, Failure>) -> Result<JsValue, JsValue> {
+    Ok(outcome.as_ref().map_err(thrown)?.to_bytes()[..].to_js())
+}
+
+/// The `followed` event.
+pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Keyring>) -> JsValue {
+    batch(&followed.receipt, &mut followed.records.iter().map(DeliveredRecord::delivery), keyring)
+        .with("type", "followed")
+        .with("key", &key.0)
+        .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
+        .with("firstSequence", &followed.receipt.first_sequence)
+        .build()
+}
+
+fn batch(
+    receipt: &CheckpointReceipt,
+    records: &mut dyn Iterator<Item = &RecordDelivery>,
+    keyring: Option<&Keyring>,
+) -> Builder {
+    let records = records.filter(|record| record.header.kind == RecordKind::Application).map(|record| {
+        let header = &record.header;
+        let object = Builder::new().with("lane", &header.lane_id).with("generation", &header.encryption_generation);
+        to_js::payload_members(object, header, &record.payload, keyring).build()
+    });
+    Builder::new()
+        .with("end", &checkpoint(receipt))
+        .with("committedAtMs", &receipt.committed_at_ms)
+        .with_value("records", &records.collect::<Array>())
+}
+
+fn checkpoint(receipt: &CheckpointReceipt) -> JsValue {
+    Builder::new()
+        .with("place", &place(receipt.broker_epoch, receipt.last_sequence))
+        .with("brokerEpoch", &receipt.broker_epoch)
+        .with("sequence", &receipt.last_sequence)
+        .with("checkpoint", &receipt.digest())
+        .with("receipt", &receipt.to_bytes()[..])
+        .build()
+}
+
+fn place(broker_epoch: u64, sequence: u64) -> String {
+    hex::encode([broker_epoch.to_be_bytes(), sequence.to_be_bytes()].concat())
+}
+
+fn refused(failure: impl Into<Failure>) -> JsValue {
+    thrown(&failure.into())
+}
