@@ -1,5 +1,6 @@
 /** What a stream's worker tells its page and the workers of other tabs. */
 import type { Wrapped } from "../keys/wrapping.js";
+import type { FollowedEvent } from "../snapshots/types.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type {
@@ -37,6 +38,7 @@ export type ClientEvent =
   | { type: "forgotten"; entry: bigint }
   | CommittedEvent
   | SignedEvent
+  | FollowedEvent
   | BatchEvent
   | ReceiptsEvent
   | TransitionEvent

@@ -3,6 +3,7 @@ import { RemudaError } from "../common/error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
+import { snapshotMethods } from "../snapshots/methods.js";
 import type { Enqueued } from "./events.js";
 import type { AnySpec } from "./options.js";
 import type { StreamService } from "./service.js";
@@ -46,6 +47,7 @@ export function streamMethods(service: StreamService) {
       },
     },
     leader: {
+      ...snapshotMethods(client, service.storeAccess),
       ...bind(client, "createLane", "closeLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
       ...bind(client, "decide", "createGroup", "updateGroup", "deleteGroup", "redrive"),

@@ -1,5 +1,6 @@
 /** What a stream's worker opens with. */
 import type { MemberKey } from "../keys/agreement.js";
+import type { FollowSpec } from "../snapshots/types.js";
 import type { GroupSpec } from "./group-types.js";
 import type { DataKey, Status, SubscriptionSpec, TailSpec } from "./types.js";
 
@@ -29,7 +30,7 @@ export interface WorkerOptions {
 }
 
 /** What is received: verified and kept, painted, or leased. */
-export type AnySpec = SubscriptionSpec | TailSpec | GroupSpec;
+export type AnySpec = SubscriptionSpec | TailSpec | GroupSpec | FollowSpec;
 
 /** What is known before a worker has said anything. */
 export const UNKNOWN: Status = {

@@ -522,6 +522,9 @@ export class Remuda extends EventTarget implements AsyncDisposable {
         this.#endFailedGroups();
         return;
       }
+      case "followed":
+        this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
+        return;
       case "forgotten":
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));
         return;

@@ -3,6 +3,7 @@ import type { Client } from "../../generated/client/remuda_client.js";
 import { RemudaError } from "../common/error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
+import type { StoreAccess } from "../snapshots/http.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { streamMethods } from "./methods.js";
@@ -54,6 +55,7 @@ export class StreamService implements Service {
   readonly subscriptions: SharedSubscriptions;
   readonly appends: OwnAppends;
   readonly dataKeys: SharedKeys;
+  readonly storeAccess: Omit<StoreAccess, "grant">;
   readonly #environment: Environment;
   #status: Status;
 
@@ -70,6 +72,12 @@ export class StreamService implements Service {
     this.subscriptions = new SharedSubscriptions(client, context);
     this.appends = new OwnAppends(client, context);
     this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
+    this.storeAccess = {
+      nodes: options.nodes,
+      streamId: options.streamId,
+      sign: (digest) => (options.key ? environment.sign(options.key, digest) : context.callPage("sign", digest)),
+      nowMs: () => Date.now() + this.#status.clockOffsetMs,
+    };
     this.methods = streamMethods(this);
   }
 

@@ -22,7 +22,7 @@ export class SharedSubscriptions {
 
   /** Subscribing again restarts a subscription that has failed. */
   subscribe(spec: AnySpec): string {
-    const key = this.#client.key(spec);
+    const key = "after" in spec ? spec.id : this.#client.key(spec);
     const own = this.#own.get(key) ?? { spec, holders: 0, lastItem: -1n };
     this.#own.set(key, { ...own, holders: own.holders + 1 });
     this.#request(spec);
@@ -43,11 +43,12 @@ export class SharedSubscriptions {
   }
 
   open(spec: AnySpec, tab: string): void {
-    const key = this.#client.key(spec);
+    const key = "after" in spec ? spec.id : this.#client.key(spec);
     const isHydrating = [...(this.#holders.get(key) ?? [])].some((holder) => typeof holder === "symbol");
     this.#hold(key, tab);
+    if ("after" in spec) this.#client.follow(spec);
     // A hydration subscribes by itself, and must not be overtaken.
-    if (!isHydrating) this.#client.subscribe(spec);
+    else if (!isHydrating) this.#client.subscribe(spec);
   }
 
   close(key: string, holder: string | symbol): void {

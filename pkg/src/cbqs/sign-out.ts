@@ -5,6 +5,7 @@ import { deleteMemberKey } from "../keys/member-key.js";
 import { deleteVaults } from "../keys/member-vault.js";
 import { userLocks } from "../runtime/locks.js";
 import { requireBrowser } from "../runtime/supervisor.js";
+import { deleteDocuments } from "./document-database.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
@@ -19,6 +20,7 @@ export async function signOut(user: string, database: string, removeRows: () => 
       navigator.locks.request(presence, { signal: AbortSignal.timeout(GRACE_MS) }, () => undefined),
     ]);
     await deleteVaults(database, user, await removeRows());
+    await deleteDocuments(database, user);
     await deleteMemberKey(user);
     await deleteHolderKey(user);
   };

@@ -1,4 +1,5 @@
 import { RemudaError } from "../common/error.js";
+import type { Checkpoint } from "../snapshots/types.js";
 
 /** Where a record is: by lineage and sequence in a fast stream, by sequence in a standard one. */
 export interface Place {
@@ -59,6 +60,23 @@ export interface SnapshotDraft {
 export interface SnapshotSigner {
   publicKey: string;
   sign(digest: Uint8Array<ArrayBuffer>): Promise<Uint8Array>;
+}
+
+/** By worker: the latest receipts that Yjs documents stood at. */
+const documentReceipts = new WeakMap<object, Map<bigint, Uint8Array>>();
+const MAX_DOCUMENT_RECEIPTS = 1_024;
+
+/** A number for a document's checkpoint that `publishSnapshots` accepts. It lies above those of all stored items. */
+export function documentItem(worker: object, { brokerEpoch, sequence, receipt }: Checkpoint): bigint {
+  const item = ((brokerEpoch + 1n) << 44n) + sequence;
+  const receipts = documentReceipts.get(worker) ?? new Map<bigint, Uint8Array>();
+  documentReceipts.set(worker, receipts.set(item, receipt));
+  if (receipts.size > MAX_DOCUMENT_RECEIPTS) receipts.delete(receipts.keys().next().value!);
+  return item;
+}
+
+export function documentReceipt(worker: object, item: bigint): Uint8Array | undefined {
+  return documentReceipts.get(worker)?.get(item);
 }
 
 const SIGNATURE_BYTES = 64;

@@ -6,7 +6,7 @@ import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource } from "../runtime/items.js";
-import { signDraft } from "./snapshots.js";
+import { documentReceipt, signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
 
@@ -94,6 +94,8 @@ export class Subscription implements AsyncIterable<Item> {
     signer: SnapshotSigner,
     { signal }: { signal?: AbortSignal } = {},
   ): Promise<SnapshotGeneration> {
+    const receipt = documentReceipt(this.#worker, lastItem);
+    if (receipt) return this.#worker.call("draftSnapshotsAt", [receipt, [...parts]], signal).then((draft) => signDraft(draft, parts, signer));
     return this.#held(signal, async (key) => signDraft(await this.#worker.call("draftSnapshots", [key, toU64(lastItem, "lastItem"), [...parts]], signal), parts, signer));
   }
 

@@ -16,6 +16,10 @@ const CLIENT_CODES = {
   "client/key-not-kept": ["surface", "This browser did not keep a key that it said it stored."],
   "client/key-store": ["surface", "The database of keys refused an operation."],
   "client/not-an-update": ["surface", "A record of a document's lane is no update of it: it was left out."],
+  "client/history-missing": ["surface", "Part of the document is missing. A member who has it must come online, or call `acceptGap()` to continue without it."],
+  "client/document-store": ["surface", "IndexedDB refused to read or write a document. Allow site storage; edits stay in memory until then."],
+  "client/snapshot-store": ["retry", "The snapshot store gave no usable answer."],
+  "client/snapshot-refused": ["fix-request", "The snapshot store refused the request."],
   "client/owner-lost": [
     "surface",
     "The tab that held the connection ended before it answered: what was asked for may have been done, or not.",

@@ -12,9 +12,15 @@ export interface DocumentState {
   /** Own edits that are not durable yet. */
   pendingDurable: number;
   assurance: RemudaProvider["assurance"];
+  /** Whether every own edit survives closing the page. */
+  isStored: boolean;
+  /** Whether every edit is in a snapshot. */
+  isArchived: boolean;
+  saveError: RemudaProvider["saveError"];
+  historyError: RemudaProvider["historyError"];
 }
 
-const NOTHING: DocumentState = { provider: null, isConnected: false, isSynced: false, pendingDurable: 0, assurance: "lane-set" };
+const NOTHING: DocumentState = { provider: null, isConnected: false, isSynced: false, pendingDurable: 0, assurance: "lane-set", isStored: true, isArchived: false, saveError: null, historyError: null };
 const EVENTS = ["status", "synced", "sync-status", "assurance"] as const;
 
 /**
@@ -32,8 +38,8 @@ function stateStore(provider: RemudaProvider | null) {
   /** The same object for as long as it says the same. */
   const read = (): DocumentState => {
     if (!provider) return NOTHING;
-    const { wsconnected: isConnected, synced: isSynced, pendingDurable, assurance } = provider;
-    const now: DocumentState = { provider, isConnected, isSynced, pendingDurable, assurance };
+    const { wsconnected: isConnected, synced: isSynced, pendingDurable, assurance, stored: isStored, archived: isArchived, saveError, historyError } = provider;
+    const now: DocumentState = { provider, isConnected, isSynced, pendingDurable, assurance, isStored, isArchived, saveError, historyError };
     const isSame = (Object.keys(now) as (keyof DocumentState)[]).every((name) => now[name] === seen[name]);
     if (!isSame) seen = now;
     return seen;

@@ -1,194 +1,92 @@
-import { mergeUpdates } from "yjs";
-import { RemudaError } from "../common/error.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import type { AppendTicket } from "../cbqs/ticket.js";
-import type { AppendEvent, AppendState } from "../cbqs/types.js";
-import { Joiner, split } from "./message.js";
+import type { PlaceKey } from "../snapshots/types.js";
+import type { Replica } from "./replica.js";
+import { type Row, rowId } from "./row-store.js";
+import { contains, merge } from "./updates.js";
 
-/** How long what is typed waits for the append before it to be acknowledged. Offline it then takes the place of that one in the outbox. */
-const PATIENCE_MS = 250;
-/** How long until what could not be appended is tried again. */
-const AGAIN_MS = 1_000;
-
-/** An update that is in the outbox, as one entry or as several parts, with where each stands. */
-interface Appended {
-  /** The number of the first edit that is in it; null when it is not of this life of the page. */
-  first: number | null;
-  update: Uint8Array;
-  entries: Map<bigint, AppendState>;
+/** An update that the document shows and that no verified record holds yet. */
+export interface Edit {
+  row: Row;
+  /** A `repair` is verified content that other members lack. Edits of a `tab` are stored by that tab. */
+  source: "own" | "tab" | "painted" | "repair";
+  /** Ascending in the order of arrival. */
+  number: number;
+  needsStoring: boolean;
+  /** The provisional record that has it, and the whole update of that record. */
+  sent: { place: PlaceKey; update: Uint8Array } | null;
+  /** When it may be sent, by `performance.now()`. */
+  dueMs: number;
 }
 
-/** What edits need of their provider. */
-export interface EditsOwner {
-  /** Makes the lane of the document; false where it has no name. */
-  createLane(): Promise<boolean>;
-  /** `pending` is another. */
-  changed(): void;
-  /** Nothing more is appended before it begins again. What was edited is kept. */
-  refused(error: RemudaError): void;
-}
+/** From this many updates on, a difference of two documents is smaller than their merge. */
+export const MANY_UPDATES = 200;
 
-/** The own edits of one document on their way to being durable: merged, and in the outbox of the database, one append at a time. */
+/** The unverified updates of one document. */
 export class Edits {
-  readonly #owner: EditsOwner;
-  /** Where they go, while they do. */
-  #to: { remuda: Remuda; lane: string } | null = null;
-  #end = new AbortController();
-  /** What is not in the outbox yet. */
-  #updates: Uint8Array[] = [];
-  /** How many edits there were. */
-  #count = 0;
-  /** What is in the outbox and not durable yet. */
-  #appended: Appended[] = [];
-  #isFlushing = false;
-  /** Runs while an append is waited for. */
-  #timer: ReturnType<typeof setTimeout> | undefined;
-  #waiting: (() => void)[] = [];
+  all: Edit[] = [];
+  /** The number of the newest edit. */
+  count = 0;
+  laneNonce: string | undefined;
 
-  constructor(owner: EditsOwner) {
-    this.#owner = owner;
+  get own(): Edit[] {
+    return this.all.filter(({ source }) => source === "own");
   }
 
-  /** Whether edits are appended. */
-  get isOn(): boolean {
-    return this.#to !== null;
+  get rows(): Row[] {
+    return this.all.filter(({ needsStoring }) => needsStoring).map(({ row }) => row);
   }
 
-  /** How many merged edits are not durable at the provider. */
-  get pending(): number {
-    return this.#appended.length + Math.min(this.#updates.length, 1);
+  add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
+    const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
+    const dueMs = source === "tab" ? afterAuthor(bytes) + 2_000 : 0;
+    const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
+    this.all.push(edit);
+    return edit;
   }
 
-  /** Begins to append, and gives what an earlier life of the page or another tab left in the outbox: that is waited for too. */
-  async begin(remuda: Remuda, lane: string): Promise<Uint8Array[]> {
-    this.#end = new AbortController();
-    remuda.addEventListener("append", ({ detail }) => this.#heard(detail), { signal: this.#end.signal });
-    this.#appended = [];
-    const joiner = new Joiner();
-    let found: Appended | null = null;
-    for await (const { entry, lane: of, state, payload } of remuda.outbox()) {
-      if (of !== lane || state === "durable" || !payload) continue;
-      if (!found) this.#appended.push((found = { first: null, update: new Uint8Array(), entries: new Map() }));
-      found.entries.set(entry, state);
-      const update = joiner.take(payload);
-      if (!update) continue;
-      found.update = update;
-      found = null;
-    }
-    // Parts of one whose end was never appended.
-    this.#appended = this.#appended.filter((appended) => appended !== found);
-    this.#to = { remuda, lane };
-    this.#changed();
-    this.#go();
-    return this.#appended.map(({ update }) => update);
+  restore(row: Row): void {
+    this.laneNonce ??= row.laneNonce;
+    this.add(row.bytes, row.isPainted ? "painted" : "own", { row, needsStoring: true });
   }
 
-  /** Keeps what is edited from here on, until it begins again. */
-  pause(): void {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#end.abort();
-    this.#to = null;
+  /** An own edit is invisible without the updates that it builds on, so those are stored with it. Returns their rows. */
+  storeDependencies(): Row[] {
+    const painted = this.all.filter(({ source, needsStoring }) => source === "painted" && !needsStoring);
+    for (const edit of painted) edit.needsStoring = true;
+    return painted.map(({ row }) => row);
   }
 
-  /** Takes the edits that may not be in the outbox yet, as payloads. */
-  takeUnstored(): Uint8Array[] {
-    return this.#updates.length === 0 ? [] : [...split(mergeUpdates(this.#updates.splice(0)))];
-  }
-
-  add(update: Uint8Array): void {
-    this.#updates.push(update);
-    this.#count += 1;
-    this.#changed();
-    void this.#flush();
-  }
-
-  /** Resolves when everything up to now is durable. */
-  async whenDurable(): Promise<void> {
-    const count = this.#count;
-    const isWaiting = () => count > this.#count - this.#updates.length || this.#appended.some(({ first }) => (first ?? 0) < count);
-    while (isWaiting()) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-  }
-
-  async #flush(): Promise<void> {
-    const isNew = this.#updates.length > 0 || this.#appended.some(hasFailed);
-    if (!isNew || !this.#to || this.#isFlushing || this.#timer !== undefined) return;
-    this.#isFlushing = true;
-    const { remuda, lane } = this.#to;
-    // What was never sent, or became no record, gives its place to what contains it.
-    const replaced = this.#appended.filter((appended) => hasFailed(appended) || isQueued(appended));
-    const first = Math.min(this.#count - this.#updates.length, ...replaced.map((appended) => appended.first ?? 0));
-    const updates = [...this.#updates];
-    try {
-      const update = mergeUpdates([...replaced.map((appended) => appended.update), ...updates]);
-      const tickets: AppendTicket[] = [];
-      for (const payload of split(update)) tickets.push(await remuda.append({ lane, payload }));
-      const entries = new Map(tickets.map(({ entry, state }) => [entry, state]));
-      this.#updates.splice(0, updates.length);
-      this.#appended = [...this.#appended.filter((appended) => !replaced.includes(appended)), { first, update, entries }];
-      this.#wait(PATIENCE_MS);
-      for (const { entries } of replaced) for (const entry of entries.keys()) await remuda.dismiss(entry);
-    } catch (thrown) {
-      this.#wait(AGAIN_MS);
-      this.#refuse(RemudaError.from(thrown));
-    } finally {
-      this.#isFlushing = false;
-      void this.#flush();
+  /** Replaces many unsent edits by one. `difference` may offer an update that includes them all. */
+  compact(difference: () => Uint8Array | null): void {
+    for (const source of ["own", "tab"] as const) {
+      const unsent = this.all.filter((edit) => edit.source === source && !edit.sent);
+      if (unsent.length < MANY_UPDATES) continue;
+      const bytes = difference() ?? merge(unsent.map(({ row }) => row.bytes));
+      this.all = this.all.filter((edit) => edit.source !== source || edit.sent);
+      this.add(bytes, source, { number: Math.min(...unsent.map(({ number }) => number)) });
     }
   }
 
-  /** Ends appending where repeating cannot help. All else passes: a key is on its way, the outbox has no room, nobody is connected. */
-  #refuse(error: RemudaError): void {
-    if (!this.#to || error.remedy === "retry" || !/^(provider|misuse)\/|^client\/(closed|invalid)/.test(error.code)) return;
-    this.pause();
-    if (error.code !== "client/closed") this.#owner.refused(error);
+  /** Removes the edits that are verified. An update that waits for an earlier one is recognised by its bytes. */
+  confirm(replica: Replica, verified: Uint8Array[] = []): void {
+    const isAmongVerified = (update: Uint8Array): boolean =>
+      verified.some((other) => other.length === update.length && other.every((byte, index) => byte === update[index]));
+    this.all = this.all.filter(
+      ({ row, source, sent }) =>
+        !((source !== "repair" && contains(replica.doc, row.bytes)) || isAmongVerified(sent?.update ?? row.bytes)),
+    );
   }
 
-  #wait(ms: number): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#go(), ms);
-  }
-
-  #go(): void {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    void this.#flush();
-  }
-
-  #heard({ entry, state, failure }: AppendEvent): void {
-    const appended = this.#appended.find(({ entries }) => entries.has(entry));
-    if (!appended) return;
-    appended.entries.set(entry, state);
-    const states = [...appended.entries.values()];
-    if (states.every((each) => each === "durable")) this.#appended = this.#appended.filter((each) => each !== appended);
-    if (failure) void this.#failed(RemudaError.fromFailure({ ...failure, atMs: Date.now() }));
-    else if (states.every((each) => each === "durable" || each === "provisional")) this.#go();
-    this.#changed();
-  }
-
-  /** An entry became no record. What is sealed under an old key is sealed anew, and a lane that is not there is made. */
-  async #failed(error: RemudaError): Promise<void> {
-    this.#wait(AGAIN_MS);
-    try {
-      const isMade = error.code === "provider/lane-not-found" && (await this.#owner.createLane());
-      if (isMade || /^outbox\/|encryption/.test(error.code)) this.#go();
-      else this.#refuse(error);
-    } catch (thrown) {
-      this.#refuse(RemudaError.from(thrown));
+  /** Schedules the edits whose provisional record was lost (CIP-39 §12.1) to be sent again. */
+  requeue(isLost: (place: PlaceKey) => boolean): void {
+    for (const edit of this.all) {
+      if (!edit.sent || !isLost(edit.sent.place)) continue;
+      edit.sent = null;
+      edit.dueMs = edit.source === "own" ? 0 : afterAuthor(edit.row.bytes);
     }
-  }
-
-  #changed(): void {
-    this.#owner.changed();
-    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 }
 
-function hasFailed({ entries }: Appended): boolean {
-  return [...entries.values()].includes("failed");
-}
-
-/** What another tab may have appended is its own to replace. */
-function isQueued({ first, entries }: Appended): boolean {
-  return first !== null && [...entries.values()].every((state) => state === "queued");
+/** The author of an update gets time to send it first. The others wait for different times, so that one is enough. */
+function afterAuthor(update: Uint8Array): number {
+  return performance.now() + 1_000 * (1 + Math.random()) + update.length / 200;
 }

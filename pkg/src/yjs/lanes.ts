@@ -1,4 +1,8 @@
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Place } from "../cbqs/snapshots.js";
+import type { AppendRecord } from "../cbqs/types.js";
+import { toId } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
 import type { Room } from "./types.js";
 
 /** The lanes of a document, by id. */
@@ -7,23 +11,34 @@ export interface Lanes {
   awareness: string;
 }
 
-/** The lanes of a document: what a grant for it is to cover. Throws `client/closed`, the reason of `signal`. */
+/** The lanes of a document: what a grant for it is to cover. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
 export async function lanesOf(remuda: Remuda, room: Room, options: { signal?: AbortSignal } = {}): Promise<Lanes> {
-  if (typeof room !== "string") return room;
-  const [document, awareness] = await Promise.all(
-    (["document", "awareness"] as const).map(async (which) => remuda.laneId(await nonce(room, which), options)),
-  );
-  return { document: document!, awareness: awareness! };
+  const lane = async (which: keyof Lanes): Promise<string> => {
+    const nonce = await laneNonce(room, which);
+    return nonce ? remuda.laneId(nonce, options) : toId((room as Lanes)[which], `room.${which}`);
+  };
+  const [document, awareness] = await Promise.all([lane("document"), lane("awareness")]);
+  return { document, awareness };
 }
 
-/** Makes one lane of a document, by a grant with LANE_ADMIN; false for one that has no name. Throws as `Remuda.createLane`. */
-export async function createLane(remuda: Remuda, room: Room, which: keyof Lanes): Promise<boolean> {
-  if (typeof room !== "string") return false;
-  await remuda.createLane({ laneNonce: await nonce(room, which) });
-  return true;
-}
-
-async function nonce(name: string, which: keyof Lanes): Promise<string> {
+/** The nonce that creates a lane of a room; undefined for a lane that is given by id. */
+export async function laneNonce(room: Room, which: keyof Lanes): Promise<string | undefined> {
+  const name = typeof room === "string" ? room : "name" in room && !(which in room) ? room.name : null;
+  if (name === null) return undefined;
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`remuda/yjs/${which}/${name}`));
   return Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Sends a record once. A missing lane is created first, if its nonce is given. */
+export async function sendTo(remuda: Remuda, record: AppendRecord, nonce: string | undefined): Promise<Place> {
+  try {
+    return await remuda.send(record);
+  } catch (thrown) {
+    const { code } = RemudaError.from(thrown);
+    // The next attempt is then encrypted under the active key.
+    if (/encryption/.test(code)) await remuda.worker.call("readChain", []);
+    if (code !== "provider/lane-not-found" || !nonce) throw thrown;
+    await remuda.createLane({ laneNonce: nonce });
+    return remuda.send(record);
+  }
 }

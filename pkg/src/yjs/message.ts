@@ -1,3 +1,5 @@
+import { concatenate } from "../common/concatenate.js";
+
 /**
  * What is in the payloads of a document's lanes: a kind, numbers of 32 bits, and bytes.
  *
@@ -5,7 +7,7 @@
  * |---|---|---|---|
  * | document | `UPDATE` | | a Yjs update |
  * | document | `PART` | the update's random number, index, count | a part of an update that is too large for one record |
- * | awareness | `AWARENESS` | | an update of `y-protocols` |
+ * | awareness | `AWARENESS` | | an update of `y-protocols`; a further byte 1 asks the others for theirs |
  * | awareness | `REQUEST` | document, client, attempt | what the client has, as a Yjs snapshot: somebody sends it what it lacks |
  * | awareness | `ANSWERED` | document, client | |
  */
@@ -19,7 +21,7 @@ export const ANSWERED = 4;
 const NUMBERS = [0, 3, 0, 3, 2];
 
 /** What is surely taken in one record: a provider may take no more than this on a fast stream with large batches. */
-const PART_BYTES = 60_000;
+export const PART_BYTES = 60_000;
 
 export interface Message {
   kind: number;
@@ -47,41 +49,50 @@ export function decode(message: Uint8Array): Message | null {
 }
 
 /** An update as records of a document's lane. */
-export function split(update: Uint8Array): Uint8Array[] {
-  const count = Math.ceil(update.length / PART_BYTES);
+export function split(update: Uint8Array, partBytes = PART_BYTES): Uint8Array[] {
+  const count = Math.ceil(update.length / partBytes);
   if (count <= 1) return [encode(UPDATE, [], update)];
   const [id = 0] = crypto.getRandomValues(new Uint32Array(1));
   return Array.from({ length: count }, (_, index) =>
-    encode(PART, [id, index, count], update.subarray(index * PART_BYTES, (index + 1) * PART_BYTES)),
+    encode(PART, [id, index, count], update.subarray(index * partBytes, (index + 1) * partBytes)),
   );
 }
 
-/** Puts updates together again, from records of a document's lane in order. */
+/** Readers forget an unfinished update this long after its last part. Its writer starts again after half that time. */
+export const ABANDONED_MS = 600_000;
+
+/** A record's payload, and when its batch was committed. */
+export type Entry = [payload: Uint8Array, atMs: number];
+
+/** Puts updates together again from the records of a document's lane. Parts may come twice and in any order. */
 export class Joiner {
-  /** Those that are not whole yet. */
-  readonly #open = new Map<number, Uint8Array[]>();
+  /** Those that are not whole yet, by their number and count. */
+  readonly #open = new Map<string, Map<number, Entry>>();
 
   /** The update that this record ends; null for none. */
-  take(payload: Uint8Array): Uint8Array | null {
+  take(payload: Uint8Array, atMs = 0): Uint8Array | null {
     const message = decode(payload);
     if (message?.kind === UPDATE) return message.bytes;
     if (message?.kind !== PART) return null;
     const [id = 0, index = 0, count = 0] = message.numbers;
-    const parts = this.#open.get(id) ?? [];
-    // A record can come twice, and then it changes nothing.
-    if (index === parts.length) this.#open.set(id, [...parts, message.bytes]);
-    if (index !== parts.length || index + 1 < count) return null;
-    this.#open.delete(id);
-    return concatenate([...parts, message.bytes]);
+    if (index >= count) return null;
+    const key = `${id}/${count}`;
+    const parts = this.#open.get(key) ?? new Map<number, Entry>();
+    this.#open.set(key, parts.set(index, [payload, atMs]));
+    if (parts.size < count) return null;
+    this.#open.delete(key);
+    return concatenate([...parts].sort(([a], [b]) => a - b).map(([, [part]]) => decode(part)!.bytes));
   }
-}
 
-function concatenate(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    whole.set(part, offset);
-    offset += part.length;
+  /** @internal The parts of the unfinished updates. */
+  unfinished(): Entry[] {
+    return [...this.#open.values()].flatMap((parts) => [...parts.values()]);
   }
-  return whole;
+
+  /** @internal Forgets the updates whose writer has given up. */
+  expire(nowMs: number): void {
+    for (const [key, parts] of this.#open) {
+      if ([...parts.values()].every(([, atMs]) => atMs < nowMs - ABANDONED_MS)) this.#open.delete(key);
+    }
+  }
 }

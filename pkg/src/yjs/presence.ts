@@ -29,6 +29,8 @@ export class Presence {
 
   /** Tells the own state, whether it is new or not. */
   async announce(): Promise<void> {
+    // Others ignore a state that was never set.
+    if (!this.#awareness.meta.get(this.#awareness.clientID)?.clock) return;
     this.#isNew = true;
     if (this.#isTelling) return;
     this.#isTelling = true;
@@ -42,6 +44,13 @@ export class Presence {
   /** The own state, as a message. */
   state(states = this.#awareness.getStates()): Uint8Array {
     return encode(AWARENESS, [], encodeAwarenessUpdate(this.#awareness, [this.#awareness.clientID], states));
+  }
+
+  /** The own state under a new clock, so that others take it even after they saw this client leave. */
+  renewedState(): Uint8Array {
+    const meta = this.#awareness.meta.get(this.#awareness.clientID);
+    if (meta?.clock) meta.clock += 1;
+    return this.state();
   }
 
   hear(update: Uint8Array): void {
@@ -63,7 +72,10 @@ export class Presence {
   /** Forgets the others. */
   forget(): void {
     const { clientID } = this.#awareness;
-    removeAwarenessStates(this.#awareness, [...this.#awareness.getStates().keys()].filter((client) => client !== clientID), this);
+    const others = [...this.#awareness.getStates().keys()].filter((client) => client !== clientID);
+    removeAwarenessStates(this.#awareness, others, this);
+    // Their next state may have the same clock.
+    for (const client of others) this.#awareness.meta.delete(client);
   }
 
   end(): void {

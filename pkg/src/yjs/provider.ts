@@ -1,464 +1,349 @@
-import * as Y from "yjs";
 import { Awareness } from "y-protocols/awareness";
-import type { Abortable } from "../common/abort.js";
-import { abortable } from "../common/abort.js";
-import { RemudaError } from "../common/error.js";
+import * as Y from "yjs";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Place } from "../cbqs/snapshots.js";
-import type { Item } from "../cbqs/types.js";
-import { Edits } from "./edits.js";
+import { documentItem } from "../cbqs/snapshots.js";
+import { type Abortable, abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
-import type { Lanes } from "./lanes.js";
-import { createLane, lanesOf } from "./lanes.js";
-import { AWARENESS, REQUEST, UPDATE, decode, encode } from "./message.js";
-import { Painted, isAtLeast } from "./painted.js";
-import { Peers } from "./peers.js";
-import { Presence, expiry } from "./presence.js";
-import type { ReplicaListener } from "./replica.js";
-import { Replica, applies } from "./replica.js";
+import { Hub } from "./hub.js";
+import { laneNonce, lanesOf } from "./lanes.js";
+import { Members } from "./members.js";
 import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
+import { UnclaimedEdits } from "./unclaimed.js";
 
-/** How often the own presence is looked at, by the clock of the worker. */
-const RENEW_MS = 5_000;
-/** How long clients wait for each other before they append what a void took, and how long until what ended begins again. */
-const TURN_MS = 1_000;
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
 
-/** One time between `connect` and `disconnect`. */
-interface Session {
-  remuda: Remuda;
-  lanes: Lanes;
-  /** Other tabs of this origin, which need no network. */
-  tabs: BroadcastChannel;
-  peers: Peers;
-  signal: AbortSignal;
-}
-
 /**
- * Keeps a Yjs document in a lane of a fast stream, and its awareness in another. It is used as `WebsocketProvider` of `y-websocket` is, over one
- * connection for many documents: `new RemudaProvider(connect(options), "page", doc)`.
+ * Keeps a Yjs document in IndexedDB and in a lane of a fast stream, and its awareness in another lane. It replaces
+ * `y-websocket` and `y-indexeddb`, with one connection for all documents: `new RemudaProvider(connection, "page", doc)`.
  */
 export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly roomname: string;
   readonly doc: Y.Doc;
   readonly awareness: Awareness;
-  /** Resolves when what this browser has stored is in `doc`: offline too. */
+  /** Resolves when this browser's stored copy is in `doc`, offline too. */
   readonly whenLoaded: Promise<void>;
-  /** Resolves when `doc` holds everything that the stream held on connecting. Rejects with what halted the client. */
+  /** Resolves when `synced` first becomes true. Rejects with the error that halted the client. */
   readonly whenSynced: Promise<void>;
   shouldConnect = false;
   wsconnected = false;
   wsconnecting = false;
-  readonly #remuda: PromiseLike<Remuda> | Remuda;
-  readonly #room: Room;
-  readonly #options: ProviderOptions;
-  readonly #replica: Replica;
-  readonly #edits: Edits;
-  readonly #presence: Presence;
-  /** Rejects when the client has halted or never opened. */
-  readonly #halted: Promise<never>;
-  #halt!: (error: RemudaError) => void;
-  #loaded!: () => void;
-  #synced!: () => void;
-  #isLoaded = false;
-  #isSynced = false;
-  #end: AbortController | null = null;
-  #session: Session | null = null;
+  readonly #document: Document;
+  readonly #unclaimed: UnclaimedEdits | null;
+  readonly #open: () => Promise<void>;
+  #opening: Promise<void>;
+  #openError: RemudaError | null = null;
+  #members: Members | null = null;
+  #awarenessNonce: string | undefined;
   #durable: DurablePlace | null = null;
-  readonly #painted = new Painted();
-  #assurance: "none" | "lane-set" = "lane-set";
-  #hasGap = false;
-  #isRecovering = false;
-  /** How often the connection was another one. */
-  #connections = 0;
-  /** What waits for the durable place to move. */
-  #waiting: (() => void)[] = [];
+  /** The values that the last events carried. */
+  readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
+  #isLoaded = false;
+  #hasEdited = false;
+  #isDestroyed = false;
 
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
-    this.#remuda = remuda;
-    this.#room = room;
-    this.#options = options;
-    this.roomname = typeof room === "string" ? room : room.document;
+    if (!remuda || typeof remuda !== "object") throw invalid("remuda", "the result of `connect()`", remuda);
+    if (typeof room !== "string" && !room?.awareness) throw invalid("room", "a name or { document, awareness }", room);
+    if (!doc?.store) throw invalid("doc", "a Y.Doc", doc);
+    this.roomname = typeof room === "string" ? room : "document" in room ? room.document : room.name;
     this.doc = doc;
     this.awareness = options.awareness ?? new Awareness(doc);
-    this.#halted = new Promise((_, reject) => (this.#halt = reject));
-    this.whenLoaded = Promise.race([new Promise<void>((resolve) => (this.#loaded = resolve)), this.#halted]);
-    this.whenSynced = Promise.race([new Promise<void>((resolve) => (this.#synced = resolve)), this.#halted]);
+    const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
+    this.#unclaimed =
+      globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new UnclaimedEdits(room) : null;
+    const document: Document = new Document(options, doc, {
+      origin: this,
+      changed: () => this.#update(),
+      edited: (row) => {
+        this.#hasEdited = true;
+        this.#members?.shareWithTabs(row.bytes);
+        if (!document.journal) this.#unclaimed?.add(row).catch((thrown: unknown) => document.report(thrown));
+      },
+      heard: (payload) => this.#members?.hear(payload),
+      transition: (item) => {
+        this.#emit("epoch", item);
+        if (item.transition === "void") this.#emit("void", item);
+      },
+      published: (snapshot) => this.#emit("snapshot", snapshot),
+      error: (error) => this.#emit("connection-error", error, this),
+    });
+    this.#document = document;
+    const halted = (): unknown => this.#openError ?? (document.hub?.remuda.status.halted && document.hub.ended);
+    this.whenLoaded = document.until(
+      () => this.#isLoaded,
+      () => this.#openError,
+    );
+    this.whenSynced = document.until(() => this.synced, halted);
     // Nobody has to await them: the `closed` event reports the same error.
     void Promise.allSettled([this.whenLoaded, this.whenSynced]);
-    this.#replica = new Replica(doc.gc);
-    this.#edits = new Edits({
-      createLane: async () => createLane(await remuda, room, "document"),
-      changed: () => this.emit("sync-status", [{ pending: this.pendingDurable }]),
-      refused: (error) => this.emit("connection-error", [error, this]),
-    });
-    this.#presence = new Presence(this.awareness, async (message) => void (await this.#say(message)));
+    if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
     doc.on("update", this.#edited);
     doc.on("destroy", this.#destroyed);
+    this.#open = () =>
+      this.#load(remuda, room).catch((thrown: unknown) => {
+        document.failure = this.#openError = RemudaError.from(thrown);
+        this.#unclaimed?.release();
+        document.changed();
+      });
+    this.#opening = this.#open();
     if (options.connect ?? true) this.connect();
   }
 
-  /** Whether `doc` holds everything that the stream held when it was connected. */
+  /** Whether the provider is connected and `doc` holds everything that the stream held on connecting. */
   get synced(): boolean {
-    return this.#isSynced;
+    return !this.#isDestroyed && this.#document.history.synced;
+  }
+
+  /** Whether every own edit survives closing the page. */
+  get stored(): boolean {
+    return this.#document.isStored;
   }
 
   /** How many own edits, merged as they are appended, are not durable at the provider. */
   get pendingDurable(): number {
-    return this.#edits.pending;
+    return this.#document.pending;
   }
 
-  /** Up to where the document is verified, and stored in this browser; null before it is. */
+  /** Whether every edit is in a published snapshot, and so safe beyond the stream's retention. */
+  get archived(): boolean {
+    const { pending, publisher, replica } = this.#document;
+    return this.synced && pending === 0 && publisher.covers(replica.last);
+  }
+
+  /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
+  get saveError(): RemudaError | null {
+    const { journal, sender, pending, failure } = this.#document;
+    return journal?.error ?? (pending > 0 ? (failure ?? sender.error) : null);
+  }
+
+  /** Why `doc` is incomplete, or may be. The provider keeps trying. */
+  get historyError(): RemudaError | null {
+    return this.#document.history.error;
+  }
+
+  /** The checkpoint through which `durableDoc` is complete; null before there is one. */
   get durable(): DurablePlace | null {
+    const { replica, hub } = this.#document;
+    if (hub && replica.end && replica.isExact && replica.end.checkpoint !== this.#durable?.checkpoint) {
+      const { brokerEpoch, sequence, checkpoint } = replica.end;
+      this.#durable = { brokerEpoch, sequence, checkpoint, item: documentItem(hub.remuda.worker, replica.end) };
+    }
     return this.#durable;
   }
 
-  /** Holds what is verified and durable, and nothing else: what a snapshot at `durable.item` may hold. Not to be edited. */
+  /** Holds only verified, durable content. Do not edit it. */
   get durableDoc(): Y.Doc {
-    return this.#replica.doc;
+    return this.#document.replica.expose();
   }
 
-  /** `lane-set` when everything that others wrote in `doc` is in a verified checkpoint, `none` while some of it was only painted. */
+  /** `lane-set` when everything that others wrote in `doc` is verified and nothing is known to be missing. */
   get assurance(): "none" | "lane-set" {
-    return this.#assurance;
+    const { edits, history, replica } = this.#document;
+    const isUnproven = edits.all.some(({ source }) => source === "painted");
+    return isUnproven || history.problem || history.error || !replica.isExact ? "none" : "lane-set";
   }
 
   get epoch(): bigint | null {
-    return this.#durable?.brokerEpoch ?? null;
+    const { epoch } = this.#document;
+    return epoch === null ? null : BigInt(epoch);
   }
 
-  /** The digest of the checkpoint, or of the transition, that `durable` ends with. */
+  /** The digest of the checkpoint that `durable` ends with. */
   get evidence(): string | null {
-    return this.#durable?.checkpoint ?? null;
+    return this.durable?.checkpoint ?? null;
   }
 
-  /** Resolves when every own edit up to now is durable at the provider, by its signature. Throws what halted the client, or the reason of `signal`. */
+  /** Resolves when every own edit survives closing the page. Rejects with the storage error. */
+  whenStored(options: Abortable = {}): Promise<void> {
+    return this.#until(
+      options,
+      () => this.stored,
+      () => this.#document.journal?.error ?? this.#openError,
+    );
+  }
+
+  /** Resolves when every own edit up to now is durable, by the provider's signature. Rejects if it refuses them or the client ends. */
   whenDurable(options: Abortable = {}): Promise<void> {
-    return abortable(options, () => Promise.race([this.#edits.whenDurable(), this.#halted]));
-  }
-
-  /** Connects, or while it is connected appends once more what was refused. */
-  connect(): void {
-    this.shouldConnect = true;
-    if (this.#session && this.#isLoaded && !this.#edits.isOn) void this.#edits.begin(this.#session.remuda, this.#session.lanes.document);
-    if (this.#end) return;
-    const end = (this.#end = new AbortController());
-    this.#setConnection("connecting");
-    this.#run(end.signal).catch((thrown) => {
-      if (!end.signal.aborted) this.#closed(RemudaError.from(thrown));
-    });
-  }
-
-  /** Neither sends nor receives, until `connect`. What is edited meanwhile is in memory alone: to be offline nobody needs to call this. */
-  disconnect(): void {
-    this.shouldConnect = false;
-    if (!this.#end) return;
-    this.#presence.leave();
-    this.#edits.pause();
-    this.#end.abort();
-    this.#end = null;
-    this.#session?.tabs.close();
-    this.#session = null;
-    this.#setConnection("disconnected");
-  }
-
-  /** Puts the last edits into the outbox, unless it was disconnected, and disconnects for good. The connection that was given stays: `Remuda.close` closes it. */
-  override destroy(): void {
-    // No listener remains that could be told.
-    if (this.shouldConnect) this.#storeLastEdits().catch((error) => console.error("remuda/yjs: the last edits were not stored.", error));
-    this.disconnect();
-    this.#presence.end();
-    this.doc.off("update", this.#edited);
-    this.doc.off("destroy", this.#destroyed);
-    super.destroy();
-  }
-
-  async #storeLastEdits(): Promise<void> {
-    const payloads = this.#edits.takeUnstored();
-    if (payloads.length === 0) return;
-    const remuda = this.#session?.remuda ?? (await this.#remuda);
-    const { document: lane } = this.#session?.lanes ?? (await lanesOf(remuda, this.#room));
-    await Promise.all(payloads.map((payload) => remuda.append({ lane, payload })));
-  }
-
-  async #run(signal: AbortSignal): Promise<void> {
-    const [remuda, base] = await Promise.all([this.#remuda, this.#isLoaded ? null : this.#options.base]);
-    const lanes = await lanesOf(remuda, this.#room);
-    if (signal.aborted) return;
-    if (base) applies(this.#replica.doc, base, this);
-    const session = this.#open(remuda, lanes, signal);
-    this.#session = session;
-    remuda.addEventListener("status", () => this.#look(), { signal });
-    globalThis.addEventListener?.("pagehide", () => this.#presence.leave(), { signal });
-    this.#look();
-    let hasBegun = false;
-    const listener: ReplicaListener = {
-      loaded: () => {
-        if (!hasBegun) void this.#load(session).catch((thrown) => signal.aborted || this.#closed(RemudaError.from(thrown)));
-        hasBegun = true;
-      },
-      took: (item, update) => this.#took(session, item, update),
-      refused: (error) => this.emit("connection-error", [error, this]),
+    this.#document.flush();
+    const { edits, sender } = this.#document;
+    let last: number | undefined;
+    const isDurable = (): boolean => {
+      if (this.#isLoaded) last ??= edits.count;
+      return last !== undefined && edits.own.every(({ number }) => number > (last as number));
     };
-    const passes = ({ remedy }: RemudaError) => remedy === "retry" || remedy === "re-enter-at-boundary";
-    await Promise.race([
-      this.#again(session, passes, () => this.#replica.follow(remuda, lanes.document, signal, listener)),
-      // Nothing rests on what is painted: whatever ended it, it begins again.
-      this.#again(session, () => true, () => this.#paint(session)),
-      this.#renew(session),
-    ]);
-    // Its iterators end without an error when the connection is closed.
-    if (!signal.aborted) this.disconnect();
+    return this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
   }
 
-  /** Begins again what ended by an error that `passes`, and tells of it. */
-  async #again({ remuda, signal }: Session, passes: (error: RemudaError) => boolean, run: () => Promise<void>): Promise<void> {
-    for (;;) {
-      try {
-        return await run();
-      } catch (thrown) {
-        const error = RemudaError.from(thrown);
-        if (signal.aborted || error.code === "client/closed" || remuda.status.halted || !passes(error)) throw error;
-        this.emit("connection-error", [error, this]);
-        await remuda.wait(TURN_MS);
-      }
-    }
-  }
-
-  #open(remuda: Remuda, lanes: Lanes, signal: AbortSignal): Session {
-    const tabs = new BroadcastChannel(`remuda/yjs/${remuda.identity}/${lanes.document}`);
-    const peers = new Peers({
-      doc: this.doc,
-      awareness: this.awareness,
-      room: parseInt(lanes.document.slice(0, 8), 16),
-      say: (message) => this.#say(message),
-      append: (update) => {
-        this.#edits.add(update);
-        return this.#edits.whenDurable();
-      },
-      wait: (ms) => remuda.wait(ms, { signal }),
-    });
-    const session = { remuda, lanes, tabs, peers, signal };
-    tabs.onmessage = ({ data }: MessageEvent<Uint8Array>) => this.#hear(session, data, true);
-    return session;
-  }
-
-  /** Shows what this browser has stored, and takes up what was edited. */
-  async #load({ remuda, lanes, tabs, peers }: Session): Promise<void> {
-    const hadContent = !this.#isLoaded && !isEmpty(this.doc);
-    applies(this.doc, Y.encodeStateAsUpdate(this.#replica.doc), this);
-    this.#isLoaded = true;
-    for (const update of await this.#edits.begin(remuda, lanes.document)) applies(this.doc, update, this);
-    if (hadContent) this.#appendMissing();
-    tabs.postMessage(peers.request(0));
-    this.#loaded();
-  }
-
-  /** Appends what `doc` holds, and the verified part of the stream does not. */
-  #appendMissing(): void {
-    const { doc } = this.#replica;
-    const missing = Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(doc));
-    if (!Y.snapshotContainsUpdate(Y.snapshot(doc), missing)) this.#edits.add(missing);
-  }
-
-  // --- the stream
-
-  #took(session: Session, item: Item, update: Uint8Array | null): void {
-    if (update && this.#isLoaded) applies(this.doc, update, this);
-    if (item.kind === "transition" && this.#isLoaded) {
-      this.emit("epoch", [item]);
-      if (item.transition === "void") {
-        this.emit("void", [item]);
-        void this.#recover(session);
-      }
-    }
-    // What lay in a gap others may have.
-    if (item.kind === "gap") {
-      this.#hasGap = true;
-      void session.peers.ask().catch(() => undefined);
-    }
-    this.#look();
+  /** Publishes a snapshot, and resolves when one has every edit up to now. Rejects as `whenDurable`, or with what prevents a snapshot. */
+  async whenArchived(options: Abortable = {}): Promise<void> {
+    const { history, publisher, replica } = this.#document;
+    const obstacle = (): unknown =>
+      [history.error, publisher.error].find((error) => error && error.remedy !== "retry") ?? this.#ended();
+    await this.whenDurable(options);
+    await this.#until(options, () => history.synced, obstacle);
+    const { last } = replica;
+    publisher.waiters += 1;
+    this.#document.changed();
+    await this.#until(options, () => publisher.covers(last), obstacle).finally(() => publisher.waiters--);
   }
 
   /**
-   * After a void (CIP-39 §12.1) the outbox sends own edits again. What others wrote and was only painted is appended by one of those who have it, should
-   * its author not come back; so is what was painted and is not in the verified history.
+   * Gives up the history that `historyError` reports as lost, and continues with the content that there is. A writer
+   * publishes that content for all members. It does not skip records that only lack their key.
    */
-  async #recover({ remuda, signal }: Session): Promise<void> {
-    if (this.#isRecovering) return;
-    this.#isRecovering = true;
+  acceptGap(): void {
+    const { history, hub, failure } = this.#document;
+    if (!history.problem && !history.error && !failure) return;
+    history.acceptsGap = true;
+    history.error = null;
+    history.retryAtMs = 0;
+    this.connect();
+    hub?.wake();
+  }
+
+  /** Connects, or retries refused edits while it is connected. */
+  connect(): void {
+    if (this.#isDestroyed) return;
+    this.shouldConnect = true;
+    this.#document.failure = null;
+    this.#document.sender.retry();
+    if (this.#openError) {
+      this.#openError = null;
+      this.#opening = this.#open();
+    }
+    this.#attach();
+    this.#update();
+  }
+
+  /** Stops sending and receiving until `connect`. Edits are still stored. Going offline needs no call. */
+  disconnect(): void {
+    if (this.#isDestroyed) return;
+    this.#document.hub?.detach(this.#document);
+    this.#leave();
+  }
+
+  /** Detaches from `doc`. The last edits are stored and sent in the background. The connection stays open. */
+  override destroy(): void {
+    if (this.#isDestroyed) return;
+    const document = this.#document;
+    const sends = this.shouldConnect;
+    document.flush();
+    this.#isDestroyed = true;
+    this.#leave();
+    this.doc.off("update", this.#edited);
+    this.doc.off("destroy", this.#destroyed);
+    document.view = document.observer = null;
+    super.destroy();
+    void this.#opening.then(async () => {
+      const publishes = this.#hasEdited || document.pending > 0;
+      if (sends && publishes && this.#isLoaded) document.hub?.attach(document);
+      document.hub?.provided.delete(document);
+      const error = await document.finish(publishes);
+      if (error && publishes) document.report(error);
+    });
+  }
+
+  async #load(connection: Remuda | PromiseLike<Remuda>, room: Room): Promise<void> {
+    const document = this.#document;
+    const nonces = [laneNonce(room, "document"), laneNonce(room, "awareness")] as const;
+    const [remuda, documentNonce, awarenessNonce] = await Promise.all([connection, ...nonces]);
+    const lanes = await lanesOf(remuda, room);
+    const hub = Hub.of(remuda);
+    hub.provided.add(document);
+    hub.snapshots ??= document.options.snapshots;
+    document.edits.laneNonce = documentNonce;
+    document.awarenessLane = document.options.presence === false ? null : lanes.awareness;
+    this.#awarenessNonce = awarenessNonce;
+    const loading = document.load(hub, lanes.document, hub.store);
+    // Other tabs are heard from before the read, so that no edit falls between the two.
+    this.#attach();
+    await loading;
+    if (remuda.setup.options.storage !== "memory")
+      for (const update of (await this.#unclaimed?.claim(hub.store.owner)) ?? []) document.adopt(update);
+    document
+      .until(() => document.isStored)
+      .then(() => this.#unclaimed?.clear())
+      .catch((thrown: unknown) => document.report(thrown));
+    this.#isLoaded = true;
+    this.#attach();
+    document.changed();
+  }
+
+  #attach(): void {
+    const { hub } = this.#document;
+    if (!hub || !this.shouldConnect) return;
+    this.#members ??= new Members(hub, this.#document, this.doc, this.awareness, this.#awarenessNonce);
+    if (this.#isLoaded) hub.attach(this.#document);
+  }
+
+  #leave(): void {
+    this.shouldConnect = false;
+    this.#members?.close();
+    this.#members = null;
+    this.#update();
+  }
+
+  #ended(): unknown {
+    const { failure, hub, signal } = this.#document;
+    return failure ?? hub?.ended ?? signal.reason;
+  }
+
+  #until(options: Abortable, isDone: () => unknown, error: () => unknown): Promise<void> {
+    return abortable(options, () => this.#document.until(isDone, () => options.signal?.reason ?? error()));
+  }
+
+  /** Emits an event for each value that has changed. */
+  #update(): void {
+    const { hub, failure, journal, sender, history, publisher } = this.#document;
+    if (failure && this.shouldConnect) {
+      this.#leave();
+      if (failure.code === "client/closed") return;
+      this.#emit("connection-error", failure, this);
+      this.#emit("closed", { code: CLOSED, reason: failure.message, error: failure }, this);
+      return;
+    }
+    const wasConnected = this.wsconnected;
+    this.wsconnected = this.shouldConnect && Boolean(hub?.isOpen);
+    this.wsconnecting = this.shouldConnect && !hub?.isOpen && !hub?.isOffline;
+    this.#members?.update();
+    if (wasConnected && !this.wsconnected) this.#emit("connection-close", null, this);
+    const status = this.wsconnected ? "connected" : this.wsconnecting ? "connecting" : "disconnected";
+    if (this.#hasChanged("status", status)) this.#emit("status", { status });
+    const { durable, assurance, synced, pendingDurable: pending } = this;
+    if (durable && this.#hasChanged("durable", durable)) this.#emit("durable", durable);
+    if (this.#hasChanged("assurance", assurance)) this.#emit("assurance", assurance);
+    if (this.#hasChanged("synced", synced)) for (const name of ["synced", "sync"] as const) this.#emit(name, synced);
+    for (const [name, part] of Object.entries({ journal, sender, history, publisher }))
+      if (this.#hasChanged(name, part?.error?.code) && part?.error) this.#emit("connection-error", part.error, this);
+    const saving = [pending, this.stored, this.archived, this.saveError?.code, this.historyError?.code];
+    if (this.#hasChanged("saving", `${saving}`)) this.#emit("sync-status", { pending });
+  }
+
+  #hasChanged(name: string, value: unknown): boolean {
+    const before = this.#emitted[name];
+    this.#emitted[name] = value;
+    return before !== value;
+  }
+
+  /** A listener's exception becomes an uncaught error. It must not interrupt storing, or other documents. */
+  #emit<Name extends keyof ProviderEvents>(name: Name, ...args: Parameters<ProviderEvents[Name]>): void {
     try {
-      await this.whenDurable({ signal });
-      const present = [...this.awareness.getStates().keys()].sort((a, b) => a - b);
-      await remuda.wait(TURN_MS * (1 + present.indexOf(this.doc.clientID)), { signal });
-      this.#appendMissing();
-    } catch {
-      // Whoever disconnects looks again when it connects.
-    } finally {
-      this.#isRecovering = false;
-    }
-  }
-
-  async #paint(session: Session): Promise<void> {
-    const { remuda, lanes, signal } = session;
-    const painted = (this.#options.paint ?? true) ? [lanes.document, lanes.awareness] : [lanes.awareness];
-    for await (const { lane, payload, brokerEpoch, sequence } of remuda.tail({ lanes: painted, signal })) {
-      if (!payload) continue;
-      if (lane === lanes.awareness) this.#hear(session, payload, false);
-      // Behind a verified place everything is proven, or known to be untrue.
-      else if (this.#isLoaded && this.#durable) this.#show({ brokerEpoch, sequence }, payload);
-    }
-  }
-
-  /** Shows an update that nothing proves. Parts of large ones wait for their proof. */
-  #show(place: Place, payload: Uint8Array): void {
-    const message = decode(payload);
-    if (message?.kind !== UPDATE) return;
-    let isNews = false;
-    const noted = () => (isNews = true);
-    this.doc.on("update", noted);
-    applies(this.doc, message.bytes, this);
-    this.doc.off("update", noted);
-    if (isNews) this.#painted.add(place, message.bytes);
-    this.#assure();
-  }
-
-  /** Looks where the connection is, and the subscription. */
-  #look(): void {
-    const session = this.#session;
-    if (!session) return;
-    const { connection, subscriptions } = session.remuda.status;
-    this.#setConnection(connection === "open" ? "connected" : connection === "connecting" ? "connecting" : "disconnected");
-    const boundary = subscriptions.find(
-      ({ lanes, verification }) => verification === "scoped-proofs" && lanes.length === 1 && lanes[0] === session.lanes.document,
-    )?.boundary;
-    if (!boundary?.checkpoint || boundary.brokerEpoch === null || boundary.lastItem > this.#replica.item) return;
-    if (boundary.checkpoint === this.#durable?.checkpoint) return;
-    const { brokerEpoch, sequence, checkpoint } = boundary;
-    this.#durable = { brokerEpoch, sequence, checkpoint, item: this.#replica.item };
-    this.emit("durable", [this.#durable]);
-    if (!this.#painted.prove(this.#replica.doc, this.#durable)) void this.#recover(session);
-    this.#assure();
-    for (const resolve of this.#waiting.splice(0)) resolve();
-  }
-
-  /** After connecting: what is in the stream by now is waited for, and then it is asked for what is not. */
-  async #catchUp({ remuda, peers }: Session): Promise<void> {
-    const isStill = this.#sameConnection();
-    const place = await this.#say(this.#presence.state());
-    // Who may not append learns no place in the stream: then time has to do.
-    if (!place) await remuda.wait(TURN_MS);
-    while (isStill() && !(this.#isLoaded && this.#durable && (!place || isAtLeast(this.#durable, place)))) {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    }
-    if (!isStill()) return;
-    // Whoever is closed meanwhile needs no answer.
-    const asked = peers.ask().catch(() => undefined);
-    // An empty document is what was verified, unless the provider no longer has what came first.
-    if (this.#hasGap && isEmpty(this.doc)) await asked;
-    if (isStill()) this.#setSynced(true);
-  }
-
-  /** Whether the connection is the same one as now. */
-  #sameConnection(): () => boolean {
-    const connections = this.#connections;
-    return () => this.wsconnected && connections === this.#connections;
-  }
-
-  async #renew({ remuda, signal }: Session): Promise<void> {
-    while (!signal.aborted) {
-      await remuda.wait(RENEW_MS);
-      this.#presence.renew();
-    }
-  }
-
-  // --- others
-
-  /** Tells others on the awareness lane. Gives its place; null when it was not taken: it is not kept. */
-  async #say(message: Uint8Array): Promise<Place | null> {
-    const session = this.#session;
-    if (!session) return null;
-    const { remuda, lanes, tabs, signal } = session;
-    tabs.postMessage(message);
-    const send = () => remuda.send({ lane: lanes.awareness, payload: message, expiresAtMs: expiry() }, { signal });
-    try {
-      return await send().catch(async (thrown) => {
-        const isMissing = RemudaError.from(thrown).code === "provider/lane-not-found";
-        if (isMissing && (await createLane(remuda, this.#room, "awareness"))) return send();
+      this.emit(name, args);
+    } catch (thrown) {
+      queueMicrotask(() => {
         throw thrown;
       });
-    } catch {
-      return null;
     }
-  }
-
-  #hear({ tabs, peers }: Session, payload: Uint8Array, isTab: boolean): void {
-    const message = decode(payload);
-    if (!message) return;
-    const missing = message.kind === REQUEST && isTab ? peers.missing(message) : null;
-    if (missing) tabs.postMessage(encode(UPDATE, [], missing));
-    if (message.kind === AWARENESS) this.#presence.hear(message.bytes);
-    else if (message.kind === UPDATE && isTab) applies(this.doc, message.bytes, this);
-    // Whoever is closed meanwhile answers nobody.
-    else if (!isTab) void peers.hear(message).catch(() => undefined);
-    // A newcomer is to see who is there.
-    if (message.kind === REQUEST) void this.#presence.announce();
   }
 
   readonly #edited = (update: Uint8Array, origin: unknown): void => {
-    if (origin === this) return;
-    this.#session?.tabs.postMessage(encode(UPDATE, [], update));
-    this.#edits.add(update);
+    if (origin !== this) this.#document.type(update);
   };
 
   readonly #destroyed = (): void => this.destroy();
-
-  // --- what is told
-
-  #closed(error: RemudaError): void {
-    const isHalted = !this.#session || this.#session.remuda.status.halted;
-    this.disconnect();
-    if (error.code === "client/closed") return;
-    if (isHalted) this.#halt(error);
-    this.emit("connection-error", [error, this]);
-    this.emit("closed", [{ code: CLOSED, reason: error.message, error }, this]);
-  }
-
-  #setConnection(status: "connecting" | "connected" | "disconnected"): void {
-    const was = this.wsconnected ? "connected" : this.wsconnecting ? "connecting" : "disconnected";
-    if (status === was) return;
-    this.wsconnected = status === "connected";
-    this.wsconnecting = status === "connecting";
-    this.#connections += 1;
-    if (was === "connected") {
-      this.#presence.forget();
-      this.emit("connection-close", [null, this]);
-      this.#setSynced(false);
-      for (const resolve of this.#waiting.splice(0)) resolve();
-    }
-    this.emit("status", [{ status }]);
-    if (status === "connected" && this.#session) void this.#catchUp(this.#session).catch(() => undefined);
-  }
-
-  #setSynced(isSynced: boolean): void {
-    if (this.#isSynced === isSynced) return;
-    this.#isSynced = isSynced;
-    if (isSynced) this.#synced();
-    this.emit("synced", [isSynced]);
-    this.emit("sync", [isSynced]);
-  }
-
-  #assure(): void {
-    const assurance = this.#painted.isEmpty ? "lane-set" : "none";
-    if (assurance === this.#assurance) return;
-    this.#assurance = assurance;
-    this.emit("assurance", [assurance]);
-  }
-}
-
-/** Whether a document never had anything in it. */
-function isEmpty(doc: Y.Doc): boolean {
-  return doc.store.clients.size === 0;
 }

@@ -1,90 +1,142 @@
 import * as Y from "yjs";
-import { RemudaError } from "../common/error.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import type { Item } from "../cbqs/types.js";
-import { Joiner } from "./message.js";
+import { concatenate } from "../common/concatenate.js";
+import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { type Entry, encode, Joiner, UPDATE } from "./message.js";
+import { later } from "./place.js";
+import { type Row, rowId } from "./row-store.js";
+import { applyAll } from "./updates.js";
 
-/** What a replica tells while it follows. */
-export interface ReplicaListener {
-  /** Everything that this browser had stored is in the replica. */
-  loaded(): void;
-  /** An item is in it, with the update that it completed. */
-  took(item: Item, update: Uint8Array | null): void;
-  /** A record was left out. */
-  refused(error: RemudaError): void;
-}
+/** Each packed entry starts with its length (u32) and its time (u64). */
+const HEADER_BYTES = 12;
+/** About what a row takes beside its entries. */
+const ROW_BYTES = 500;
+/** This entry records that a member accepted the loss of some history. No record has the time zero. */
+export const GAP_ACCEPTED: Entry = [Uint8Array.of(255), 0];
 
-/** A document made of verified and durable items alone (CIP-39 §15): nothing that was only painted or edited here can be in it. */
+/** The verified content of a document (CIP-39 §15), and the rows that store it. */
 export class Replica {
-  readonly doc: Y.Doc;
-  /** The last item that is in it. */
-  item = 0n;
-  readonly #joiner = new Joiner();
-  /** The item before the first one that waits for its key. */
-  #sealed: bigint | null = null;
+  rows: Row[] = [];
+  /** The content is complete through this checkpoint. */
+  end: Checkpoint | null = null;
+  /** The last batch known to have records of the document. */
+  last: PlaceKey = "";
+  /** The place through which an imported subscription had the document; null if none was imported. */
+  imported: PlaceKey | null = null;
+  hasAcceptedGap = false;
+  readonly joiner = new Joiner();
+  readonly #doc: Y.Doc;
+  /** Applied on first use, so that opening a document builds it only once. */
+  #deferred: Uint8Array[] = [];
+  #isExposed = false;
 
   constructor(gc: boolean) {
-    this.doc = new Y.Doc({ gc });
+    this.#doc = new Y.Doc({ gc });
   }
 
-  /**
-   * Follows the lane until the signal is aborted. Behind a signed floor it goes on with a gap, which is an item: what lay there comes from others.
-   * Throws what ended the subscription.
-   */
-  async follow(remuda: Remuda, lane: string, signal: AbortSignal, listener: ReplicaListener): Promise<void> {
-    while (!signal.aborted) {
-      const again = new AbortController();
-      const either = AbortSignal.any([signal, again.signal]);
-      const onKey = () => {
-        if (this.#sealed !== null) again.abort();
-      };
-      remuda.addEventListener("key", onKey, { signal: either });
-      const subscription = remuda.subscribe({ lanes: [lane], verification: "scoped-proofs", after: this.item, signal: either });
-      try {
-        const items = subscription[Symbol.asyncIterator]();
-        let next = items.next();
-        next.catch(() => undefined);
-        const stored = (await subscription.boundary())?.lastItem ?? 0n;
-        for (;;) {
-          if (this.item >= stored) listener.loaded();
-          const { done, value } = await next;
-          if (done) return;
-          this.#take(value, listener);
-          next = items.next();
-        }
-      } catch (thrown) {
-        if (signal.aborted) return;
-        if (again.signal.aborted) this.item = this.#sealed ?? this.item;
-        else if (RemudaError.from(thrown).code === "provider/cursor-too-old") await subscription.acceptGap();
-        else throw thrown;
-        this.#sealed = null;
-      } finally {
-        again.abort();
-      }
-    }
+  get doc(): Y.Doc {
+    applyAll(this.#doc, this.#deferred.splice(0));
+    return this.#doc;
   }
 
-  #take(item: Item, listener: ReplicaListener): void {
-    this.item = item.item;
-    let update: Uint8Array | null = null;
-    if (item.kind === "record") {
-      if (item.payload) update = this.#joiner.take(item.payload);
-      else if (item.sealed === "encryption/no-key") this.#sealed ??= item.item - 1n;
+  /** The document for a caller that may retain it. Nothing is deferred from now on. */
+  expose(): Y.Doc {
+    this.#isExposed = true;
+    return this.doc;
+  }
+
+  get place(): PlaceKey {
+    return this.end?.place ?? "";
+  }
+
+  /** Whether the content is exactly that of the records through `end`, and no later record is known. */
+  get isExact(): boolean {
+    return this.place >= this.last;
+  }
+
+  get storedBytes(): number {
+    return this.rows.reduce((sum, { bytes }) => sum + bytes.length + ROW_BYTES, 0);
+  }
+
+  /** Takes stored rows and returns their updates. */
+  restore(rows: Row[]): Uint8Array[] {
+    const updates = this.#join(rows.flatMap(({ bytes }) => unpack(bytes)));
+    this.#deferred = [...this.#deferred, ...updates];
+    if (this.#isExposed) this.expose();
+    for (const row of rows) {
+      this.rows.push(row);
+      this.advance(row.end ?? null);
+      this.last = later(this.last, row.last ?? "");
+      this.imported ??= row.imported ?? null;
     }
-    if (update && !applies(this.doc, update, this)) {
-      listener.refused(RemudaError.client("client/not-an-update", `item ${item.item}`));
-      update = null;
-    }
-    listener.took(item, update);
+    return updates;
+  }
+
+  /** Takes the content of a verified snapshot and returns its updates. */
+  hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
+    return this.restore([{ ...this.#row(content), end }]);
+  }
+
+  /** Takes verified entries. `end` is given if they make the content complete through it. */
+  add(entries: Entry[], end: Checkpoint | null): { updates: Uint8Array[]; malformed: number } {
+    const updates = this.#join(entries);
+    const malformed = applyAll(this.doc, updates).length;
+    this.advance(end);
+    this.rows.push(this.#row(pack(entries)));
+    const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
+    if (this.storedBytes > 1.5 * largest + 32_000) this.compact();
+    return { updates, malformed };
+  }
+
+  advance(end: Checkpoint | null): void {
+    if (end && end.place > this.place) this.end = end;
+  }
+
+  /** The content of a snapshot. It includes the parts of updates that end after it. */
+  encode(): Uint8Array {
+    const accepted = this.hasAcceptedGap ? [GAP_ACCEPTED] : [];
+    return pack([updateEntry(Y.encodeStateAsUpdate(this.doc)), ...this.joiner.unfinished(), ...accepted]);
+  }
+
+  /** Replaces all rows by one, unless it would take more than `share` of their bytes. */
+  compact(share = Infinity): void {
+    const bytes = this.encode();
+    if (bytes.length + ROW_BYTES <= share * this.storedBytes) this.rows = [this.#row(bytes)];
+  }
+
+  #row(bytes: Uint8Array): Row {
+    return { id: rowId(), kind: "state", bytes, end: this.end, last: this.last, imported: this.imported };
+  }
+
+  #join(entries: Entry[]): Uint8Array[] {
+    this.hasAcceptedGap ||= entries.some(([payload, atMs]) => atMs === 0 && payload[0] === GAP_ACCEPTED[0][0]);
+    return entries.flatMap((entry) => this.joiner.take(...entry) ?? []);
   }
 }
 
-/** Applies an update; false when it is none. Whoever may append to a lane may append anything. */
-export function applies(doc: Y.Doc, update: Uint8Array, origin: unknown): boolean {
-  try {
-    Y.applyUpdate(doc, update, origin);
-    return true;
-  } catch {
-    return false;
+export function updateEntry(update: Uint8Array): Entry {
+  return [encode(UPDATE, [], update), 0];
+}
+
+function pack(entries: Entry[]): Uint8Array {
+  return concatenate(
+    entries.flatMap(([payload, atMs]) => {
+      const header = new DataView(new ArrayBuffer(HEADER_BYTES));
+      header.setUint32(0, payload.length);
+      header.setBigUint64(4, BigInt(atMs));
+      return [new Uint8Array(header.buffer), payload];
+    }),
+  );
+}
+
+/** Throws a RangeError if the bytes end within an entry. */
+export function unpack(bytes: Uint8Array): Entry[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const entries: Entry[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = at + HEADER_BYTES + view.getUint32(at);
+    if (end > bytes.length) throw new RangeError("an entry of the document is cut short");
+    entries.push([bytes.subarray(at + HEADER_BYTES, end), Number(view.getBigUint64(at + 4))]);
+    at = end;
   }
+  return entries;
 }

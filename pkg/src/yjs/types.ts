@@ -2,13 +2,14 @@ import type { Doc } from "yjs";
 import type { Awareness } from "y-protocols/awareness";
 import type { RemudaError } from "../common/error.js";
 import type { TransitionItem } from "../cbqs/types.js";
+import type { SnapshotStore } from "../snapshots/types.js";
 import type { RemudaProvider } from "./provider.js";
 
 /**
  * Where a document is: by a name, from which both of its lanes derive, or by the ids of its lanes. Several documents may share an awareness lane:
- * then their clients see each other.
+ * then their clients see each other. With `name`, only the document's lane derives from the name.
  */
-export type Room = string | { document: string; awareness: string };
+export type Room = string | { document: string; awareness: string } | { name: string; awareness: string };
 
 export interface ProviderOptions {
   /** Default: a new one. */
@@ -17,21 +18,29 @@ export interface ProviderOptions {
   connect?: boolean;
   /** Whether edits of others are shown before a checkpoint proves them. Default true. */
   paint?: boolean;
-  /**
-   * A Yjs update that the position of this document begins behind: what a verified snapshot holds. It counts as durable. Without it a
-   * new browser is sent the document by whoever is present, since a fast stream begins with what comes.
-   */
+  /** Whether `awareness` is shared with others. Default true. */
+  presence?: boolean;
+  /** Where snapshots are stored. Default: at the connection's node. All members must use the same store. */
+  snapshots?: SnapshotStore;
+  /** A Yjs update that every member starts with, such as a template. It counts as durable and is not appended. */
   base?: Uint8Array | null | PromiseLike<Uint8Array | null>;
 }
 
-/** Up to where a document is verified, and stored in this browser. */
+/** A snapshot that this provider has published: its place in the stream, and its size. */
+export interface PublishedSnapshot {
+  brokerEpoch: bigint;
+  sequence: bigint;
+  bytes: number;
+}
+
+/** The checkpoint through which a document is verified. */
 export interface DurablePlace {
   brokerEpoch: bigint;
   /** Null at the beginning of an epoch. */
   sequence: bigint | null;
   /** The digest of the checkpoint, or of the transition, that it ends with. */
   checkpoint: string;
-  /** The last item that is in `durableDoc`. */
+  /** Names this place for `Subscription.publishSnapshots`. It ascends, but is no number of a stored item. */
   item: bigint;
 }
 
@@ -47,8 +56,9 @@ export interface ProviderEvents {
   "connection-error"(error: RemudaError, provider: RemudaProvider): void;
   /** Connecting again by itself cannot help: `connect` tries again. */
   closed(event: { code: number; reason: string; error: RemudaError }, provider: RemudaProvider): void;
-  /** Own edits became durable, or new ones are not yet. */
+  /** `pendingDurable`, `stored`, `archived`, `saveError` or `historyError` has changed. */
   "sync-status"(event: { pending: number }): void;
+  snapshot(snapshot: PublishedSnapshot): void;
   durable(place: DurablePlace): void;
   assurance(assurance: "none" | "lane-set"): void;
   /** The provider began another broker epoch. */

@@ -1,0 +1,73 @@
+/** The worker's side of the snapshot store. It runs in the leader, which has the current grant and the chain's keys. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import { RemudaError } from "../common/error.js";
+import { bind } from "../runtime/rpc.js";
+import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
+import type { Batch, Heads, HeadsQuery, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
+
+type Index = Pick<Heads, "generation" | "lanes">;
+type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & { checkpoint: string | null; transitions: string[] };
+
+export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">) {
+  const permissions = (): Promise<Permissions> => client.permissions();
+  const access: StoreAccess = { ...given, grant: async () => (await permissions()).grant };
+  const query = async <T extends Index>(route: string, body: object): Promise<T> => {
+    const text = new TextDecoder().decode(await request(access, route, JSON.stringify(body)));
+    try {
+      return JSON.parse(text);
+    } catch (thrown) {
+      throw RemudaError.client("client/snapshot-store", "its answer is not JSON", thrown);
+    }
+  };
+  return {
+    ...bind(client, "readChain", "draftSnapshotsAt"),
+    permissions,
+    async heads(asked: HeadsQuery): Promise<Heads> {
+      const { checkpoint, transitions, ...rest } = await query<EncodedHeads>("heads", asked);
+      return {
+        ...rest,
+        checkpoint: checkpoint ? await client.verifyCheckpoint(fromHex(checkpoint)) : null,
+        transitions: await Promise.all(transitions.map((text) => client.verifyTransition(fromHex(text)))),
+      };
+    },
+    dueLanes: (): Promise<Index> => query("due", {}),
+    history: async (lane: string, after: PlaceKey): Promise<{ expired: PlaceKey; batches: Batch[] }> =>
+      client.verifyHistory(lane, await request(access, `${lane}/history`, after)),
+    async getSnapshot(lane: string): Promise<Uint8Array | null> {
+      const file = await request(access, `${lane}/get`, "");
+      return file.length > 0 ? file : null;
+    },
+    async putSnapshot(lane: string, file: Uint8Array): Promise<void> {
+      await request(access, `${lane}/put`, file);
+    },
+    openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
+      checkSize(file.length - (512 << 10));
+      return client.openSnapshot(lane, file);
+    },
+    /** Never encrypts under a generation before `generation`, because a removed member has that key. */
+    async sealSnapshot(
+      lane: string,
+      receipt: Uint8Array,
+      content: Uint8Array,
+      generation: number,
+    ): Promise<Uint8Array> {
+      checkSize(content.length);
+      if ((await permissions()).generation < generation) {
+        client.readChain();
+        throw RemudaError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
+      }
+      const { file, digest } = await client.sealSnapshot(lane, receipt, content);
+      file.set(await access.sign(digest), file.length - 64);
+      return file;
+    },
+  };
+}
+
+function checkSize(bytes: number): void {
+  if (bytes > MAX_SNAPSHOT_BYTES)
+    throw RemudaError.client("client/snapshot-refused", `${bytes} bytes exceed 64 MiB; split the document`);
+}
+
+function fromHex(text: string): Uint8Array {
+  return Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+}

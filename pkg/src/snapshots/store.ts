@@ -1,0 +1,11 @@
+import type { Remuda } from "../cbqs/remuda.js";
+import { toId } from "../common/arguments.js";
+import type { SnapshotStore } from "./types.js";
+
+/** The default store: the routes under `/snapshots` of the connection's node. Each request proves the current grant. */
+export function httpSnapshotStore(remuda: Remuda): SnapshotStore {
+  return {
+    get: async (lane) => remuda.worker.call("getSnapshot", [toId(lane, "lane")]),
+    put: async (lane, snapshot) => remuda.worker.call("putSnapshot", [toId(lane, "lane"), snapshot]),
+  };
+}

@@ -1,0 +1,255 @@
+import type * as Y from "yjs";
+import type { TransitionItem } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { Edits, MANY_UPDATES } from "./edits.js";
+import { History } from "./history.js";
+import type { Hub } from "./hub.js";
+import { Journal } from "./journal.js";
+import { decode, type Entry, UPDATE } from "./message.js";
+import { importItems, OutboxCopy } from "./outbox.js";
+import { placeKey } from "./place.js";
+import { Publisher } from "./publisher.js";
+import { Replica, updateEntry } from "./replica.js";
+import type { Row, RowStore } from "./row-store.js";
+import { Alarm } from "./scheduling.js";
+import { Sender } from "./sender.js";
+import type { ProviderOptions, PublishedSnapshot } from "./types.js";
+import { applyAll, contains, difference, isUpdate, merge } from "./updates.js";
+
+/** The provider of a document. */
+export interface DocumentObserver {
+  /** The origin of the transactions that change the view. */
+  origin: unknown;
+  changed(): void;
+  edited(row: Row): void;
+  /** A record of the awareness lane arrived. */
+  heard(payload: Uint8Array): void;
+  transition(item: TransitionItem): void;
+  published(snapshot: PublishedSnapshot): void;
+  error(error: RemudaError): void;
+}
+
+/**
+ * One document between its storage and the stream. It can outlive its provider, or have none, in order to send stored
+ * edits and publish a snapshot.
+ */
+export class Document {
+  readonly #end = new AbortController();
+  readonly signal = this.#end.signal;
+  readonly edits = new Edits();
+  readonly history: History = new History(this);
+  readonly sender: Sender = new Sender(this);
+  readonly publisher: Publisher = new Publisher(this);
+  readonly replica: Replica;
+  hub: Hub | null = null;
+  journal: Journal | null = null;
+  lane = "";
+  awarenessLane: string | null = null;
+  isLoaded = false;
+  /** Whether it sends and receives. */
+  isAttached = false;
+  /** Why it was detached for good. */
+  failure: RemudaError | null = null;
+  /** The last broker epoch that the observer was told of. */
+  epoch: number | null = null;
+  readonly #outbox: OutboxCopy = new OutboxCopy(this);
+  readonly #compaction = new Alarm(this.signal, () => {
+    this.replica.compact(0.8);
+    this.journal?.save();
+  });
+  /** The local updates of this turn. */
+  #typed: Uint8Array[] = [];
+  #waiters: (() => void)[] = [];
+  #isChangeQueued = false;
+  #hasBase = false;
+  #awaitsKey = false;
+
+  /** `view` is the application's document. */
+  constructor(
+    readonly options: ProviderOptions,
+    public view: Y.Doc | null = null,
+    public observer: DocumentObserver | null = null,
+  ) {
+    this.replica = new Replica(view?.gc ?? true);
+  }
+
+  /** The number of appends that the own edits still need or await. */
+  get pending(): number {
+    return new Set([...this.edits.own.map(({ sent }) => sent), ...this.#typed.slice(0, 1).map(() => null)]).size;
+  }
+
+  /** Whether each own edit is in local storage or verified. */
+  get isStored(): boolean {
+    return this.#typed.length === 0 && this.edits.own.every(({ row }) => this.journal?.has(row));
+  }
+
+  rows(): Row[] {
+    return [...this.replica.rows, ...this.edits.rows];
+  }
+
+  async load(hub: Hub, lane: string, store: RowStore): Promise<void> {
+    this.hub = hub;
+    this.lane = lane;
+    this.journal ??= new Journal(store, lane, this);
+    for (const { row } of this.edits.all) row.laneNonce = this.edits.laneNonce;
+    this.journal.save();
+    await this.journal.load((states, edits) => {
+      const updates = this.replica.restore(states);
+      for (const row of edits) this.edits.restore(row);
+      this.#show([...updates, ...edits.map(({ bytes }) => bytes)]);
+    });
+    const base = await this.options.base;
+    this.#hasBase = Boolean(base);
+    if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)], null);
+    await this.#import(hub);
+    this.epoch = this.replica.end && Number(this.replica.end.brokerEpoch);
+    this.isLoaded = true;
+    this.showVerified([]);
+  }
+
+  /** A data key has arrived. */
+  retryWithKey(): void {
+    if (this.#awaitsKey && this.hub) this.#import(this.hub).catch((thrown: unknown) => this.report(thrown));
+    this.history.retryAtMs = 0;
+    this.sender.retry();
+  }
+
+  /** Takes a local update. Its write starts before this task ends. */
+  type(update: Uint8Array): void {
+    if (this.#typed.push(update) === 1) queueMicrotask(() => this.flush());
+  }
+
+  flush(): void {
+    const typed = this.#typed.splice(0);
+    if (typed.length === 0) return;
+    const update = (typed.length >= MANY_UPDATES && this.#unverified()) || merge(typed);
+    this.changed();
+    // Another provider of the same document may bring what the stream already has.
+    if (this.isLoaded && contains(this.replica.doc, update)) return;
+    const { row } = this.edits.add(update, "own");
+    this.sender.wake();
+    this.journal?.append([...this.edits.storeDependencies(), row]);
+    this.observer?.edited(row);
+    this.edits.compact(() => this.#unverified());
+  }
+
+  /** Takes an update of this user that the view may not have. */
+  adopt(update: Uint8Array, source: "own" | "tab" = "own"): void {
+    if (contains(this.replica.doc, update)) return;
+    this.edits.add(update, source);
+    this.#show([update]);
+    this.edits.compact(() => this.#unverified());
+    this.journal?.save();
+    this.changed();
+  }
+
+  /** Shows a record before its proof. Parts of large updates wait for theirs. */
+  paint(place: PlaceKey, payload: Uint8Array): void {
+    const message = decode(payload);
+    if (!this.view || this.options.paint === false || place <= this.history.seen || message?.kind !== UPDATE) return;
+    const update = message.bytes;
+    // A malformed record is reported when it is verified.
+    if (!isUpdate(update) || contains(this.view, update)) return;
+    this.edits.add(update, "painted", { sent: { place, update } });
+    this.#show([update]);
+    this.changed();
+  }
+
+  addVerified(entries: Entry[], end: Checkpoint | null): void {
+    const { updates, malformed } = this.replica.add(entries, end);
+    if (malformed > 0) this.report(RemudaError.client("client/not-an-update", `${malformed} in lane ${this.lane}`));
+    this.showVerified(updates);
+  }
+
+  /** The replica has taken these updates. */
+  showVerified(updates: Uint8Array[]): void {
+    this.#show(updates);
+    this.edits.confirm(this.replica, updates);
+    this.journal?.save();
+    if (this.replica.rows.length > 1) this.#compaction.postpone(700 + this.replica.storedBytes / 2_000);
+    this.changed();
+  }
+
+  /** Lets every part look at the new state, once per turn. */
+  changed(): void {
+    if (this.#isChangeQueued) return;
+    this.#isChangeQueued = true;
+    queueMicrotask(() => {
+      this.#isChangeQueued = false;
+      const { history, edits } = this;
+      const epochStart = placeKey(this.epoch, 0);
+      if (history.isCurrent) edits.requeue((place) => place <= history.seen || place < epochStart);
+      if (edits.all.length > 0) this.sender.wake();
+      else this.sender.error = null;
+      this.publisher.schedule();
+      this.#outbox.schedule();
+      for (const wake of this.#waiters.splice(0)) wake();
+      this.observer?.changed();
+    });
+  }
+
+  /** Waits until `isDone` holds, or throws what `error` returns. */
+  async until(isDone: () => unknown, error: () => unknown = () => null): Promise<void> {
+    while (!isDone()) {
+      const thrown = error();
+      if (thrown) throw thrown;
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    }
+  }
+
+  report(thrown: unknown): void {
+    if (this.observer) this.observer.error(RemudaError.from(thrown));
+    else this.hub?.report(thrown);
+  }
+
+  /**
+   * Stores and sends the remaining edits and publishes a snapshot, as far as that is possible now. Then it closes.
+   * Returns what prevented it, other than being offline.
+   */
+  async finish(publishes: boolean): Promise<RemudaError | null> {
+    const { history, publisher, sender, replica, journal } = this;
+    const obstacle = (): RemudaError | null =>
+      this.failure ?? sender.refusal ?? (this.pending > 0 ? null : (history.error ?? publisher.error));
+    const isOver = (): unknown => !this.isAttached || this.hub?.isOffline || obstacle();
+    if (this.isAttached && this.pending > 0 && !history.isCurrent) this.#outbox.write();
+    await this.until(() => this.isStored || !journal || journal.error);
+    if (journal?.error && !this.isStored) this.report(journal.error);
+    await this.until(() => this.isStored || !journal || journal.error?.code === "client/signed-out");
+    await this.until(() => this.pending === 0 || isOver());
+    if (publishes) {
+      await this.until(() => history.synced || isOver());
+      const { last } = replica;
+      publisher.waiters += 1;
+      this.changed();
+      await this.until(() => publisher.covers(last) || !this.hub?.canAppend || isOver());
+    }
+    if (this.pending === 0) this.#outbox.write();
+    if (replica.rows.length > 1) replica.compact(0.8);
+    journal?.save();
+    this.hub?.detach(this);
+    this.#end.abort(RemudaError.client("client/closed"));
+    this.changed();
+    return obstacle();
+  }
+
+  async #import({ remuda }: Hub): Promise<void> {
+    const hasItems = await importItems(remuda, this, this.#hasBase);
+    this.#awaitsKey = !(await this.#outbox.adopt(remuda)) || !hasItems;
+  }
+
+  /** Everything unverified as one update without deleted content; null if that would repeat a large one on its way. */
+  #unverified(): Uint8Array | null {
+    const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
+    return this.view && this.isLoaded && !repeats ? difference(this.view, this.replica.doc) : null;
+  }
+
+  #show(updates: Uint8Array[]): void {
+    try {
+      if (this.view) applyAll(this.view, updates, this.observer?.origin);
+    } catch (thrown) {
+      // An observer of the application threw. The updates were applied.
+      this.report(thrown);
+    }
+  }
+}

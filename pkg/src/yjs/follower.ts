@@ -1,0 +1,230 @@
+import type { SubscriptionSpec } from "../cbqs/types.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import type { Batch, Checkpoint, FollowedEvent, Heads, PlaceKey } from "../snapshots/types.js";
+import type { Document } from "./document.js";
+import type { Hub } from "./hub.js";
+import { NEVER, placeKey } from "./place.js";
+import { Alarm, inParallel, serialized } from "./scheduling.js";
+import { Tail } from "./tail.js";
+
+/** A checkpoint carries a proof for each subscribed lane. Above this many, the whole stream is usually smaller. */
+const MANY_LANES = 32;
+/** How many records of the stream are replayed to catch up. A longer stretch is read from the lane index. */
+const REPLAY_RECORDS = 256;
+/** How long a closed document's lane stays subscribed. */
+const LINGER_MS = 2_000;
+
+interface Subscription {
+  id: string;
+  /** Null for the whole stream. */
+  lanes: Set<string> | null;
+  /** The end of its last batch, or the place that it started from. */
+  place: PlaceKey;
+  /** False while it has no checkpoint. It then started at the head, which may not be `place`. */
+  isAnchored: boolean;
+  /** Whether the head was still `place` after it went live. */
+  isConfirmed: boolean;
+  isLive: boolean;
+}
+
+/** One verified subscription and one tail, shared by up to 512 documents, for the length of one connection. */
+export class Follower {
+  readonly documents = new Set<Document>();
+  readonly #tail: Tail;
+  readonly #alarm: Alarm;
+  #subscription: Subscription | null = null;
+  #heads: Heads | null = null;
+  #wasRefused = false;
+
+  constructor(
+    private readonly hub: Hub,
+    private readonly signal: AbortSignal,
+  ) {
+    this.#tail = new Tail(hub.remuda, this.documents, signal);
+    this.#alarm = new Alarm(signal, this.wake);
+    signal.addEventListener("abort", () => this.#unsubscribe());
+  }
+
+  remove(document: Document): void {
+    if (this.documents.delete(document)) this.#alarm.within(this.documents.size > 0 ? LINGER_MS : 0);
+  }
+
+  readonly wake = serialized(async () => {
+    try {
+      await abortable({ signal: this.signal }, () => this.#reconcile());
+    } catch (thrown) {
+      if (this.signal.aborted) return;
+      for (const { history } of this.documents) if (!history.synced) history.fail(RemudaError.from(thrown));
+    }
+    this.#evaluate();
+  });
+
+  onBatch(batch: FollowedEvent): void {
+    const subscription = this.#subscription;
+    if (batch.key !== subscription?.id) return;
+    const { end, firstSequence } = batch;
+    const startOfEpoch = Number(end.brokerEpoch) === this.#heads?.epoch ? subscription.place : NEVER;
+    const after = batch.after ?? (firstSequence > 0n ? placeKey(end.brokerEpoch, firstSequence - 1n) : startOfEpoch);
+    subscription.place = end.place;
+    subscription.isAnchored = true;
+    const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
+    for (const record of batch.records) byLane.get(record.lane)?.push(record);
+    for (const { lane, history } of this.#followed())
+      history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
+    if ([...this.documents].some((document) => this.#isStale(document))) this.wake();
+    this.#evaluate();
+  }
+
+  onStatus(): void {
+    const subscription = this.#subscription;
+    const status = this.hub.remuda.status.subscriptions.find(({ key }) => key === subscription?.id);
+    if (!subscription || !status) return;
+    if (status.state === "failed" && status.failure) {
+      this.#failed(RemudaError.fromFailure(status.failure));
+      return;
+    }
+    const isLive = status.state === "live" || status.state === "stalled";
+    if (isLive === subscription.isLive) return;
+    subscription.isLive = isLive;
+    subscription.isConfirmed = false;
+    for (const { history } of this.documents) {
+      if (isLive) history.retryAtMs = 0;
+      else history.reset();
+    }
+    this.#evaluate();
+    this.wake();
+  }
+
+  #followed(): Document[] {
+    const lanes = this.#subscription?.lanes;
+    return [...this.documents].filter(({ lane }) => lanes === null || lanes?.has(lane));
+  }
+
+  #isStale({ history, replica }: Document): boolean {
+    if (history.problem) return history.retryAtMs <= performance.now();
+    return history.target === null || history.acceptsGap || replica.place < (this.#subscription?.place ?? "");
+  }
+
+  #evaluate(): void {
+    const subscription = this.#subscription;
+    const isLive = subscription?.isLive && (subscription.isAnchored || subscription.isConfirmed);
+    for (const document of this.#followed()) {
+      if (isLive) document.history.evaluate();
+      document.changed();
+    }
+    for (const { history } of this.documents)
+      if (history.problem) this.#alarm.within(Math.max(0, history.retryAtMs - performance.now()));
+  }
+
+  async #reconcile(): Promise<void> {
+    const { hub, signal } = this;
+    const { lanes, canAppend } = await hub.remuda.worker.call("permissions", [], signal);
+    const granted = lanes && new Set(lanes);
+    hub.canAppend = canAppend;
+    for (const document of this.documents) {
+      const meaning = `The grant does not cover the document's lane ${document.lane}.`;
+      if (granted?.has(document.lane) === false)
+        hub.detach(document, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
+    }
+    const isWide = !granted && this.documents.size > MANY_LANES;
+    this.#tail.update(isWide, granted);
+    await this.#confirm();
+    await this.#catchUp([...this.documents].filter((document) => this.#isStale(document)));
+    signal.throwIfAborted();
+    await this.#subscribe(isWide);
+  }
+
+  /** No cursor names the start of an epoch. A subscription from the head is good only if the head did not move meanwhile. */
+  async #confirm(): Promise<void> {
+    const subscription = this.#subscription;
+    if (!subscription?.isLive || subscription.isAnchored || subscription.isConfirmed || !this.#heads) return;
+    const { checkpoint } = await this.hub.remuda.worker.call("heads", [{ lanes: [] }], this.signal);
+    subscription.isConfirmed = (checkpoint?.place ?? "") === subscription.place;
+    if (!subscription.isConfirmed && !subscription.isAnchored) this.#restart();
+  }
+
+  async #catchUp(stale: Document[]): Promise<void> {
+    if (stale.length === 0) return;
+    const { hub, signal } = this;
+    const epochs = stale.flatMap(({ epoch }) => epoch ?? []);
+    const query = {
+      lanes: stale.map(({ lane }) => lane),
+      documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
+      replay: REPLAY_RECORDS,
+      epoch: epochs.length > 0 ? Math.min(...epochs) : null,
+    };
+    const heads = await hub.remuda.worker.call("heads", [query], signal).catch((thrown: unknown) => {
+      signal.throwIfAborted();
+      // Edits still flow without the store, but nothing shows that the document is complete.
+      for (const { history } of stale.filter((document) => this.documents.has(document))) {
+        history.target = NEVER;
+        history.fail(RemudaError.from(thrown));
+      }
+    });
+    if (!heads) return;
+    if (!this.#heads && !this.#subscription?.isAnchored) this.#unsubscribe();
+    this.#heads = heads;
+    hub.noteGeneration(heads.generation);
+    await inParallel(stale, async (document) => {
+      if (signal.aborted || !this.documents.has(document)) return;
+      for (const item of heads.transitions)
+        if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
+      document.epoch = heads.epoch;
+      await document.history.catchUp(hub, heads, signal);
+      if (!document.isAttached) document.history.reset();
+    });
+  }
+
+  /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
+  async #subscribe(isWide: boolean): Promise<void> {
+    const [current, heads] = [this.#subscription, this.#heads];
+    const ready = [...this.documents].filter(({ history }) => history.target !== null);
+    if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
+    const starts = ready
+      .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#wasRefused))
+      .map(({ replica }) => replica)
+      .sort((one, other) => (one.place < other.place ? -1 : 1));
+    const start: Checkpoint | null = starts[0] ? starts[0].end : (heads?.checkpoint ?? null);
+    const place = start?.place ?? "";
+    const lanes = isWide ? null : new Set(ready.map(({ lane }) => lane));
+    const hasLanes =
+      current?.lanes?.size === lanes?.size && [...(lanes ?? [])].every((lane) => current?.lanes?.has(lane));
+    if (current && hasLanes && (starts.length === 0 || current.place <= place)) return;
+    this.#unsubscribe();
+    // The provider accepts no cursor from before the previous epoch (CIP-39 §12.2.2).
+    const after = start && start.brokerEpoch + 1n >= (heads?.epoch ?? 0) ? start : null;
+    const id = (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
+    const spec: SubscriptionSpec = lanes
+      ? { lanes: [...lanes], verification: "scoped-proofs" }
+      : { lanes: "all", verification: "full-stream" };
+    this.#subscription = { id, lanes, place, isAnchored: after !== null, isConfirmed: false, isLive: false };
+    await this.hub.remuda.worker.call("subscribe", [{ ...spec, id, after }]);
+  }
+
+  #unsubscribe(): void {
+    const { hub } = this;
+    if (this.#subscription && hub.remuda.status.connection !== "closed")
+      hub.remuda.worker.call("unsubscribe", [this.#subscription.id]).catch((thrown: unknown) => hub.report(thrown));
+    this.#subscription = null;
+  }
+
+  #restart(): void {
+    this.#unsubscribe();
+    for (const { history } of this.documents) history.reset();
+  }
+
+  #failed(error: RemudaError): void {
+    const followed = this.#followed();
+    // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
+    const isOutdated = /cursor-too-old|-denied/.test(error.code);
+    const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
+    this.#wasRefused = true;
+    this.#restart();
+    for (const document of followed) {
+      if (mayPass) document.history.fail(error, !isOutdated);
+      else this.hub.detach(document, error);
+    }
+    this.wake();
+  }
+}

@@ -1,0 +1,193 @@
+import * as Y from "yjs";
+import { RemudaError } from "../common/error.js";
+import type { Batch, Heads, LaneHead, PlaceKey } from "../snapshots/types.js";
+import type { Document } from "./document.js";
+import type { Hub } from "./hub.js";
+import type { Entry } from "./message.js";
+import { later } from "./place.js";
+import { GAP_ACCEPTED } from "./replica.js";
+import { backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
+import { applyAll, contains, difference, hasOrphans } from "./updates.js";
+
+/** Brings the replica of one document up to the head of the stream, and knows whether it is complete. */
+export class History {
+  synced = false;
+  /** The stream's head in this connection; null until the document has asked. */
+  target: PlaceKey | null = null;
+  /** Every batch through this place that can be had was taken. */
+  seen: PlaceKey = "";
+  /** Why the last attempt left the document incomplete. */
+  problem: RemudaError | null = null;
+  /** The problem, once it has lasted long enough to be reported. */
+  error: RemudaError | null = null;
+  retryAtMs = 0;
+  /** Whether the next attempt is to continue without what it cannot get. */
+  acceptsGap = false;
+  #attempts = 0;
+  /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
+  #missingAt: string | null = null;
+
+  constructor(private readonly document: Document) {}
+
+  /** Whether it is known which edits the stream lacks. */
+  get isCurrent(): boolean {
+    return this.target !== null && (this.seen >= this.target || this.problem !== null);
+  }
+
+  /** The subscription was interrupted. */
+  reset(): void {
+    this.target = null;
+    this.synced = false;
+    this.#missingAt = null;
+    this.document.changed();
+  }
+
+  fail(problem: RemudaError, isCertain = false): void {
+    this.#attempts += 1;
+    this.problem = problem;
+    this.synced = false;
+    this.retryAtMs = performance.now() + backoffMs(this.#attempts);
+    if (isCertain || this.#attempts >= REPORTED_ATTEMPT) this.error = problem;
+    this.document.changed();
+  }
+
+  /** Decides `synced`, while a subscription is live. */
+  evaluate(): void {
+    const { replica, view } = this.document;
+    if (this.target === null || this.problem) return;
+    this.synced = replica.place >= this.target && replica.isExact;
+    if (!this.synced) return;
+    if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) {
+      this.fail(RemudaError.client("client/history-missing", "some updates build on others that are not there"));
+    } else {
+      this.#attempts = 0;
+      this.error = null;
+    }
+  }
+
+  /** Takes a batch of the subscription, which directly follows the place `after`. */
+  follow(batch: Batch, after: PlaceKey): void {
+    const unreadable = this.#take([batch], after <= this.document.replica.place);
+    this.seen = later(this.seen, batch.end.place);
+    if (unreadable && !this.problem) this.fail(unreadable);
+  }
+
+  /** Fetches what the subscription will not replay. `signal` is aborted when the connection ends. */
+  async catchUp(hub: Hub, heads: Heads, signal: AbortSignal): Promise<void> {
+    const { replica, lane, publisher } = this.document;
+    const target = heads.checkpoint?.place ?? "";
+    let problem: RemudaError | null = null;
+    try {
+      const head = heads.lanes.find((entry) => entry.lane === lane);
+      if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
+      replica.last = later(replica.last, head.last);
+      publisher.noteIndex(head);
+      await this.#fetch(hub, heads, head);
+    } catch (thrown) {
+      problem = RemudaError.from(thrown);
+    }
+    if (signal.aborted) return;
+    this.target = target;
+    this.seen = later(this.seen, problem ? target : replica.place);
+    this.problem = problem;
+    if (problem) this.fail(problem, problem.code === "client/history-missing");
+    else this.document.changed();
+  }
+
+  async #fetch(hub: Hub, { checkpoint, replayFrom }: Heads, head: LaneHead): Promise<void> {
+    const { replica, lane, options } = this.document;
+    const { acceptsGap } = this;
+    // A replay proves that no batch was left out. It is preferred while it is short.
+    const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
+    const needsMore = this.problem || (!canReplay() && head.last > replica.place);
+    const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
+    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub) : null;
+    if (canReplay()) return;
+    const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
+    let problem: RemudaError | null = null;
+    let after = replica.place;
+    if (isMissing(head.expired)) {
+      problem = unusable ?? RemudaError.client("client/history-missing", "records expired before a snapshot had them");
+      if (this.#missingAt === head.expired && !acceptsGap) throw problem;
+    }
+    while (after < head.last) {
+      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after]);
+      const end = batches.at(-1)?.end.place ?? expired;
+      if (end <= after || (!problem && isMissing(expired)))
+        throw RemudaError.client("client/snapshot-store", "its history does not match its index");
+      const unreadable = this.#take(batches, !problem);
+      problem ??= unreadable;
+      after = end;
+    }
+    // What waits for a key or for the store is not lost, so it must not be replaced.
+    if (problem && (!acceptsGap || /no-key|snapshot-(store|refused)/.test(problem.code))) {
+      this.#missingAt = head.expired;
+      throw problem;
+    }
+    replica.advance(checkpoint);
+    if (!acceptsGap) return;
+    this.acceptsGap = false;
+    this.document.addVerified([GAP_ACCEPTED], null);
+    this.document.publisher.replace();
+  }
+
+  /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
+  async #hydrate(hub: Hub): Promise<RemudaError | null> {
+    const { replica, lane, publisher, edits } = this.document;
+    try {
+      const file = await publisher.withStore(hub, (store) => store.get(lane));
+      if (!file) return null;
+      const { end, generation, content } = await hub.remuda.worker.call("openSnapshot", [lane, file]);
+      const before = replica.rows.length > 0;
+      const updates = replica.hydrate(content, end);
+      hub.noteGeneration(Number(generation));
+      publisher.noteSnapshot(end.place, Number(generation));
+      this.document.showVerified(updates);
+      if (before && replica.hasAcceptedGap) {
+        // This browser may have what the snapshot's author gave up on.
+        const theirs = new Y.Doc();
+        applyAll(theirs, updates);
+        const lost = difference(replica.doc, theirs);
+        if (!contains(theirs, lost)) edits.add(lost, "repair");
+      }
+      return null;
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      if (/^(decode|verify|admission)\/|unexpected/.test(error.code)) {
+        publisher.replace();
+        // A signer is also unknown until the chain has been read for an earlier admin key.
+        if (error.code !== "admission/snapshot-signer") this.document.report(error);
+      }
+      return error;
+    }
+  }
+
+  /** Returns why a record is unreadable. The replica's end never passes such a record. */
+  #take(batches: Batch[], isContinuous: boolean): RemudaError | null {
+    const { replica, hub, publisher } = this.document;
+    const entries: Entry[] = [];
+    let unreadable: RemudaError | null = null;
+    let complete: Batch | undefined;
+    for (const batch of batches.filter(({ end }) => end.place > replica.place)) {
+      for (const { payload, sealed, generation } of batch.records) {
+        replica.last = later(replica.last, batch.end.place);
+        hub?.noteGeneration(Number(generation));
+        if (payload) entries.push([payload, Number(batch.committedAtMs)]);
+        else if (!unreadable || sealed === "encryption/no-key") {
+          const meaning = `A record of the document cannot be decrypted with a key of generation ${generation}.`;
+          unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });
+        }
+      }
+      if (isContinuous && !unreadable) complete = batch;
+    }
+    if (entries.length > 0) {
+      this.document.addVerified(entries, complete?.end ?? null);
+      publisher.noteRecords(entries);
+    }
+    if (complete) {
+      replica.advance(complete.end);
+      replica.joiner.expire(Number(complete.committedAtMs));
+    }
+    return unreadable;
+  }
+}

@@ -1,0 +1,162 @@
+import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import type { FollowedEvent, SnapshotStore } from "../snapshots/types.js";
+import { Document } from "./document.js";
+import { Follower } from "./follower.js";
+import { RowStore } from "./row-store.js";
+import { inParallel } from "./scheduling.js";
+
+const hubs = new WeakMap<Remuda, Hub>();
+
+/** What the documents of one client share. */
+export class Hub {
+  readonly store: RowStore;
+  readonly documents = new Set<Document>();
+  /** The documents that have a provider, attached or not. */
+  readonly provided = new Set<Document>();
+  /** The application's store, for documents that are opened in the background. */
+  snapshots: SnapshotStore | undefined;
+  canAppend = false;
+  /** The newest encryption generation that was seen in use. */
+  generation = 0;
+  #followers: Follower[] = [];
+  #connection: AbortController | null = null;
+  #state = "";
+  #reencryptedFor = 0;
+
+  static of(remuda: Remuda): Hub {
+    const hub = hubs.get(remuda) ?? new Hub(remuda);
+    hubs.set(remuda, hub);
+    return hub;
+  }
+
+  private constructor(readonly remuda: Remuda) {
+    this.store = RowStore.of(remuda);
+    remuda.addEventListener("status", () => this.#onStatus());
+    remuda.addEventListener("followed", (event) => {
+      for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);
+    });
+    remuda.addEventListener("key", () => {
+      for (const document of new Set([...this.documents, ...this.provided])) document.retryWithKey();
+      this.wake();
+    });
+    this.#onStatus();
+  }
+
+  get isOpen(): boolean {
+    return this.#connection !== null;
+  }
+
+  get isOffline(): boolean {
+    return this.#state === "waiting" || this.#state === "closed";
+  }
+
+  /** Why the client has ended, if it has. */
+  get ended(): RemudaError | null {
+    const { status, worker } = this.remuda;
+    if (status.halted) return RemudaError.fromFailure(status.halted);
+    return worker.isClosed ? RemudaError.client("client/closed") : null;
+  }
+
+  attach(document: Document): void {
+    if (document.isAttached) return;
+    document.failure = this.ended;
+    document.changed();
+    if (document.failure) return;
+    document.isAttached = true;
+    this.documents.add(document);
+    this.#follow(document);
+  }
+
+  detach(document: Document, failure: RemudaError | null = null): void {
+    document.isAttached = false;
+    document.failure ??= failure;
+    this.documents.delete(document);
+    for (const follower of this.#followers) follower.remove(document);
+    document.history.reset();
+  }
+
+  wake(): void {
+    for (const follower of this.#followers) follower.wake();
+  }
+
+  /** After a key rotation every snapshot is encrypted again, because a later member gets only the new key. */
+  noteGeneration(generation: number): void {
+    this.generation = Math.max(this.generation, generation);
+    if (this.generation <= this.#reencryptedFor || !this.canAppend || this.provided.size === 0) return;
+    this.#reencryptedFor = this.generation;
+    this.#reencrypt().catch((thrown: unknown) => this.isOpen && this.report(thrown));
+  }
+
+  /** Opens a document without a provider, sends its stored edits and publishes its snapshot. Returns what prevented that. */
+  async complete(lane: string, store: RowStore, snapshots?: SnapshotStore): Promise<RemudaError | null> {
+    const document = new Document(snapshots ? { snapshots } : {});
+    await document.load(this, lane, store);
+    this.attach(document);
+    return document.finish(true);
+  }
+
+  /** Reports an error that has no provider as a `failure` event of the client. */
+  report(thrown: unknown): void {
+    const failure = RemudaError.from(thrown).toFailure();
+    if (failure.code === "client/closed") return;
+    this.remuda.dispatchEvent(new CustomEvent("failure", { detail: { type: "failure", key: null, failure } }));
+  }
+
+  #follow(document: Document): void {
+    if (!this.#connection) return;
+    let follower = this.#followers.find(({ documents }) => documents.size < MAX_PROOF_LANES_PER_SUBSCRIPTION);
+    if (!follower) {
+      follower = new Follower(this, this.#connection.signal);
+      this.#followers.push(follower);
+    }
+    follower.documents.add(document);
+    document.history.retryAtMs = 0;
+    document.sender.retry();
+    follower.wake();
+  }
+
+  #onStatus(): void {
+    const { connection } = this.remuda.status;
+    const { ended } = this;
+    if (connection === this.#state && !ended) {
+      for (const follower of this.#followers) follower.onStatus();
+      return;
+    }
+    this.#state = connection;
+    this.#connection?.abort();
+    this.#connection = connection === "open" ? new AbortController() : null;
+    this.#followers = [];
+    this.#reencryptedFor = 0;
+    for (const document of this.provided) document.changed();
+    for (const document of this.documents) {
+      if (ended) this.detach(document, ended);
+      document.history.reset();
+      this.#follow(document);
+    }
+    if (this.isOpen) this.#sendStoredEdits().catch((thrown: unknown) => this.report(thrown));
+  }
+
+  async #sendStoredEdits(): Promise<void> {
+    await this.#completeAll(await this.store.lanesWithEdits(), (lane) =>
+      this.complete(lane, this.store, this.snapshots),
+    );
+  }
+
+  async #reencrypt(): Promise<void> {
+    const { generation, lanes } = await this.remuda.worker.call("dueLanes", []);
+    const outdated = lanes.filter((head) => head.generation < generation).map(({ lane }) => lane);
+    // Members start at different lanes, and each skips what another has done.
+    outdated.push(...outdated.splice(0, Math.random() * outdated.length));
+    await this.#completeAll(outdated, (lane) => this.complete(lane, RowStore.inMemory()));
+  }
+
+  #completeAll(lanes: string[], complete: (lane: string) => Promise<RemudaError | null>): Promise<void> {
+    return inParallel(lanes, async (lane) => {
+      if (!this.isOpen || [...this.provided, ...this.documents].some((document) => document.lane === lane)) return;
+      const error = await complete(lane);
+      if (error) this.report(error);
+    });
+  }
+}

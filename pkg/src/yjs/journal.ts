@@ -1,0 +1,79 @@
+import { RemudaError } from "../common/error.js";
+import type { Row, RowStore } from "./row-store.js";
+import { Alarm, serialized } from "./scheduling.js";
+
+const RETRY_MS = 2_000;
+
+/** Keeps the stored rows of one document equal to the rows that it has in memory. */
+export class Journal {
+  /** Why the last write failed. It is retried. */
+  error: RemudaError | null = null;
+  readonly #stored = new Set<Row>();
+  readonly #appends = new Map<Row, Promise<void>>();
+  readonly #retry: Alarm;
+  #generation: number;
+
+  constructor(
+    private readonly store: RowStore,
+    private readonly lane: string,
+    private readonly owner: { signal: AbortSignal; rows(): Row[]; changed(): void },
+  ) {
+    this.#generation = store.table.generation;
+    this.#retry = new Alarm(owner.signal, this.save);
+  }
+
+  /** Passes the stored rows to `take`, which must make them the owner's. */
+  async load(take: (states: Row[], edits: Row[]) => void): Promise<void> {
+    // Edits are read first, because another tab may turn an edit into state between the two reads.
+    const [found, states] = await Promise.all([
+      this.store.read(this.lane, "edit"),
+      this.store.read(this.lane, "state"),
+    ]);
+    const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
+    const edits = found.filter(({ id }) => !own.has(id));
+    take(states, edits);
+    for (const row of [...states, ...edits]) this.#stored.add(row);
+  }
+
+  has(row: Row): boolean {
+    return this.#stored.has(row) && this.#generation === this.store.table.generation;
+  }
+
+  /** Stores edits now, without waiting for earlier writes. */
+  append(rows: Row[]): void {
+    const written = this.#write(rows, []).then(() => {
+      for (const row of rows) this.#appends.delete(row);
+      this.save();
+    });
+    for (const row of rows) this.#appends.set(row, written);
+  }
+
+  /** Writes the new rows and deletes the replaced ones in one transaction. */
+  readonly save = serialized(async () => {
+    await Promise.all(this.#appends.values());
+    const wanted = new Set(this.owner.rows());
+    const deleted = [...this.#stored].filter((row) => !wanted.has(row));
+    if (this.#generation !== this.store.table.generation) this.#stored.clear();
+    this.#generation = this.store.table.generation;
+    const added = [...wanted].filter((row) => !this.#stored.has(row));
+    if ((added.length + deleted.length === 0 || (await this.#write(added, deleted))) && this.error) {
+      this.error = null;
+      this.owner.changed();
+    }
+  });
+
+  async #write(added: Row[], deleted: Row[]): Promise<boolean> {
+    try {
+      await this.store.write(this.lane, added, deleted);
+      for (const row of added) this.#stored.add(row);
+      for (const row of deleted) this.#stored.delete(row);
+      return true;
+    } catch (thrown) {
+      this.error = RemudaError.from(thrown);
+      if (this.error.code !== "client/signed-out") this.#retry.within(RETRY_MS);
+      return false;
+    } finally {
+      this.owner.changed();
+    }
+  }
+}

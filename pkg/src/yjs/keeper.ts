@@ -1,0 +1,49 @@
+import type { Remuda } from "../cbqs/remuda.js";
+import { type Abortable, abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { Hub } from "./hub.js";
+import { RowStore } from "./row-store.js";
+import { inParallel } from "./scheduling.js";
+
+export interface KeeperOptions extends Abortable {
+  /** The time between two rounds. Default 10,000. */
+  intervalMs?: number;
+  /** Called when a document's snapshot is up to date again. */
+  onSnapshot?(lane: string): void;
+  /** Called when a document or a whole round fails. The next round retries. Default: the client's `failure` event. */
+  onError?(error: RemudaError, lane: string | null): void;
+}
+
+/**
+ * Publishes snapshots for absent authors, for all documents that the grant covers. It needs APPEND, CONSUME and REPLAY.
+ * Resolves when `signal` is aborted or the client is closed. Rejects if the client halts or the grant lacks APPEND.
+ */
+export async function keepDocuments(remuda: Remuda, options: KeeperOptions = {}): Promise<void> {
+  const hub = Hub.of(remuda);
+  const { signal, intervalMs = 10_000, onSnapshot, onError = (error) => hub.report(error) } = options;
+  if (!(intervalMs >= 1 && intervalMs < 2 ** 31)) throw invalid("intervalMs", "from 1 to 2^31 - 1", intervalMs);
+  const isOver = (): unknown => signal?.aborted || hub.ended;
+  const keep = async ({ lane }: { lane: string }): Promise<void> => {
+    if (isOver() || !hub.isOpen) return;
+    const error = await hub.complete(lane, RowStore.inMemory());
+    if (isOver()) return;
+    if (error) onError(error, lane);
+    else if (hub.isOpen) onSnapshot?.(lane);
+  };
+  const round = async (): Promise<void> => {
+    if (!(await remuda.worker.call("permissions", [])).canAppend)
+      throw new RemudaError({ code: "provider/verb-denied", remedy: "fix-request", meaning: "A keeper needs APPEND." });
+    await inParallel((await remuda.worker.call("dueLanes", [])).lanes, keep);
+  };
+  for (let dueMs = 0; !isOver(); await new Promise((resolve) => setTimeout(resolve, Math.min(intervalMs, 250)))) {
+    if (!hub.isOpen || performance.now() < dueMs) continue;
+    await abortable(options, round).catch((thrown: unknown) => {
+      const error = RemudaError.from(thrown);
+      if (error.code === "provider/verb-denied") throw error;
+      if (!isOver()) onError(error, null);
+    });
+    dueMs = performance.now() + intervalMs;
+  }
+  if (remuda.status.halted) throw hub.ended;
+}

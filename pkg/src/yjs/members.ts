@@ -1,0 +1,131 @@
+import type { Awareness } from "y-protocols/awareness";
+import type * as Y from "yjs";
+import { concatenate } from "../common/concatenate.js";
+import { RemudaError } from "../common/error.js";
+import type { Document } from "./document.js";
+import type { Hub } from "./hub.js";
+import { sendTo } from "./lanes.js";
+import { AWARENESS, decode, encode, REQUEST, UPDATE } from "./message.js";
+import { Peers } from "./peers.js";
+import { expiry, Presence } from "./presence.js";
+
+/** How often the own presence is checked, by the worker's clock. */
+const RENEW_MS = 5_000;
+/** After an awareness update, this byte asks the others for theirs. An update ends in JSON, so never with this byte. */
+const GREETING = 1;
+/** With more documents open, an empty presence creates no lane: the rate limit is needed for the documents' own lanes. */
+const FEW_DOCUMENTS = 8;
+/** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
+const EXPECTED = /^(provider|transport|command|encryption|session)\/|no-session|closed|owner-|suspended/;
+
+/** A connected document's exchange with other tabs, and with the members on its awareness lane. */
+export class Members {
+  readonly #end = new AbortController();
+  readonly #tabs: BroadcastChannel | null;
+  readonly #presence: Presence;
+  readonly #peers: Peers;
+  #hasGreeted = false;
+  #hasAsked = false;
+
+  constructor(
+    private readonly hub: Hub,
+    private readonly document: Document,
+    doc: Y.Doc,
+    private readonly awareness: Awareness,
+    private readonly laneNonce: string | undefined,
+  ) {
+    const [{ remuda }, { signal }] = [hub, this.#end];
+    const { storage, streamId } = remuda.setup.options;
+    const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
+    this.#tabs = storage === "memory" ? null : new BroadcastChannel(name);
+    this.#tabs?.addEventListener("message", ({ data }) => this.hear(data, true));
+    this.#presence = new Presence(awareness, (message) => this.#say(message));
+    this.#peers = new Peers({
+      doc,
+      awareness,
+      room: Number.parseInt(document.lane.slice(0, 8), 16),
+      say: (message) => this.#say(message),
+      append: async (update) => {
+        if (!hub.canAppend) return;
+        const edit = document.edits.add(update, "repair");
+        document.changed();
+        await document.until(() => !document.edits.all.includes(edit));
+      },
+      wait: (ms) => remuda.wait(ms, { signal }),
+    });
+    globalThis.addEventListener?.("pagehide", () => this.#presence.leave(), { signal });
+    if (document.awarenessLane) this.#renew().catch(this.#report);
+  }
+
+  /** Called after each change of the document. */
+  update(): void {
+    const { target, error } = this.document.history;
+    if (this.#hasGreeted && !this.hub.isOpen) {
+      this.#hasGreeted = this.#hasAsked = false;
+      this.#presence.forget();
+    }
+    if (target === null || !this.document.awarenessLane) return;
+    if (!this.#hasGreeted) {
+      this.#hasGreeted = true;
+      void this.#say(concatenate([this.#presence.renewedState(), Uint8Array.of(GREETING)]));
+    }
+    if (error && !this.#hasAsked) {
+      this.#hasAsked = true;
+      this.#peers.ask().catch(this.#report);
+    }
+  }
+
+  shareWithTabs(update: Uint8Array): void {
+    this.#tabs?.postMessage(encode(UPDATE, [], update));
+  }
+
+  hear(payload: Uint8Array, isTab = false): void {
+    const message = decode(payload);
+    if (!message) return;
+    try {
+      if (message.kind === UPDATE && isTab) this.document.adopt(message.bytes, "tab");
+      if (!this.document.awarenessLane) return;
+      if (message.kind === AWARENESS) this.#presence.hear(message.bytes);
+      if (!isTab) this.#peers.hear(message).catch(this.#report);
+      if (message.kind === REQUEST || (message.kind === AWARENESS && payload.at(-1) === GREETING))
+        void this.#presence.announce();
+    } catch (thrown) {
+      this.#report(thrown);
+    }
+  }
+
+  close(): void {
+    this.#presence.leave();
+    this.#presence.end();
+    this.#end.abort();
+    this.#tabs?.close();
+    if (this.document.awarenessLane) this.#presence.forget();
+  }
+
+  async #say(payload: Uint8Array): Promise<void> {
+    const { hub } = this;
+    const lane = this.document.awarenessLane;
+    if (!lane || this.#end.signal.aborted) return;
+    this.#tabs?.postMessage(payload);
+    if (!hub.isOpen || !hub.canAppend) return;
+    const isWorthLane =
+      hub.provided.size <= FEW_DOCUMENTS || Object.keys(this.awareness.getLocalState() ?? {}).length > 0;
+    const expiresAtMs = expiry() + BigInt(hub.remuda.status.clockOffsetMs);
+    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, isWorthLane ? this.laneNonce : undefined).catch(
+      this.#report,
+    );
+  }
+
+  async #renew(): Promise<void> {
+    for (;;) {
+      await this.hub.remuda.wait(RENEW_MS, { signal: this.#end.signal });
+      this.#presence.renew();
+    }
+  }
+
+  readonly #report = (thrown: unknown): void => {
+    const error = RemudaError.from(thrown);
+    if (!this.#end.signal.aborted && error.remedy !== "retry" && !EXPECTED.test(error.code))
+      this.document.report(error);
+  };
+}

@@ -1,0 +1,130 @@
+import { RemudaError } from "../common/error.js";
+import { httpSnapshotStore } from "../snapshots/store.js";
+import type { LaneHead, PlaceKey, SnapshotStore } from "../snapshots/types.js";
+import type { Document } from "./document.js";
+import type { Hub } from "./hub.js";
+import type { Entry } from "./message.js";
+import { later } from "./place.js";
+import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
+
+/** A pause of this length publishes a snapshot, if a newcomer would download more without one. */
+const QUIET_MS = 400;
+/** Any change is published after this long, plus a second for each 20 kB of the document. */
+const LATEST_MS = 20_000;
+/** About what a record costs a newcomer beside its payload. */
+const RECORD_BYTES = 400;
+
+/** Publishes the snapshots of one document. Writers wait for different times, and the first one does it for all. */
+export class Publisher {
+  /** The place of the newest snapshot that is known to be stored. */
+  covered: PlaceKey = "";
+  error: RemudaError | null = null;
+  /** How many callers wait for a snapshot. */
+  waiters = 0;
+  readonly #quiet: Alarm;
+  readonly #deadline: Alarm;
+  #generation = 0;
+  #backlogBytes = 0;
+  #attempts = 0;
+  #isBusy = false;
+  #mustReplace = false;
+
+  constructor(private readonly document: Document) {
+    this.#quiet = new Alarm(document.signal, () => this.#attempts === 0 && this.#run());
+    this.#deadline = new Alarm(document.signal, () => this.#run());
+  }
+
+  /** Whether a snapshot under the active key has every record through `place`. */
+  covers(place: PlaceKey): boolean {
+    return place === "" || (this.covered >= place && this.#generation >= (this.document.hub?.generation ?? 0));
+  }
+
+  noteIndex({ snapshot, generation }: LaneHead): void {
+    if (!this.document.options.snapshots && !this.#mustReplace) this.noteSnapshot(snapshot, generation);
+  }
+
+  noteSnapshot(place: PlaceKey, generation: number): void {
+    if (place > this.covered) this.#backlogBytes = 0;
+    this.covered = later(this.covered, place);
+    this.#generation = Math.max(this.#generation, generation);
+    this.#mustReplace = false;
+  }
+
+  noteRecords(entries: Entry[]): void {
+    for (const [payload] of entries) this.#backlogBytes += RECORD_BYTES + payload.length;
+    // The provider archives records only for its own store, so any other store gets a snapshot at each pause.
+    const isWorthIt = this.#backlogBytes > Math.max(8_000, this.document.replica.storedBytes / 2);
+    if (isWorthIt || !this.covered || this.document.options.snapshots) this.#quiet.postpone(jitter(QUIET_MS));
+  }
+
+  /** The stored snapshot is unusable or outdated, whatever its place. */
+  replace(): void {
+    this.covered = "";
+    this.#mustReplace = true;
+  }
+
+  /** Called after each change of the document. */
+  schedule(): void {
+    if (!this.#isDue || this.#isBusy) return;
+    const { replica, hub } = this.document;
+    const isUrgent = this.waiters > 0 || this.#mustReplace || this.covered >= replica.last;
+    if (this.#attempts > 0) this.#deadline.within(backoffMs(this.#attempts));
+    else if (isUrgent && hub?.canAppend) void this.#run();
+    else if (isUrgent || !this.covered) this.#deadline.within(jitter(2_000));
+    else this.#deadline.within(jitter(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
+  }
+
+  /** Gives the errors of an application's store a code. */
+  async withStore<T>(hub: Hub, use: (store: SnapshotStore) => Promise<T>): Promise<T> {
+    try {
+      return await use(this.document.options.snapshots ?? httpSnapshotStore(hub.remuda));
+    } catch (thrown) {
+      throw RemudaError.is(thrown) ? thrown : RemudaError.client("client/snapshot-store", String(thrown), thrown);
+    }
+  }
+
+  /** A synced replica has no gap and no unreadable record. */
+  get #isDue(): boolean {
+    const { history, replica } = this.document;
+    return history.synced && replica.isExact && !this.covers(replica.last);
+  }
+
+  async #run(): Promise<void> {
+    const { hub } = this.document;
+    if (!hub || !this.#isDue) return;
+    if (this.#isBusy) return this.#quiet.within(QUIET_MS);
+    this.#isBusy = true;
+    this.#deadline.cancel();
+    try {
+      await this.#publish(hub);
+      this.#attempts = 0;
+      this.error = null;
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      if (++this.#attempts >= REPORTED_ATTEMPT || error.code === "client/snapshot-refused") this.error = error;
+    }
+    this.#isBusy = false;
+    this.document.changed();
+  }
+
+  async #publish(hub: Hub): Promise<void> {
+    const { lane, replica } = this.document;
+    const { worker } = hub.remuda;
+    const heads = await worker.call("heads", [{ lanes: [lane] }]);
+    hub.noteGeneration(heads.generation);
+    for (const head of heads.lanes) this.noteIndex(head);
+    const [{ end }, { generation }] = [replica, hub];
+    // The store ignores a snapshot that is older than its own.
+    if (end && this.covered > end.place && this.#isDue)
+      throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
+    if (!end || !this.#isDue || !hub.canAppend) return;
+    const file = await worker.call("sealSnapshot", [lane, end.receipt, replica.encode(), generation]);
+    await this.withStore(hub, (store) => store.put(lane, file, end.place + generation.toString(16).padStart(16, "0")));
+    this.noteSnapshot(end.place, generation);
+    this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });
+  }
+}
+
+function jitter(ms: number): number {
+  return ms * (1 + Math.random() / 2);
+}

@@ -1,0 +1,101 @@
+/** Where the rows of one owner are stored, and how they are encrypted there. */
+import { type Change, documentTable, ownerKey, type RowKey, type Table } from "../cbqs/document-database.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import { transferKey } from "../keys/member-vault.js";
+import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
+import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+
+/** Rows never change. A tab deletes a row only together with writing one that includes it. */
+export interface Row {
+  id: string;
+  /** An `edit` is an update that is not verified yet. A `state` is a list of verified entries. */
+  kind: "edit" | "state";
+  bytes: Uint8Array;
+  /** An edit of another member that an own edit may depend on. */
+  isPainted?: boolean;
+  /** Creates the lane of an edit. */
+  laneNonce?: string | undefined;
+  /** The state rows together hold everything through the latest `end`. */
+  end?: Checkpoint | null;
+  last?: PlaceKey;
+  imported?: PlaceKey | null;
+}
+
+type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };
+
+let rowCount = 0;
+let cachedKey: { generation: number; key: CryptoKey } | undefined;
+
+/** Ids are unique across tabs and sort roughly by time. */
+export function rowId(): string {
+  const order = (Date.now() * 1024 + (rowCount++ % 1024)).toString(36);
+  return order + crypto.randomUUID().slice(-12);
+}
+
+export class RowStore {
+  constructor(
+    readonly table: Table,
+    readonly owner: string,
+    private readonly isEncrypted: boolean,
+    private readonly remuda?: Remuda,
+  ) {}
+
+  static of(remuda: Remuda): RowStore {
+    const { storage, database, user, context, streamId, dataKeys, keyStream } = remuda.setup.options;
+    if (storage === "memory") return RowStore.inMemory();
+    const owner = ownerKey(database, user, `${context}:${streamId}`);
+    return new RowStore(documentTable, owner, Boolean(dataKeys ?? keyStream), remuda);
+  }
+
+  static inMemory(): RowStore {
+    const rows = new Map<string, Change>();
+    const under = (prefix: RowKey): Change[] =>
+      [...rows.values()].filter(([key]) => prefix.every((part, index) => key[index] === part));
+    const table: Table = {
+      generation: 0,
+      keys: async (prefix) => under(prefix).map(([key]) => key),
+      values: async <T>(prefix: RowKey) => under(prefix).map(([, value]) => value as T),
+      async write(changes) {
+        for (const [key, value] of changes) value ? rows.set(`${key}`, [key, value]) : rows.delete(`${key}`);
+      },
+    };
+    return new RowStore(table, "memory", false);
+  }
+
+  async read(lane: string, kind: Row["kind"]): Promise<Row[]> {
+    // The key is fetched even without rows, so that the first edit need not wait for it.
+    const [rows, key] = await Promise.all([this.table.values<StoredRow>([this.owner, kind, lane]), this.#key()]);
+    const open = async ({ bytes, ...row }: StoredRow): Promise<Row> => ({
+      ...row,
+      bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
+    });
+    return Promise.all(rows.map(open)).catch((thrown: unknown) => {
+      throw RemudaError.client("client/document-store", "its key is gone; call signOut() to start afresh", thrown);
+    });
+  }
+
+  async write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {
+    const rowKey = ({ kind, id }: Row): RowKey => [this.owner, kind, lane, id];
+    const key = added.length > 0 && (await this.#key());
+    const put = async (row: Row): Promise<Change> => {
+      const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
+      return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
+    };
+    const puts = await Promise.all(added.map(put));
+    if (this.remuda?.status.halted?.code === "client/signed-out") throw RemudaError.client("client/signed-out");
+    await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
+  }
+
+  async lanesWithEdits(): Promise<string[]> {
+    return [...new Set((await this.table.keys([this.owner, "edit"])).map((key) => key[2] as string))];
+  }
+
+  /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */
+  async #key(): Promise<CryptoKey | null> {
+    if (!this.isEncrypted) return null;
+    const { generation } = this.table;
+    if (cachedKey?.generation !== generation) cachedKey = { generation, key: await transferKey() };
+    return cachedKey.key;
+  }
+}

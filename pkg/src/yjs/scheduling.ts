@@ -1,0 +1,64 @@
+/** Runs a task once, at the earliest time that was asked for. */
+export class Alarm {
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #dueMs = Infinity;
+
+  /** Nothing runs after `signal` is aborted. */
+  constructor(
+    private readonly signal: AbortSignal,
+    private readonly task: () => unknown,
+  ) {
+    signal.addEventListener("abort", () => this.cancel());
+  }
+
+  within(ms: number): void {
+    if (performance.now() + ms >= this.#dueMs || this.signal.aborted) return;
+    this.cancel();
+    this.#dueMs = performance.now() + ms;
+    this.#timer = setTimeout(() => {
+      this.cancel();
+      this.task();
+    }, ms);
+  }
+
+  /** Replaces the time, even by a later one. */
+  postpone(ms: number): void {
+    this.cancel();
+    this.within(ms);
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+    this.#dueMs = Infinity;
+  }
+}
+
+/** Makes calls of `task` not overlap. Calls during a run cause one more run. `task` must handle its own errors. */
+export function serialized(task: () => Promise<void>): () => void {
+  let isQueued = false;
+  let last = Promise.resolve();
+  return () => {
+    if (isQueued) return;
+    isQueued = true;
+    last = last.finally(() => {
+      isQueued = false;
+      return task();
+    });
+  };
+}
+
+/** Runs `task` for each item, eight at a time. */
+export async function inParallel<T>(items: T[], task: (item: T) => Promise<void>): Promise<void> {
+  const queue = items.values();
+  const work = async (): Promise<void> => {
+    for (const item of queue) await task(item);
+  };
+  await Promise.all(Array.from({ length: 8 }, work));
+}
+
+/** Failures that may pass, such as a key on its way, are reported from this attempt on: after about two seconds. */
+export const REPORTED_ATTEMPT = 4;
+
+export function backoffMs(attempts: number): number {
+  return Math.min(125 * 2 ** attempts, 8_000);
+}

@@ -1,0 +1,103 @@
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import type { Document } from "./document.js";
+import type { Edit } from "./edits.js";
+import { sendTo } from "./lanes.js";
+import { ABANDONED_MS, PART_BYTES, split } from "./message.js";
+import { NEVER, placeKey } from "./place.js";
+import { Alarm, backoffMs, REPORTED_ATTEMPT, serialized } from "./scheduling.js";
+import { merge } from "./updates.js";
+
+/** Only another grant or configuration can change these answers. */
+const REFUSALS = /^provider\/(verb-denied|lane-|message-too-large|stream-)/;
+const MIN_PART_BYTES = 500;
+
+/** Sends the stored edits of one document, one record at a time. Edits made meanwhile are merged into the next. */
+export class Sender {
+  /** Why edits are not being sent. Sending is retried. */
+  error: RemudaError | null = null;
+  readonly #alarm: Alarm;
+  /** The update being sent. A large one resumes at its next part after a reconnect. */
+  #current: { sent: NonNullable<Edit["sent"]>; parts: Uint8Array[]; progressMs: number } | null = null;
+  #partBytes = PART_BYTES;
+  #attempts = 0;
+  #isWaiting = false;
+
+  constructor(private readonly document: Document) {
+    this.#alarm = new Alarm(document.signal, () => {
+      this.#isWaiting = false;
+      this.wake();
+    });
+  }
+
+  get refusal(): RemudaError | null {
+    return REFUSALS.test(this.error?.code ?? "") ? this.error : null;
+  }
+
+  /** Forgets the last failure and tries now. */
+  retry(): void {
+    this.error = null;
+    this.#attempts = 0;
+    this.#isWaiting = false;
+    this.wake();
+  }
+
+  readonly wake = serialized(async () => {
+    const { hub, history, edits } = this.document;
+    if (!hub || !history.isCurrent || this.#isWaiting || edits.all.length === 0) return;
+    try {
+      if (!(await this.#sendPart(hub.remuda))) return;
+      this.retry();
+    } catch (thrown) {
+      this.#failed(RemudaError.from(thrown));
+    }
+    this.document.changed();
+  });
+
+  /** Returns false if nothing is due. */
+  async #sendPart(remuda: Remuda): Promise<boolean> {
+    const { lane, edits } = this.document;
+    const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
+    if (this.#current && (!isWanted || Date.now() - this.#current.progressMs > ABANDONED_MS / 2)) this.#abandon();
+    if (!this.#current) this.#begin();
+    const [current, payload] = [this.#current, this.#current?.parts[0]];
+    if (!current || !payload) return false;
+    const { brokerEpoch, sequence } = await sendTo(remuda, { lane, payload }, edits.laneNonce);
+    current.parts.shift();
+    current.progressMs = Date.now();
+    if (current.parts.length === 0) {
+      current.sent.place = placeKey(brokerEpoch, sequence);
+      this.#current = null;
+    }
+    return true;
+  }
+
+  #begin(): void {
+    const { edits, hub } = this.document;
+    const unsent = edits.all.filter(({ sent, source }) => !sent && (source === "own" || hub?.canAppend));
+    const nowMs = performance.now();
+    const due = unsent.filter(({ dueMs }) => dueMs <= nowMs);
+    for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
+    if (due.length === 0) return;
+    const sent = { place: NEVER, update: merge(due.map(({ row }) => row.bytes)) };
+    for (const edit of due) edit.sent = sent;
+    this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now() };
+  }
+
+  #abandon(): void {
+    this.#current = null;
+    this.document.edits.requeue((place) => place === NEVER);
+  }
+
+  #failed(error: RemudaError): void {
+    if (error.code === "provider/message-too-large" && this.#partBytes > MIN_PART_BYTES) {
+      this.#partBytes >>= 1;
+      this.#abandon();
+      return;
+    }
+    this.#attempts += 1;
+    if (REFUSALS.test(error.code) || this.#attempts >= REPORTED_ATTEMPT) this.error = error;
+    this.#isWaiting = true;
+    this.#alarm.postpone(backoffMs(this.#attempts));
+  }
+}

@@ -1,0 +1,59 @@
+/** Operations on Yjs updates. */
+import * as Y from "yjs";
+
+/** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
+export function applyAll(doc: Y.Doc, updates: Uint8Array[], origin?: unknown): Uint8Array[] {
+  const malformed: Uint8Array[] = [];
+  const apply = (): void => {
+    for (const update of updates) {
+      try {
+        Y.applyUpdate(doc, update);
+      } catch {
+        malformed.push(update);
+      }
+    }
+  };
+  if (updates.length > 0) Y.transact(doc, apply, origin, false);
+  return malformed;
+}
+
+export function isUpdate(bytes: Uint8Array): boolean {
+  try {
+    return Boolean(Y.decodeUpdate(bytes));
+  } catch {
+    return false;
+  }
+}
+
+/** Whether `update` would change nothing. `Y.snapshotContainsUpdate` would cost a pass over the whole document. */
+export function contains({ store }: Y.Doc, update: Uint8Array): boolean {
+  const { structs, ds } = Y.decodeUpdate(update);
+  if (structs.some(({ id, length }) => id.clock + length > Y.getState(store, id.client))) return false;
+  for (const [client, ranges] of ds.clients) {
+    for (const { clock, len } of ranges) {
+      if (clock + len > Y.getState(store, client)) return false;
+      for (let next = clock; next < clock + len; ) {
+        const item = Y.getItem(store, Y.createID(client, next));
+        if (!item.deleted) return false;
+        next = item.id.clock + item.length;
+      }
+    }
+  }
+  return true;
+}
+
+/** `Y.mergeUpdates` takes quadratic time, so long lists are merged by halves. */
+export function merge(updates: Uint8Array[]): Uint8Array {
+  const half = updates.length >> 1;
+  return Y.mergeUpdates(half < 16 ? updates : [merge(updates.slice(0, half)), merge(updates.slice(half))]);
+}
+
+/** What `doc` has beyond `other`. */
+export function difference(doc: Y.Doc, other: Y.Doc): Uint8Array {
+  return Y.encodeStateAsUpdate(doc, Y.encodeStateVector(other));
+}
+
+/** Whether the document holds updates that wait for earlier ones. */
+export function hasOrphans({ store }: Y.Doc): boolean {
+  return store.pendingStructs !== null || store.pendingDs !== null;
+}
