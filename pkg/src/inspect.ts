@@ -7,7 +7,7 @@ export type { AuditSource } from "./verify/audit-core.js";
 export type * from "./inspect/inspect-types.js";
 export { CommonError as RemudaError } from "./common/common-error.js";
 
-export const { outline, items, describe, portableEvidence } = inspectApi(async () => {
+export const { outline, items, describe, portableEvidence, exportFork } = inspectApi(async () => {
   await init({ module_or_path: await compile(new URL("../generated/inspect/remuda_inspect_bg.wasm", import.meta.url)) });
   return glue;
 });

@@ -24,6 +24,6 @@ test("the client's JavaScript is at most 35 KB, its worker included", async () =
   expect((await script("index")) + (await script("worker"))).toBeLessThan(35_000);
 });
 
-test("`remuda/verify` is at most 60 KB in all", async () => {
-  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(60_000);
+test("`remuda/verify` is at most 80 KB in all", async () => {
+  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(80_000);
 });

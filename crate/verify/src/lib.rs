@@ -41,6 +41,8 @@ pub mod group;
 pub mod group_config;
 #[cfg(feature = "envelope")]
 pub mod hpke;
+#[doc(hidden)]
+pub mod json;
 pub mod key_batch;
 #[cfg(feature = "open")]
 pub mod key_derivation;

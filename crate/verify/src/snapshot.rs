@@ -193,30 +193,7 @@ impl SnapshotExpectation<'_> {
         self.check_manifest(bundle, &mut checks)?;
         let hashes = keccak256(bundle.bytes) == manifest.snapshot_hash;
         checks.require(SnapshotCheck::SnapshotHash, hashes, VerifyError::SnapshotHash)?;
-        if !matches!(bundle.receipt, HeldObject::CheckpointReceipt(_) | HeldObject::AppendReceipt(_)) {
-            return Err(VerifyError::SnapshotCoverage.into());
-        }
-        let anchor = authenticate_bound(manifest, bundle.receipt, keys, sibling, &mut checks)?;
-        let digest = anchor.digest();
-        let resume = match &*anchor {
-            HeldObject::CheckpointReceipt(receipt) => {
-                let covered = manifest.covered_through == SnapshotCoverage::CheckpointReceiptDigest(digest);
-                checks.require(SnapshotCheck::Coverage, covered, VerifyError::SnapshotCoverage)?;
-                SnapshotResume::Fast(FastState {
-                    broker_epoch: Some(receipt.broker_epoch),
-                    next_sequence: Some(receipt.last_sequence.saturating_add(1)),
-                    tail: Some(digest),
-                    last_checkpoint: Some(digest),
-                    last_durable_sequence: Some(receipt.last_sequence),
-                })
-            }
-            HeldObject::AppendReceipt(receipt) => {
-                let last_sequence = check_standard_coverage(manifest, receipt, &mut checks)?;
-                SnapshotResume::Standard { last_sequence, global_tail: digest, lane_id: receipt.lane_id }
-            }
-            _ => return Err(VerifyError::SnapshotCoverage.into()),
-        };
-        Ok(VerifiedSnapshot { anchor, resume, checks: checks.0 })
+        check_anchor(manifest, bundle.receipt, keys, sibling, checks)
     }
 
     fn check_manifest(&self, bundle: &SnapshotBundle<'_>, checks: &mut Checks) -> Result<(), Refusal> {
@@ -238,6 +215,47 @@ impl SnapshotExpectation<'_> {
         }
         Ok(())
     }
+}
+
+/// Checks only that a manifest is bound to an authentic receipt. It checks neither the manifest's signer nor the snapshot.
+///
+/// # Errors
+/// Those of [`SnapshotExpectation::verify`] after [`VerifyError::SnapshotHash`].
+pub fn verify_anchor(manifest: &SnapshotManifest, receipt: &HeldObject, keys: &dyn KeySource) -> Result<(), Refusal> {
+    check_anchor(manifest, receipt, keys, None, Checks(Vec::new())).map(drop)
+}
+
+fn check_anchor(
+    manifest: &SnapshotManifest,
+    receipt: &HeldObject,
+    keys: &dyn KeySource,
+    sibling: Option<&AuthenticatedObject>,
+    mut checks: Checks,
+) -> Result<VerifiedSnapshot, Refusal> {
+    if !matches!(receipt, HeldObject::CheckpointReceipt(_) | HeldObject::AppendReceipt(_)) {
+        return Err(VerifyError::SnapshotCoverage.into());
+    }
+    let anchor = authenticate_bound(manifest, receipt, keys, sibling, &mut checks)?;
+    let digest = anchor.digest();
+    let resume = match &*anchor {
+        HeldObject::CheckpointReceipt(receipt) => {
+            let covered = manifest.covered_through == SnapshotCoverage::CheckpointReceiptDigest(digest);
+            checks.require(SnapshotCheck::Coverage, covered, VerifyError::SnapshotCoverage)?;
+            SnapshotResume::Fast(FastState {
+                broker_epoch: Some(receipt.broker_epoch),
+                next_sequence: Some(receipt.last_sequence.saturating_add(1)),
+                tail: Some(digest),
+                last_checkpoint: Some(digest),
+                last_durable_sequence: Some(receipt.last_sequence),
+            })
+        }
+        HeldObject::AppendReceipt(receipt) => {
+            let last_sequence = check_standard_coverage(manifest, receipt, &mut checks)?;
+            SnapshotResume::Standard { last_sequence, global_tail: digest, lane_id: receipt.lane_id }
+        }
+        _ => return Err(VerifyError::SnapshotCoverage.into()),
+    };
+    Ok(VerifiedSnapshot { anchor, resume, checks: checks.0 })
 }
 
 /// The bundled receipt: of the manifest's chain and stream, signed, and the one that the manifest names.

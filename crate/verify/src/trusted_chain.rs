@@ -22,12 +22,20 @@ pub struct TrustedChain {
     streams: SortedMap<u64, ChainView>,
     /// Immutable for a stream (§4.3), so parsed once.
     provider_key: Option<PublicKey>,
+    resolves_unread: bool,
 }
 
 impl TrustedChain {
     /// No read yet.
     pub const fn new(context: SigningContext, stream_id: Bytes32) -> Self {
-        Self { context, stream_id, blocks: SortedMap::new(), streams: SortedMap::new(), provider_key: None }
+        Self {
+            context,
+            stream_id,
+            blocks: SortedMap::new(),
+            streams: SortedMap::new(),
+            provider_key: None,
+            resolves_unread: false,
+        }
     }
 
     /// Adds one read; a refused read is not used.
@@ -53,6 +61,20 @@ impl TrustedChain {
         Ok(())
     }
 
+    /// Uses the stream's key at heights without a read (`RESOLUTIONS.md` §9). `key` applies until a read names one.
+    pub(crate) fn resolve_unread(&mut self, key: Option<PublicKey>) {
+        (self.resolves_unread, self.provider_key) = (true, key);
+    }
+
+    pub(crate) const fn provider_key(&self) -> Option<&PublicKey> {
+        self.provider_key.as_ref()
+    }
+
+    /// The reads that hold the stream, by height.
+    pub(crate) fn reads(&self) -> impl Iterator<Item = &BrokerState> {
+        self.streams.iter().map(|(_, read)| read.state())
+    }
+
     /// The read at exactly this view, when it holds the stream.
     pub fn at(&self, view: &FinalizedView) -> Option<&ChainView> {
         self.streams.get(&view.height).filter(|read| read.state().view == *view)
@@ -61,7 +83,8 @@ impl TrustedChain {
 
 impl KeySource for TrustedChain {
     fn key_at(&self, view: &FinalizedView) -> Option<&PublicKey> {
-        self.at(view).and(self.provider_key.as_ref())
+        let is_unread = || self.resolves_unread && self.blocks.get(&view.height).is_none();
+        self.provider_key.as_ref().filter(|_| self.at(view).is_some() || is_unread())
     }
 
     fn is_read_at(&self, view: &FinalizedView) -> bool {

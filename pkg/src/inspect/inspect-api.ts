@@ -1,6 +1,8 @@
 /** The functions of `remuda/inspect` over a way to load its WebAssembly. */
 import type { Abortable } from "../common/abort.js";
 import { type AuditSource, consume } from "../verify/audit-core.js";
+import type { DecodeOptions } from "../verify/file-decoding.js";
+import { exportFork, type ForkPlace } from "./export-fork.js";
 import type { InspectModule } from "./inspect-glue.js";
 import type { Description, ItemRow, Outline, OutlineOptions } from "./inspect-types.js";
 import { lazily } from "../common/lazy.js";
@@ -32,12 +34,20 @@ export interface InspectApi {
   describe(item: Uint8Array, options?: Abortable): Promise<Description | null>;
 
   /**
-   * An audit file of two items that contradict each other: the head of theirs, and the two signed objects on their own. Null where no two
+   * An audit file of two items that contradict each other: the chain reads that they need, and the two signed objects on their own. Null where no two
    * objects of the items do, under the chain reads of that head. `head` is the start of the file (`head.bytes` of its outline).
+   * `headOfB` is for an item `b` of another file.
    *
    * @throws `client/trap`, `client/unexpected`; the signal's reason.
    */
-  portableEvidence(of: { head: Uint8Array; a: Uint8Array; b: Uint8Array }, options?: Abortable): Promise<Uint8Array | null>;
+  portableEvidence(of: { head: Uint8Array; a: Uint8Array; b: Uint8Array; headOfB?: Uint8Array }, options?: Abortable): Promise<Uint8Array | null>;
+
+  /**
+   * Portable evidence of one of a report's `forks` or `blame.contradictions`. `files` are the audited files, in the same order.
+   *
+   * @throws `client/invalid-argument` when those items of these files do not contradict each other; the signal's reason.
+   */
+  exportFork(files: readonly (Blob | Uint8Array)[], fork: ForkPlace, options?: DecodeOptions): Promise<Uint8Array>;
 }
 
 /** Every `u64` comes as digits with an `n`. What is in a text of the file is none. */
@@ -47,7 +57,7 @@ function revive(key: string, value: unknown): unknown {
 
 export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
   const use = lazily(load);
-  return {
+  const api: InspectApi = {
     outline: (source, { signal, onProgress } = {}) =>
       use(
         async ({ FileOutline }) => {
@@ -84,6 +94,8 @@ export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
         const described = describeItem(item);
         return described === undefined ? null : (JSON.parse(described, revive) as Description);
       }, options),
-    portableEvidence: ({ head, a, b }, options) => use((module) => module.portableEvidence(head, a, b) ?? null, options),
+    portableEvidence: ({ head, a, b, headOfB = head }, options) => use((module) => module.portableEvidence(head, a, b, headOfB) ?? null, options),
+    exportFork: (files, fork, options = {}) => exportFork(api, files, fork, options),
   };
+  return api;
 }

@@ -18,5 +18,5 @@ export interface InspectModule {
   FileOutline: new () => WasmOutline;
   ItemPage: new (at: number, first: number, count: number) => WasmItemPage;
   describeItem(item: Uint8Array): string | undefined;
-  portableEvidence(head: Uint8Array, a: Uint8Array, b: Uint8Array): Uint8Array | undefined;
+  portableEvidence(head: Uint8Array, a: Uint8Array, b: Uint8Array, headOfB: Uint8Array): Uint8Array | undefined;
 }

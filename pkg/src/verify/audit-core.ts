@@ -7,7 +7,7 @@ const CHUNK_BYTES = 1 << 20;
 const MAX_BUSY_MS = 40;
 
 /** Gives the page its turn whenever it has waited for long enough. */
-function breather(): () => Promise<void> {
+export function breather(): () => Promise<void> {
   let freeSince = performance.now();
   return async () => {
     if (performance.now() - freeSince <= MAX_BUSY_MS) return;
@@ -50,12 +50,12 @@ export async function consume(sink: Sink, source: AuditSource, signal: AbortSign
   }
 }
 
-function sizeOf(source: AuditSource): bigint | null {
+export function sizeOf(source: AuditSource): bigint | null {
   if (source instanceof Uint8Array) return BigInt(source.length);
   return source instanceof Blob ? BigInt(source.size) : null;
 }
 
-async function* chunks(source: AuditSource, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void, void> {
+export async function* chunks(source: AuditSource, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void, void> {
   signal?.throwIfAborted();
   if (source instanceof Uint8Array) {
     yield* pieces(source);

@@ -1,17 +1,33 @@
-/** The shape of the generated WebAssembly verifier, `generated/verifier/remuda_verifier.js`. */
-export interface WasmAudit {
-  push(chunk: Uint8Array): void;
-  /** How far it is. */
-  readonly bytes: bigint;
-  readonly items: number;
-  readonly declaredItems: number | undefined;
-  /** Ends the audit and frees it. */
-  finish(): string;
-  free(): void;
+/** The generated WebAssembly verifier and the JSON that it returns. */
+import type * as glue from "../../generated/verifier/remuda_verifier.js";
+import { CommonError } from "../common/common-error.js";
+import type { CoveredRange } from "./assessment-types.js";
+import type { AuditEvidence, AuditReport } from "./audit-types.js";
+
+export type Verifier = Omit<typeof glue, "default" | "initSync">;
+
+/** `AuditDetails` of the verifier crate, with bytes in hex. */
+export interface FileDetails {
+  report: AuditReport;
+  readable?: AuditReport;
+  sha256: string;
+  context?: string;
+  stream?: string;
+  providerKey?: string;
+  reads: string[];
+  recent: string[];
+  covered: CoveredRange[];
+  signedFaults: number[];
+  forks: (AuditEvidence & { file: number })[];
+  forgot: boolean;
+  hasUnreadViews: boolean;
+  hasLaneReplay: boolean;
+  hasSnapshot: boolean;
 }
 
-export interface Verifier {
-  Audit: new () => WasmAudit;
-  checkEvidence(context: Uint8Array, streamId: Uint8Array, providerKey: Uint8Array, a: Uint8Array, b: Uint8Array): string | undefined;
-  verifySignature(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean;
+/** Parses a description, and throws the refusal that it holds. */
+export function described<T>(json: string, details: string): T {
+  const value = JSON.parse(json);
+  if (value.code) throw new CommonError({ code: value.code, remedy: "fix-request", meaning: value.detail, details });
+  return value;
 }

@@ -1,4 +1,6 @@
 /** What an audit answers (`RESOLUTIONS.md` §8). Counts are numbers: a file has less than 2^32 items. */
+import type { DecodeOptions } from "./file-decoding.js";
+import type { TrustRoot } from "./trust.js";
 
 /** `undecodable`: the file is no audit file, and its only finding says where. */
 export type AuditVerdict = "consistent" | "violations" | "undecodable";
@@ -47,14 +49,16 @@ export interface AuditReport {
 export interface AuditProgress {
   /** Bytes judged, or waiting for the rest of their item. */
   bytes: bigint;
-  /** How long the file is; `null` for a stream. */
+  /** How long the file is; `null` for a stream or an encoded file. */
   totalBytes: bigint | null;
   items: number;
   /** Items that the file says it has; `null` before its head is read. */
   declaredItems: number | null;
 }
 
-export interface AuditOptions {
+export interface AuditOptions extends DecodeOptions {
+  /** Without it the result is at best `unconfirmed`. */
+  trust?: TrustRoot | undefined;
   /** Ends the audit: what `audit` returned rejects with the signal's reason. */
   signal?: AbortSignal;
   /** Called after each chunk, at most 1 MiB. */

@@ -15,6 +15,7 @@ use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::{Bytes32, Canonical, DecodeError, Reader};
 
 use super::judge::Judge;
+use super::AuditOptions;
 use crate::sorted::SortedMap;
 
 /// One item, its long byte strings borrowed.
@@ -46,6 +47,8 @@ enum Stage {
 /// The bytes that wait, and the part that they begin.
 #[derive(Debug)]
 pub(super) struct Feed {
+    /// Passed to the judge once the head is read.
+    pub options: AuditOptions,
     stage: Stage,
     waiting: Vec<u8>,
     /// How many bytes must wait before the part is tried.
@@ -66,7 +69,7 @@ const FIRST_ATTEMPT_BYTES: usize = 512;
 
 impl Default for Feed {
     fn default() -> Self {
-        Self { stage: Stage::Start, waiting: Vec::new(), wanted: 0 }
+        Self { options: AuditOptions::default(), stage: Stage::Start, waiting: Vec::new(), wanted: 0 }
     }
 }
 
@@ -78,9 +81,13 @@ impl Feed {
         }
     }
 
+    pub const fn has_failed(&self) -> bool {
+        matches!(self.stage, Stage::Failed(_))
+    }
+
     /// Takes a chunk.
     pub fn push(&mut self, mut chunk: &[u8], judge: &mut Option<Judge>) {
-        while !chunk.is_empty() && !matches!(self.stage, Stage::Failed(_)) {
+        while !chunk.is_empty() && !self.has_failed() {
             if self.waiting.is_empty() {
                 let consumed = self.run(chunk, judge);
                 let rest = chunk.get(consumed..).unwrap_or_default();
@@ -164,7 +171,7 @@ impl Feed {
                 let (context, stream_id) = (Canonical::read(&mut reader), Canonical::read(&mut reader));
                 let left = reader.length(bound::MAX_AUDIT_CHAIN_READS);
                 if reader.result().is_ok() {
-                    *judge = Some(Judge::new(context, stream_id));
+                    *judge = Some(Judge::new(context, stream_id, core::mem::take(&mut self.options)));
                     self.stage = Stage::ChainReads { left, views: SortedMap::new(), duplicate: false };
                 }
             }

@@ -19,11 +19,8 @@ use super::subscription::Verifier;
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
 use crate::record_shape::{check_record, StreamShape};
-use crate::retention::{check_refusal, decode_anchor};
+use crate::retention::{check_refusal, decode_anchor, CURSOR_TOO_OLD};
 use crate::standard::StandardReplay;
-
-/// `CursorTooOld` (§17).
-const CURSOR_TOO_OLD: u16 = 3917;
 
 impl Judge {
     /// Judges a decoded server frame.
@@ -72,7 +69,7 @@ impl Judge {
             // Verified only under its checkpoint.
             Some(Verifier::Fast(fast)) => fast.handle_delivery(delivery, ()).map(|()| 0).map_err(Failure::Subscription),
             Some(Verifier::Replay(replay)) => {
-                replay_delivery(item, delivery, replay, provenance).map(|()| 1).map_err(Failure::Subscription)
+                replay_delivery(item, at, delivery, replay, provenance).map(|()| 1).map_err(Failure::Subscription)
             }
             Some(Verifier::Group { config, place }) => match groups.find(place) {
                 Followed::Chain(chain) => leased_delivery(item, delivery, config, chain, provenance).map(|_| 1),
@@ -105,7 +102,7 @@ impl Judge {
         let Some(subscription) = subscriptions.get_mut(at) else { return };
         let judged = match &mut subscription.verifier {
             None => return,
-            Some(Verifier::Fast(fast)) => close_batch(item, frame, fast, provenance),
+            Some(Verifier::Fast(fast)) => close_batch(item, at, frame, fast, provenance),
             Some(Verifier::Replay(_) | Verifier::Group { .. } | Verifier::DeadLetters { .. }) => {
                 Err(ProtocolViolation::UnexpectedCheckpoint.into())
             }
@@ -177,12 +174,26 @@ enum Failure {
 
 fn replay_delivery(
     item: usize,
+    subscription: usize,
     delivery: &RecordDelivery,
     replay: &mut StandardReplay,
     provenance: &mut Provenance,
 ) -> Result<(), Refusal> {
     let receipt = provenance.authenticate(item, replay.admit(delivery)?)?;
-    Ok(replay.link(delivery, &receipt)?)
+    let sequence = receipt.record_id.sequence();
+    if let Err(error) = replay.link(delivery, &receipt) {
+        // A deleted receipt breaks a link too. The signer is at fault only where no receipt can be missing.
+        let state = replay.state();
+        let is_unbroken = match error {
+            VerifyError::GlobalChain => state.last_sequence == sequence.checked_sub(1),
+            VerifyError::LaneChain => state.global_tail.is_some() || sequence == 0,
+            _ => false,
+        };
+        provenance.details.signed_faults.extend(is_unbroken.then_some(item));
+        return Err(error.into());
+    }
+    provenance.details.cover(subscription, None, [sequence; 2], (*receipt).into());
+    Ok(())
 }
 
 fn leased_delivery(
@@ -213,13 +224,22 @@ fn dead_letter(
 
 fn close_batch(
     item: usize,
+    subscription: usize,
     frame: &CheckpointFrame,
     fast: &mut FastSubscription<()>,
     provenance: &mut Provenance,
 ) -> Result<usize, Refusal> {
     fast.admit_checkpoint(frame)?;
     let receipt = provenance.authenticate(item, &frame.receipt)?;
-    Ok(fast.close_batch(receipt, &frame.lanes)?.records().len())
+    let is_adjacent = fast.state().next_sequence == Some(receipt.first_sequence);
+    let batch = fast.close_batch(receipt, &frame.lanes).inspect_err(|refusal| {
+        if is_adjacent && *refusal == VerifyError::CheckpointPredecessor.into() {
+            provenance.details.signed_faults.push(item);
+        }
+    })?;
+    let range = [receipt.first_sequence, receipt.last_sequence];
+    provenance.details.cover(subscription, Some(receipt.broker_epoch), range, frame.receipt.into());
+    Ok(batch.records().len())
 }
 
 fn cursor_too_old(

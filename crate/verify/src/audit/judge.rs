@@ -10,17 +10,19 @@ use remuda_wire::key::SigningPublicKey;
 use remuda_wire::request::OpenSubscriptionRequest;
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Canonical};
 
 use super::feed::Item;
 use super::groups::Groups;
 use super::provenance::Provenance;
 use super::report::{AuditReport, AuditVerdict, Finding};
 use super::subscription::{GroupPlace, Subscription, Verifier};
+use super::{AuditDetails, AuditOptions, Comparison};
 use crate::evidence::{evident, GENERATION_OBJECTS};
 use crate::fast::{FastState, FastSubscription, FastSubscriptionConfig};
 use crate::group::{GroupName, GroupSubscriptionConfig};
 use crate::record_shape::StreamShape;
+use crate::signature::PublicKey;
 use crate::snapshot::{SnapshotBundle, SnapshotExpectation};
 use crate::sorted::SortedMap;
 use crate::standard::{StandardReplay, StandardReplayConfig, StandardState};
@@ -58,9 +60,9 @@ pub(super) struct Judge {
 }
 
 impl Judge {
-    pub fn new(context: SigningContext, stream_id: Bytes32) -> Self {
+    pub fn new(context: SigningContext, stream_id: Bytes32, options: AuditOptions) -> Self {
         Self {
-            provenance: Provenance::new(context, stream_id),
+            provenance: Provenance::new(context, stream_id, options),
             shape: None,
             subscriptions: Vec::new(),
             open: Vec::new(),
@@ -74,6 +76,15 @@ impl Judge {
 
     pub const fn items(&self) -> usize {
         self.items
+    }
+
+    pub fn take_details(&mut self) -> (AuditDetails, Comparison) {
+        let Provenance { context, stream_id, chain, details, comparison, .. } = &mut self.provenance;
+        comparison.end_file(self.items);
+        details.stream = Some((context.clone(), *stream_id));
+        details.provider_key = chain.provider_key().map(PublicKey::bytes);
+        details.chain_reads = chain.reads().map(Canonical::to_bytes).collect();
+        (core::mem::take(details), core::mem::take(comparison))
     }
 
     pub fn report(self) -> AuditReport {
@@ -121,7 +132,7 @@ impl Judge {
                 }
             }
             Item::Held(object) => {
-                if let Err(error) = self.provenance.authenticate_held(item, object) {
+                if let Err(error) = self.provenance.hold(item, object) {
                     self.find(item, error);
                 }
             }
@@ -206,6 +217,7 @@ impl Judge {
             }
             LegalSubscription::StandardReplay { scope, after } => {
                 let context = context.clone();
+                self.provenance.details.has_lane_replay |= scope.lanes().is_some();
                 let config = StandardReplayConfig { context, stream_id, shape, subscription_id, scope };
                 let state = StandardState::after(after.map(|id| id.sequence));
                 Verifier::Replay(StandardReplay::new(config, state))
@@ -236,6 +248,7 @@ impl Judge {
         bytes: &[u8],
         application_key: SigningPublicKey,
     ) -> Result<(), Refusal> {
+        self.provenance.details.has_snapshot = true;
         let expectation = SnapshotExpectation {
             context: &self.provenance.context,
             stream_id: &self.provenance.stream_id,

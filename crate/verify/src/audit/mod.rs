@@ -9,6 +9,8 @@
 //! An item that fails ends its own subscription's judgement, never the audit's. What is kept is one item, the state of
 //! each subscription, and the comparable part of each provider object: the records themselves pass through.
 
+mod comparison;
+mod details;
 mod feed;
 mod frames;
 mod groups;
@@ -19,6 +21,8 @@ mod receipts;
 mod report;
 mod subscription;
 
+pub use comparison::{Comparison, Fork};
+pub use details::{AuditDetails, AuditOptions};
 pub use report::{AuditReport, AuditVerdict, Evidence, Finding, SubscriptionAssurance};
 
 use feed::Feed;
@@ -50,6 +54,18 @@ impl Auditor {
         Self::default()
     }
 
+    /// Before the first byte, with a confirmed key or earlier files.
+    pub fn with_options(options: AuditOptions) -> Self {
+        let mut auditor = Self::new();
+        auditor.feed.options = options;
+        auditor
+    }
+
+    /// Whether the rest of the file is ignored, because a part of it did not decode.
+    pub const fn has_failed(&self) -> bool {
+        self.feed.has_failed()
+    }
+
     /// Takes the next bytes of the file, however they are cut, and judges every item that is complete.
     ///
     /// Nothing is answered before [`Self::finish`]; after an undecodable item the rest is ignored.
@@ -68,11 +84,24 @@ impl Auditor {
     }
 
     /// The end of the file.
-    pub fn finish(mut self) -> AuditReport {
-        match self.feed.finish(&mut self.judge) {
-            Err(fault) => undecodable(fault.item, fault.error),
-            Ok(()) => self.judge.map_or_else(AuditReport::default, Judge::report),
-        }
+    pub fn finish(self) -> AuditReport {
+        self.finish_with_details().0
+    }
+
+    /// The end of the file. Also returns the details, and the comparison to pass to the next file's audit.
+    pub fn finish_with_details(mut self) -> (AuditReport, AuditDetails, Comparison) {
+        let fault = self.feed.finish(&mut self.judge).err();
+        let (mut details, comparison) = match &mut self.judge {
+            Some(judge) => judge.take_details(),
+            None => {
+                self.feed.options.comparison.end_file(0);
+                (AuditDetails::default(), self.feed.options.comparison)
+            }
+        };
+        let readable = self.judge.map(Judge::report);
+        let Some(fault) = fault else { return (readable.unwrap_or_default(), details, comparison) };
+        details.readable = readable;
+        (undecodable(fault.item, fault.error), details, comparison)
     }
 }
 

@@ -9,8 +9,10 @@ use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
 use super::report::Evidence;
-use crate::authentic::{Authority, KeySource, Verified};
+use super::{AuditDetails, AuditOptions, Comparison};
+use crate::authentic::{Authority, KeySource, OneKey, Verified};
 use crate::evidence::{evident, AuthenticatedObject, EvidencePool, Evident};
+use crate::signature::PublicKey;
 use crate::trusted_chain::TrustedChain;
 
 /// Chain, keys, pool and what the pool found.
@@ -22,12 +24,20 @@ pub(super) struct Provenance {
     pub pool: EvidencePool,
     pub evidence: Vec<Evidence>,
     pub signatures: usize,
+    pub details: AuditDetails,
+    pub comparison: Comparison,
 }
 
 impl Provenance {
-    pub fn new(context: SigningContext, stream_id: Bytes32) -> Self {
+    pub fn new(context: SigningContext, stream_id: Bytes32, options: AuditOptions) -> Self {
+        let mut chain = TrustedChain::new(context.clone(), stream_id);
+        if options.confirms_key {
+            chain.resolve_unread(options.provider_key.as_ref().and_then(PublicKey::from_signing_key));
+        }
         Self {
-            chain: TrustedChain::new(context.clone(), stream_id),
+            chain,
+            details: AuditDetails::default(),
+            comparison: options.comparison,
             context,
             stream_id,
             pool: EvidencePool::new(),
@@ -68,9 +78,34 @@ impl Provenance {
         Ok(object)
     }
 
+    /// Authenticates a held item. One without a chain read fails, but can still prove a fork under the stream's key.
+    pub fn hold(&mut self, item: usize, object: HeldObject) -> Result<(), VerifyError> {
+        let judged = self.authenticate_held(item, object);
+        let signed = judged.or_else(|_| {
+            let keys = OneKey(self.chain.provider_key().cloned());
+            Authority::<dyn KeySource> { context: &self.context, stream_id: &self.stream_id, keys: &keys }
+                .authenticate_held(object)
+        });
+        if let Ok(signed) = signed {
+            self.compare(item, evident(&signed), signed.digest());
+        }
+        judged.map(drop)
+    }
+
+    fn compare(&mut self, item: usize, object: &dyn Evident, digest: Bytes32) {
+        if let Some(key) = self.chain.provider_key() {
+            let signer = (self.context.clone(), self.stream_id, key.bytes());
+            self.details.forks.extend(self.comparison.insert(signer, item, object, digest));
+        }
+    }
+
     /// Puts an object that is already authentic into the pool.
     pub fn keep(&mut self, item: usize, object: &dyn Evident, digest: Bytes32) {
         let found = self.pool.insert_evident(item, object, digest);
+        self.details.has_unread_views |= self.chain.at(object.served_at()).is_none();
+        if self.comparison.spans_files() {
+            self.compare(item, object, digest);
+        }
         self.signatures += 1;
         self.evidence.extend(found.into_iter().map(|(code, earlier)| Evidence { code, items: [earlier, item] }));
     }

@@ -134,8 +134,7 @@ impl<R> OpenBatch<R> {
         receipt: &Verified<CheckpointReceipt>,
         proofs: &[LaneProof],
     ) -> Result<Bytes32, VerifyError> {
-        let root = candidate_root(proofs)?;
-        check_range_root(receipt, &root)?;
+        let root = verify_lane_proofs(receipt, proofs)?;
         for proof in proofs {
             check_lane(proof.payload.as_ref(), self.lanes.get(&proof.lane_id))?;
         }
@@ -191,6 +190,16 @@ impl OpenLane {
             lane_last_sequence: self.last_sequence,
         })
     }
+}
+
+/// Checks that lane proofs fold into the root that the checkpoint signs. Returns the root of the lane map.
+///
+/// # Errors
+/// [`VerifyError::PresenceEmptyLeaf`], [`VerifyError::ProofDisagreement`], or [`VerifyError::RangeRoot`], also for no proofs.
+pub fn verify_lane_proofs(receipt: &Verified<CheckpointReceipt>, proofs: &[LaneProof]) -> Result<Bytes32, VerifyError> {
+    let root = candidate_root(proofs)?;
+    check_range_root(receipt, &root)?;
+    Ok(root)
 }
 
 /// The one root that all proofs fold to. Never one taken from the frame: that would authenticate proofs by themselves.

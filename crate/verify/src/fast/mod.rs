@@ -12,7 +12,7 @@ mod state;
 mod subscription;
 mod transition;
 
-pub use batch::{Assurance, VerifiedBatch};
+pub use batch::{verify_lane_proofs, Assurance, VerifiedBatch};
 pub use state::FastState;
 pub use subscription::{FastSubscription, FastSubscriptionConfig, Verification};
 pub use transition::AdoptedTransition;

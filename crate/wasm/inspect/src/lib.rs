@@ -75,9 +75,9 @@ pub fn describe_item(item: &[u8]) -> Option<String> {
     describe::describe(item).map(|described| described.to_string())
 }
 
-/// A file that holds the head of another, and the two signed objects of two of its items that contradict each other;
-/// `undefined` where no two do.
+/// A file with the two signed objects of two items that contradict each other; `undefined` where no two do.
+/// Each item comes with the head of its file.
 #[wasm_bindgen(js_name = portableEvidence)]
-pub fn portable_evidence(head: &[u8], a: &[u8], b: &[u8]) -> Option<Vec<u8>> {
-    portable::portable_evidence(head, a, b)
+pub fn portable_evidence(head: &[u8], a: &[u8], b: &[u8], head_of_b: &[u8]) -> Option<Vec<u8>> {
+    portable::portable_evidence([head, head_of_b], a, b)
 }

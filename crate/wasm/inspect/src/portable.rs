@@ -1,33 +1,48 @@
 //! Evidence on its own: the head of a file, and the two signed objects that contradict each other.
 
-use remuda_verify::authentic::{Authority, KeySource};
+use remuda_verify::authentic::{Authority, KeySource, OneKey};
 use remuda_verify::evidence::contradiction;
+use remuda_verify::signature::PublicKey;
 use remuda_verify::trusted_chain::TrustedChain;
 use remuda_wire::audit::{AuditHead, AuditItem, HeldObject};
-use remuda_wire::{Canonical, Reader};
+use remuda_wire::{Canonical, List, Reader};
 
 use crate::objects::provider_objects;
 
 /// How many items such a file has.
 const ITEMS: u32 = 2;
 
-/// `head` may go on with the count of items, as in a file. Both objects are authenticated under the chain reads of the head.
-pub(crate) fn portable_evidence(head: &[u8], a: &[u8], b: &[u8]) -> Option<Vec<u8>> {
+/// The head of a file with only the chain reads that an audit uses.
+fn usable(head: &[u8]) -> Option<AuditHead> {
     let mut reader = Reader::new(head);
-    let head = AuditHead::read(&mut reader);
+    let mut head = AuditHead::read(&mut reader);
     reader.result().ok()?;
     let mut chain = TrustedChain::new(head.context.clone(), head.stream_id);
-    for read in head.chain.iter() {
-        // As in an audit: a read that contradicts what is known is not used.
-        let _ = chain.add(read.clone());
-    }
-    let authority = Authority::<dyn KeySource> { context: &head.context, stream_id: &head.stream_id, keys: &chain };
+    let mut reads = head.chain.into_vec();
+    reads.retain(|read| chain.add(read.clone()).is_ok() && read.stream.is_some());
+    head.chain = List::new(reads).ok()?;
+    Some(head)
+}
+
+/// A head may go on with the count of items, as in a file. The result has the chain reads that its two objects need.
+pub(crate) fn portable_evidence(heads: [&[u8]; 2], a: &[u8], b: &[u8]) -> Option<Vec<u8>> {
+    let (mut head, other) = (usable(heads[0])?, usable(heads[1])?);
+    let reads = [&head.chain[..], &other.chain[..]].concat();
+    let first = reads.first()?;
+    let keys = OneKey(PublicKey::from_signing_key(&first.stream.as_ref()?.provider_signing_key));
+    let authority = Authority::<dyn KeySource> { context: &head.context, stream_id: &head.stream_id, keys: &keys };
     let objects = |item| AuditItem::from_bytes(item).map(|item| provider_objects(&item)).unwrap_or_default();
     let authentic = |object: HeldObject| authority.authenticate_held(object).ok();
     let left: Vec<_> = objects(a).into_iter().filter_map(authentic).collect();
     let right: Vec<_> = objects(b).into_iter().filter_map(authentic).collect();
     let pairs = left.iter().flat_map(|left| right.iter().map(move |right| (left, right)));
     let (left, right) = pairs.into_iter().find(|(left, right)| contradiction(left, right).is_some())?;
+    let read_of = |object: &HeldObject| {
+        reads.iter().find(|read| read.view == *object.signed().served_at()).unwrap_or(first).clone()
+    };
+    let mut needed = vec![read_of(left), read_of(right)];
+    needed.dedup();
+    head.chain = List::new(needed).ok()?;
     let mut file = head.to_bytes();
     file.extend(ITEMS.to_be_bytes());
     for object in [left, right] {

@@ -8,10 +8,13 @@
 #![cfg_attr(all(target_arch = "wasm32", not(debug_assertions)), no_std)]
 extern crate alloc;
 
+pub mod audit;
+pub mod describe;
+pub mod object;
+
 use alloc::borrow::ToOwned;
 use alloc::string::String;
 
-use remuda_verify::audit::Auditor;
 use remuda_verify::authentic::{Authority, KeySource, OneKey};
 use remuda_verify::evidence;
 use remuda_verify::signature::{self, PublicKey};
@@ -31,48 +34,6 @@ mod host {
     #[panic_handler]
     fn trap(_: &core::panic::PanicInfo<'_>) -> ! {
         core::arch::wasm32::unreachable()
-    }
-}
-
-/// An audit in progress (`RESOLUTIONS.md` §8).
-#[wasm_bindgen]
-#[derive(Debug, Default)]
-pub struct Audit(Auditor);
-
-#[wasm_bindgen]
-impl Audit {
-    /// Before the first byte.
-    #[wasm_bindgen(constructor)]
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    /// Takes the next bytes of the file, however they are cut.
-    pub fn push(&mut self, chunk: &[u8]) {
-        self.0.push(chunk);
-    }
-
-    /// Bytes taken.
-    #[wasm_bindgen(getter)]
-    pub fn bytes(&self) -> u64 {
-        self.0.progress().bytes
-    }
-
-    /// Items judged.
-    #[wasm_bindgen(getter)]
-    pub fn items(&self) -> usize {
-        self.0.progress().items
-    }
-
-    /// Items that the file says it has; `undefined` before its head is read.
-    #[wasm_bindgen(getter, js_name = declaredItems)]
-    pub fn declared_items(&self) -> Option<usize> {
-        self.0.progress().declared_items
-    }
-
-    /// The end of the file: the report as JSON. The audit is over.
-    pub fn finish(self) -> String {
-        self.0.finish().to_json()
     }
 }
 

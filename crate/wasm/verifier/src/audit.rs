@@ -1,0 +1,113 @@
+//! Audits of one or several files.
+
+use alloc::string::String;
+use core::mem::take;
+
+use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison};
+use remuda_verify::json::Json;
+use remuda_wire::key::SigningPublicKey;
+use remuda_wire::{Bytes32, Canonical};
+use sha2::{Digest, Sha256};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// An audit in progress (`RESOLUTIONS.md` §8).
+#[wasm_bindgen]
+#[derive(Debug)]
+pub struct Audit {
+    auditor: Auditor,
+    hash: Sha256,
+    confirms_key: bool,
+    provider_key: Option<SigningPublicKey>,
+}
+
+#[wasm_bindgen]
+impl Audit {
+    /// Before the first byte of the first file. `provider_key` has 32 bytes, or is empty.
+    #[wasm_bindgen(constructor)]
+    pub fn new(spans_files: bool, confirms_key: bool, provider_key: &[u8]) -> Self {
+        let provider_key = Bytes32::from_bytes(provider_key).ok().map(SigningPublicKey);
+        let comparison = if spans_files { Comparison::across_files() } else { Comparison::default() };
+        let auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
+        Self { auditor, hash: Sha256::new(), confirms_key, provider_key }
+    }
+
+    /// Takes the next bytes of the file, however they are cut. Returns false once the file is undecodable.
+    pub fn push(&mut self, chunk: &[u8]) -> bool {
+        self.hash.update(chunk);
+        self.auditor.push(chunk);
+        !self.auditor.has_failed()
+    }
+
+    /// Bytes taken.
+    #[wasm_bindgen(getter)]
+    pub fn bytes(&self) -> u64 {
+        self.auditor.progress().bytes
+    }
+
+    /// Items judged.
+    #[wasm_bindgen(getter)]
+    pub fn items(&self) -> usize {
+        self.auditor.progress().items
+    }
+
+    /// Items that the file says it has; `undefined` before its head is read.
+    #[wasm_bindgen(getter, js_name = declaredItems)]
+    pub fn declared_items(&self) -> Option<usize> {
+        self.auditor.progress().declared_items
+    }
+
+    /// Ends a file and returns its report and details as JSON. The next file may follow.
+    #[wasm_bindgen(js_name = endFile)]
+    pub fn end_file(&mut self, lists_reads: bool) -> String {
+        let (report, details, comparison) = take(&mut self.auditor).finish_with_details();
+        let mut json = Json::default();
+        json.raw("{\"report\":");
+        json.raw(&report.to_json());
+        json.hex_field("sha256", &take(&mut self.hash).finalize());
+        json.flag("forgot", comparison.forgot());
+        json.next("reads");
+        json.list(details.chain_reads.iter().filter(|_| lists_reads), |json, read| json.hexadecimal(read));
+        write_details(&mut json, &details);
+        json.raw("}");
+        let Self { confirms_key, provider_key, .. } = *self;
+        self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
+        json.finish()
+    }
+}
+
+fn write_details(json: &mut Json, details: &AuditDetails) {
+    if let Some(readable) = &details.readable {
+        json.next("readable");
+        json.raw(&readable.to_json());
+    }
+    if let Some((context, stream_id)) = &details.stream {
+        json.hex_field("context", &context.to_bytes());
+        json.hex_field("stream", &stream_id.0);
+    }
+    if let Some(key) = &details.provider_key {
+        json.hex_field("providerKey", &key.0);
+    }
+    json.flag("hasUnreadViews", details.has_unread_views);
+    json.flag("hasLaneReplay", details.has_lane_replay);
+    json.flag("hasSnapshot", details.has_snapshot);
+    json.next("signedFaults");
+    json.list(&details.signed_faults, |json, item| json.number(*item));
+    json.next("recent");
+    json.list(details.recent.iter().flatten(), |json, receipt| json.hexadecimal(&receipt.to_bytes()));
+    json.next("covered");
+    json.list(details.covered.iter(), |json, ((_, epoch), range)| {
+        json.raw("{");
+        crate::describe::write_range(json, *epoch, *range);
+        json.raw("}");
+    });
+    json.next("forks");
+    json.list(&details.forks, |json, fork| {
+        json.raw("{\"code\":");
+        json.text(fork.code.code());
+        json.next("file");
+        json.number(fork.file);
+        json.next("items");
+        json.list(fork.items, Json::number);
+        json.raw("}");
+    });
+}

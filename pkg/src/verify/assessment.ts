@@ -1,0 +1,137 @@
+/** Turns the verifier's findings and a trust root into one of four results. */
+import type { AuditAssessment, AuditResult, CoveredRange, JointReport } from "./assessment-types.js";
+import type { FileDetails } from "./audit-glue.js";
+import type { AuditReport } from "./audit-types.js";
+import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
+
+export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: "0.1.0" };
+
+/** The headline of each result, worst first. */
+export const HEADLINES: Readonly<Record<AuditResult, string>> = {
+  violations: "Violations found",
+  "nothing-verified": "Nothing verified",
+  unconfirmed: "Consistent, but the signer is not confirmed",
+  verified: "Verified against your trust root",
+};
+
+/** CIP-39, Security Considerations. */
+export const SCOPED_LIMITS: readonly string[] = [
+  "records of your lanes that the provider committed under another lane (mis-partitioning); a full-stream recording detects this",
+  "whether a batch's lane counts add up and its sequences are contiguous; a full-stream recording checks this",
+];
+
+export async function assess(
+  details: FileDetails,
+  index: number,
+  file: AuditAssessment["file"],
+  root: Trust,
+): Promise<AuditReport & AuditAssessment> {
+  let { report, readable = null } = details;
+  if (file.problem && report.verdict !== "undecodable") {
+    const findings = [{ item: null, code: "decode/trailing-bytes", rule: "file encoding", detail: file.problem }];
+    readable = report;
+    report = {
+      verdict: "undecodable",
+      items: 0,
+      records: 0,
+      signatures: 0,
+      findings,
+      evidence: [],
+      assurance: [],
+      not_checked: [],
+    };
+  }
+  const { context, stream, providerKey } = details;
+  const name = context && stream ? { context, stream } : null;
+  let trust: TrustReport = { confirmed_by: [], mismatches: [], errors: [], notes: [] };
+  if (name) [trust] = await root.check(name, providerKey, root.describe(name, details.reads));
+  if (details.hasUnreadViews)
+    trust.notes.push(
+      "some objects name blocks that the file has no chain read for. They were checked with the stream's key",
+    );
+
+  const judged = report.verdict === "undecodable" ? readable : report;
+  const { findings = [], evidence = [] } = judged ?? {};
+  const known = new Set(evidence.map(({ code, items }) => `${code} ${items[1]}`));
+  const more = details.forks.filter(({ file, code, items }) => file === index && !known.has(`${code} ${items[1]}`));
+  const signed = new Set<number | null>(details.signedFaults);
+  const blame = {
+    contradictions: [...evidence, ...more.map(({ code, items }) => ({ code, items }))],
+    signed: findings.filter(({ item }) => signed.has(item)),
+    unattributed: findings.filter(({ item }) => !signed.has(item)),
+  };
+  if (trust.mismatches.length > 0 && report.verdict !== "undecodable") {
+    report = { ...report, verdict: "violations", findings: [...trust.mismatches, ...findings] };
+  }
+  const hasViolations = findings.length + blame.contradictions.length + trust.mismatches.length > 0;
+  return {
+    ...report,
+    result: hasViolations ? "violations" : resultWithoutViolations(report, trust),
+    subject: name && { chain_id: chainIdOf(name.context), ...name, provider_key: providerKey ?? null },
+    trust,
+    blame,
+    covered: mergeRanges(details.covered),
+    cannot_detect: judged ? limits(judged, details) : [],
+    readable,
+    file,
+    tool: TOOL,
+  };
+}
+
+function resultWithoutViolations({ signatures, records, assurance }: AuditReport, trust: TrustReport): AuditResult {
+  // One genuine signature must not vouch for a file of unproven records.
+  if (signatures === 0 || (records > 0 && assurance.every(({ verified }) => verified === 0))) return "nothing-verified";
+  return trust.confirmed_by.length > 0 ? "verified" : "unconfirmed";
+}
+
+function limits({ assurance }: AuditReport, { hasLaneReplay, hasSnapshot }: FileDetails): string[] {
+  return [
+    ...(assurance.some(({ mode }) => mode === "scoped") ? SCOPED_LIMITS : []),
+    hasLaneReplay && "breaks in the receipt chain of the whole stream, because only some lanes were replayed",
+    hasSnapshot && "whether a snapshot's signer is your application, because the file names that key itself",
+    "records that the provider never sequenced (censorship), or lost before their checkpoint",
+    "records outside the covered range, including any cut from the start or end of the recording",
+    "who wrote an unencrypted record, because records carry no author signature",
+  ].filter((text) => text !== false);
+}
+
+function mergeRanges(ranges: readonly CoveredRange[]): CoveredRange[] {
+  const order = ({ epoch, first }: CoveredRange): bigint => (BigInt(epoch ?? -1) << 64n) + BigInt(first);
+  const merged: CoveredRange[] = [];
+  for (const range of [...ranges].sort((a, b) => Number(order(a) - order(b)))) {
+    const last = merged.at(-1);
+    if (last?.epoch !== range.epoch || BigInt(range.first) > BigInt(last.last) + 1n) merged.push({ ...range });
+    else if (BigInt(range.last) > BigInt(last.last)) last.last = range.last;
+  }
+  return merged;
+}
+
+/** The verdict and result of several files together. */
+export function summarize({
+  files,
+  forks,
+}: Pick<JointReport, "files" | "forks">): Pick<JointReport, "verdict" | "result"> {
+  if (forks.length > 0) return { verdict: "violations", result: "violations" };
+  return {
+    verdict:
+      (["violations", "undecodable"] as const).find((worst) => files.some(({ verdict }) => verdict === worst)) ??
+      "consistent",
+    result:
+      (Object.keys(HEADLINES) as AuditResult[]).find((worst) => files.some(({ result }) => result === worst)) ??
+      "nothing-verified",
+  };
+}
+
+export function comparisonNotes(files: JointReport["files"], forgot: boolean): string[] {
+  const signers = new Set(files.flatMap(({ subject }) => (subject ? JSON.stringify(subject) : [])));
+  const ranges = files.flatMap(({ covered }) => covered);
+  const size = (all: CoveredRange[]): bigint =>
+    all.reduce((sum, { first, last }) => sum + BigInt(last) - BigInt(first) + 1n, 0n);
+  const areDisjoint = files.length > 1 && size(mergeRanges(ranges)) === size(ranges);
+  return [
+    signers.size > 1 &&
+      "These files name different chains, streams or keys. Only files that share all three were compared.",
+    areDisjoint && "No two files cover the same records, so a fork between them can go unnoticed.",
+    forgot && "Signed objects more than 262,144 objects apart may not have been compared.",
+  ].filter((text) => text !== false);
+}

@@ -1,0 +1,192 @@
+/** Unwraps gzip, hex and base64 while a file streams. Everything before a damaged spot is still delivered. */
+import { type AuditSource, chunks } from "./audit-core.js";
+import { BASE64_SEPARATORS, concat, EMPTY, HEX_SEPARATORS, invalid, unbase64, unhex } from "./bytes.js";
+import { appearsToBe, type FileFormat, formatOf, HEAD_BYTES, isGzip, textDecoder } from "./file-kind.js";
+
+type Chunks = AsyncGenerator<Uint8Array, void, void>;
+export type FileEncoding = "gzip" | "hex" | "base64" | "bom";
+
+export interface DecodeOptions {
+  signal?: AbortSignal;
+  /** Decompression stops after this many bytes. Default 1 GiB. */
+  maxDecompressedBytes?: number;
+}
+
+export interface FileDescription {
+  format: FileFormat;
+  /** The wrappers that were removed, outermost first. */
+  encodings: FileEncoding[];
+  /** Why the file is not an audit file, or why its wrapper could not be read to the end. */
+  problem: string | null;
+}
+
+const MAX_WRAPPERS = 3;
+/** Deflate expands at most 1,032 times, so one slice makes at most 17 MB. */
+const SLICE_BYTES = 1 << 14;
+/** Browsers discard the output of a write that fails, so the last bytes are written one by one. */
+const TAIL_BYTES = 64;
+const PREAMBLE = /^\s*(-----BEGIN [A-Z ]+-----|data:[^,]*;base64,)/;
+
+const ALPHABETS = {
+  hex: {
+    separators: HEX_SEPARATORS,
+    foreign: /[^\da-fx]|[^0]x|^x/i,
+    group: 2,
+    decode: (text: string) => unhex(text.replace(/0x/gi, "")),
+  },
+  base64: { separators: BASE64_SEPARATORS, foreign: /[^\w+/-]/, group: 4, decode: unbase64 },
+};
+
+/** A file being read. Its description is final once `read` has ended. */
+export class DecodedFile {
+  readonly description: FileDescription = { format: "unknown", encodings: [], problem: null };
+  readonly #source: Chunks;
+  readonly #maxBytes: number;
+
+  constructor(source: AuditSource, { signal, maxDecompressedBytes = 2 ** 30 }: DecodeOptions) {
+    if (!(maxDecompressedBytes > 0))
+      throw invalid(`maxDecompressedBytes must be positive, not ${maxDecompressedBytes}`);
+    this.#source = chunks(source, signal);
+    this.#maxBytes = maxDecompressedBytes;
+  }
+
+  /** Yields only the start of a file of an unknown format. */
+  async *read(source: Chunks = this.#source): Chunks {
+    const { description } = this;
+    try {
+      let head: Uint8Array = EMPTY;
+      while (head.length < HEAD_BYTES && formatOf(head) === "unknown") {
+        const next = await source.next();
+        if (next.done) break;
+        head = concat([head, next.value]);
+      }
+      description.format = formatOf(head);
+      if (description.format !== "unknown") return yield* prepend(head, source);
+      const encoding = description.encodings.length < MAX_WRAPPERS && encodingOf(head.subarray(0, HEAD_BYTES));
+      if (!encoding) {
+        const kind = [appearsToBe(head), ...[...description.encodings].reverse()].join(" inside ");
+        const fix = kind.includes("archive")
+          ? "Unpack it first."
+          : "Give a recording, plain or as gzip, hex or base64.";
+        description.problem ??= `This appears to be ${kind}. ${fix}`;
+        return yield head;
+      }
+      description.encodings.push(encoding);
+      if (encoding === "bom") yield* this.read(prepend(head.subarray(3), source));
+      else if (encoding === "gzip") yield* this.read(this.#gunzip(prepend(head, source)));
+      else yield* this.read(this.#decodeText(prepend(head, source), encoding, textDecoder(head)));
+    } finally {
+      await source.return();
+    }
+  }
+
+  async *#decodeText(source: Chunks, encoding: keyof typeof ALPHABETS, decoder: TextDecoder): Chunks {
+    const { separators, foreign, group, decode } = ALPHABETS[encoding];
+    let rest = "";
+    let isArmoured: boolean | undefined;
+    for await (const chunk of source) {
+      let text = decoder.decode(chunk, { stream: true });
+      if (isArmoured === undefined) {
+        isArmoured = /^\s*-----/.test(text);
+        text = text.replace(PREAMBLE, "");
+      }
+      text = rest + text.replace(separators, "");
+      const end = text.search(isArmoured ? /[^\w+/]/ : foreign);
+      const valid = end < 0 ? text : text.slice(0, end);
+      const whole = valid.length - (valid.length % group);
+      rest = valid.slice(whole);
+      yield decode(valid.slice(0, whole));
+      if (end < 0) continue;
+      if (text[end] !== "-")
+        this.description.problem ??= `The ${encoding} text has the stray character ${JSON.stringify(text[end])}.`;
+      break;
+    }
+    if (rest.length === 1) this.description.problem ??= `The ${encoding} text ends in the middle of a byte.`;
+    else yield decode(rest);
+  }
+
+  async *#gunzip(source: Chunks): Chunks {
+    const { readable, writable } = new DecompressionStream("gzip");
+    const [reader, writer] = [readable.getReader(), writable.getWriter()];
+    const output: Uint8Array[] = [];
+    let [total, hasFailed] = [0, false];
+    const fail = (): void => {
+      hasFailed = true;
+    };
+    // Output is taken at once, because a stream that fails drops its queue.
+    const collect = async (): Promise<void> => {
+      for (let next = await reader.read(); !next.done; next = await reader.read()) {
+        output.push(next.value.subarray(0, Math.max(0, this.#maxBytes - total)));
+        total += next.value.length;
+      }
+    };
+    const collected = collect().catch(fail);
+    try {
+      for await (const slice of slices(source)) {
+        await Promise.race([writer.write(slice).catch(fail), collected]);
+        yield* output.splice(0);
+        if (hasFailed || total > this.#maxBytes) break;
+      }
+    } finally {
+      writer.close().catch(fail);
+      await collected;
+    }
+    yield* output;
+    if (total > this.#maxBytes)
+      this.description.problem ??= `The gzip data expands beyond ${this.#maxBytes} bytes. Unpack it first.`;
+    else if (hasFailed) this.description.problem ??= "The gzip data is cut off or damaged.";
+  }
+}
+
+async function* prepend(head: Uint8Array, rest: Chunks): Chunks {
+  yield head;
+  yield* rest;
+}
+
+async function* slices(source: Chunks): AsyncGenerator<Uint8Array<ArrayBuffer>> {
+  let rest = EMPTY;
+  for await (const chunk of source) {
+    rest = concat([rest, chunk]);
+    while (rest.length > TAIL_BYTES) {
+      const size = Math.min(SLICE_BYTES, rest.length - TAIL_BYTES);
+      yield rest.subarray(0, size);
+      rest = rest.subarray(size);
+    }
+  }
+  for (const byte of rest) yield Uint8Array.of(byte);
+}
+
+/** Text counts as hex or base64 only if it decodes to a known format. */
+function encodingOf(head: Uint8Array): FileEncoding | undefined {
+  if (isGzip(head)) return "gzip";
+  if (head[0] === 0xef && head[1] === 0xbb && formatOf(head.subarray(3)) !== "unknown") return "bom";
+  const text = textDecoder(head).decode(head).replace(PREAMBLE, "");
+  return (["hex", "base64"] as const).find((encoding) => {
+    const { separators, foreign, decode } = ALPHABETS[encoding];
+    const start = text.replace(separators, "").slice(0, 32);
+    if (start.length < 32 || foreign.test(start)) return false;
+    return isGzip(decode(start)) || formatOf(decode(start)) !== "unknown";
+  });
+}
+
+/** The plain bytes of a file that may be gzip, hex or base64, for `remuda/inspect`. A plain `Blob` is not copied. */
+export async function decodeFile(
+  source: AuditSource,
+  options: DecodeOptions = {},
+): Promise<FileDescription & { blob: Blob }> {
+  const file = new DecodedFile(source, options);
+  const parts: Blob[] = [];
+  for await (const chunk of file.read()) {
+    if (source instanceof Blob && file.description.encodings.length === 0) return { ...file.description, blob: source };
+    parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
+  }
+  return { ...file.description, blob: new Blob(parts) };
+}
+
+/** Whether a file found in a folder should be audited. One named like a recording always is, so that damage is reported. */
+export async function isRecording(source: Blob, name: string, options: DecodeOptions = {}): Promise<boolean> {
+  if (/(^|[/\\])[^./\\][^/\\]*\.audit(\.(gz|hex|b64|base64))*$/i.test(name)) return true;
+  const file = new DecodedFile(source, options);
+  for await (const _ of file.read()) break;
+  return file.description.format !== "unknown";
+}
