@@ -1,41 +1,96 @@
-/** Judges an audit file, or a file of evidence of another family. */
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
-import { Readable } from "node:stream";
+// @ts-check
+/** Audits recordings, and evidence of feeds and broadcasts. */
+import { createHash } from "node:crypto";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { audit as judge } from "remuda/verify";
+import { auditTogether, summarize } from "remuda/verify";
 
+import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
+import { assessmentLines, printable, resultLine, signer } from "./audit-summary.mjs";
 import { auditText } from "./audit-text.mjs";
 import { evidenceText, judgeEvidence } from "./evidence.mjs";
 
-export const USAGE = "remuda audit FILE [--json]";
+/** @import { AuditProgress, JointReport } from "remuda/verify" */
+
+export const USAGE = `remuda audit FILE... [--strict] [--json] [--evidence DIR]
+  Audits recordings, and finds forks between them.
+  FILE                an audit file (plain, gzip, hex or base64), a folder, or - for standard input
+${TRUST_USAGE}
+  --strict            fail unless everything is verified against your trust root
+  --evidence DIR      save each fork as a small audit file
+  Exit codes: 0 consistent, 1 violations, 2 undecodable, 3 could not run, 4 not verified with --strict.`;
 
 const EXIT_CODES = { consistent: 0, violations: 1, undecodable: 2 };
 const PROGRESS_MS = 500;
+/** Two histories differ at every later record, and one fork is proof enough. */
+const MAX_FORKS = 10;
 
-/** The report, and the exit code that says its verdict. */
-export async function audit(args) {
-  const { values, positionals } = parseArgs({ args, allowPositionals: true, options: { json: { type: "boolean" } } });
-  if (positionals.length !== 1) throw new TypeError(USAGE);
-  const [file] = positionals;
-  const evidence = await judgeEvidence(file);
-  const report = evidence ?? (await judge(readable(file), { onProgress: progress((await stat(file)).size) }));
-  const text = evidence ? evidenceText : auditText;
-  return { text: values.json ? JSON.stringify(report) : text(report), code: EXIT_CODES[report.verdict] };
+/** @type {(args: string[]) => Promise<number>} */
+export async function run(args) {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: { ...TRUST_OPTIONS, json: { type: "boolean" }, strict: { type: "boolean" }, evidence: { type: "string" } },
+  });
+  if (positionals.length === 0) throw new TypeError(USAGE);
+  const trust = await trustRoot(values);
+  const { inputs, skipped } = await openAll(positionals);
+  const [blobs, names] = [inputs.map(({ blob }) => blob), inputs.map(({ name }) => name)];
+  const joint = await auditTogether(blobs, { trust, onProgress: progress() });
+  if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
+  for (const [index, report] of joint.files.entries()) {
+    if (!report.file.format.endsWith("-evidence")) continue;
+    if (Object.values(trust).some((pin) => pin !== undefined)) report.trust.errors.push(`${names[index]} is not about a CBQS stream, so the trust root cannot be applied`);
+    Object.assign(report, await judgeEvidence(blobs[index]));
+  }
+  Object.assign(joint, summarize(joint));
+  // The shape of the output follows the arguments, not the number of files that a folder happens to hold.
+  const isSingle = positionals.length === 1 && (positionals[0] === "-" || positionals[0] === names[0]);
+  const files = joint.files.map((report, index) => ({ name: names[index], ...report }));
+  console.log(values.json ? JSON.stringify(isSingle ? joint.files[0] : { ...joint, files, skipped }) : text(joint, isSingle ? [] : names, skipped));
+  if (values.evidence) await saveEvidence(values.evidence, blobs, joint);
+  const errors = new Set(joint.files.flatMap((report) => report.trust.errors));
+  for (const error of errors) console.error(`remuda: ${printable(error)}`);
+  return EXIT_CODES[joint.verdict] || (errors.size > 0 ? 3 : values.strict && joint.result !== "verified" ? 4 : 0);
 }
 
-const readable = (file) => Readable.toWeb(createReadStream(file, { highWaterMark: 1 << 20 }));
+/** @type {(joint: JointReport, names: string[], skipped: string[]) => string} */
+function text({ files, forks, notes, result }, names, skipped) {
+  const lines = files.flatMap((report, index) => {
+    const own = [...(report.file.format.endsWith("-evidence") ? evidenceText : auditText)(report).split("\n"), ...assessmentLines(report)];
+    return names.length > 0 ? [`file: ${names[index]}`, ...[...own, resultLine(report.result)].map((line) => `  ${line}`)] : own;
+  });
+  for (const { code, files: [a, b], items } of forks.slice(0, MAX_FORKS)) {
+    lines.push(`split view: item ${items[0]} of ${names[a]} and item ${items[1]} of ${names[b]}: ${code}: signed by ${signer(files[b])}`);
+  }
+  if (forks.length > MAX_FORKS) lines.push(`split view: ${forks.length - MAX_FORKS} more; --json lists all`);
+  const remarks = [...skipped.map((name) => `skipped: ${name} is not an audit file`), ...notes.map((note) => `note: ${note}`)];
+  return [...lines, ...remarks, `tool: remuda ${files[0]?.tool.version}`, resultLine(result)].map(printable).join("\n");
+}
 
-/** A line that is written over, where somebody watches a long audit. */
-function progress(totalBytes) {
-  if (!process.stderr.isTTY) return () => undefined;
+/** Files are named by content, so a later run never overwrites other evidence. @type {(folder: string, blobs: Blob[], joint: JointReport) => Promise<void>} */
+async function saveEvidence(folder, blobs, { files, forks }) {
+  const { exportFork } = await import("remuda/inspect");
+  const within = files.flatMap(({ blame }, index) => blame.contradictions.map((fork) => ({ ...fork, files: /** @type {const} */ ([index, index]) })));
+  const all = [...forks, ...within];
+  for (const fork of all.slice(0, MAX_FORKS)) {
+    const bytes = await exportFork(blobs, fork);
+    const path = join(folder, `${fork.code.replace("/", "-")}-${createHash("sha256").update(bytes).digest("hex").slice(0, 12)}.audit`);
+    await mkdir(folder, { recursive: true });
+    await writeFile(path, bytes);
+    console.error(`saved ${path}`);
+  }
+  if (all.length > MAX_FORKS) console.error(`saved the first ${MAX_FORKS} of ${all.length} forks`);
+}
+
+/** A line that is overwritten, for a terminal. @type {() => (progress: AuditProgress) => void} */
+function progress() {
   let next = performance.now() + PROGRESS_MS;
-  return ({ bytes, items, declaredItems }) => {
-    const isLast = Number(bytes) >= totalBytes;
-    if (!isLast && performance.now() < next) return;
+  return ({ items, declaredItems }) => {
+    if (!process.stderr.isTTY || performance.now() < next) return;
     next = performance.now() + PROGRESS_MS;
-    const percent = Math.floor((Number(bytes) / totalBytes) * 100);
-    process.stderr.write(isLast ? "\r\x1b[K" : `\r${percent} %, item ${items} of ${declaredItems ?? "?"}\x1b[K`);
+    process.stderr.write(`\ritem ${items} of ${declaredItems ?? "?"}\x1b[K`);
   };
 }

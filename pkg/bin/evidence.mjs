@@ -1,20 +1,19 @@
 /** Files of evidence of feeds and broadcasts, as `cargo xtask audit` judges them. */
-import { open } from "node:fs/promises";
+import { decodeFile } from "remuda/verify";
 
-const MAGIC_BYTES = 8;
 /** Two messages and a whole schedule, or two chunks. */
 const MAX_FILE_BYTES = 4 << 20;
 
-/** By the magic of its file, what judges a family: its module, its document, and what no reader of the file alone can check. */
+/** By the format of its file, what judges a family: its module, its document, and what no reader of the file alone can check. */
 const FAMILIES = {
-  WATCHEV1: {
+  "feed-evidence": {
     module: "remuda/watchtower",
     rule: "CIP-7: sequences",
     contradiction: "watchtower/equivocation",
     notChecked: "whether the key schedule in the file is the publisher's: compare it with one that you trust",
     isRead: ({ stream }) => stream !== null,
   },
-  BPSLTEV1: {
+  "broadcast-evidence": {
     module: "remuda/bps",
     rule: "SWIP-74: client rules",
     contradiction: "bps contradiction",
@@ -24,19 +23,12 @@ const FAMILIES = {
 };
 
 /** The report on a file of evidence; null for a file of another kind. */
-export async function judgeEvidence(path) {
-  const handle = await open(path);
-  try {
-    const magic = Buffer.alloc(MAGIC_BYTES);
-    await handle.read(magic, 0, MAGIC_BYTES, 0);
-    const name = magic.toString("latin1");
-    if (!Object.hasOwn(FAMILIES, name) || (await handle.stat()).size > MAX_FILE_BYTES) return null;
-    const family = FAMILIES[name];
-    const { checkEvidence } = await import(family.module);
-    return report(family, await checkEvidence(new Uint8Array(await handle.readFile())));
-  } finally {
-    await handle.close();
-  }
+export async function judgeEvidence(file) {
+  const { blob, format, problem } = await decodeFile(file, { maxDecompressedBytes: MAX_FILE_BYTES });
+  const family = FAMILIES[format];
+  if (!family || problem || blob.size > MAX_FILE_BYTES) return null;
+  const { checkEvidence } = await import(family.module);
+  return report(family, await checkEvidence(new Uint8Array(await blob.arrayBuffer())));
 }
 
 function report({ rule, contradiction, notChecked, isRead }, judgement) {
@@ -44,6 +36,7 @@ function report({ rule, contradiction, notChecked, isRead }, judgement) {
   const verdict = !isRead(judgement) ? "undecodable" : contradicts || code !== null ? "violations" : "consistent";
   return {
     verdict,
+    result: { consistent: "unconfirmed", violations: "violations", undecodable: "nothing-verified" }[verdict],
     items: 2,
     records: 0,
     signatures: contradicts || code === null ? 2 : 0,

@@ -1,22 +1,37 @@
 /** Shows what an audit file holds. It judges nothing: `remuda audit` does. */
-import { openAsBlob } from "node:fs";
 import { parseArgs } from "node:util";
 
 import { describe, items, outline } from "remuda/inspect";
+import { decodeFile } from "remuda/verify";
 
-export const USAGE = "remuda inspect FILE [--item N] [--json]";
+import { openFile } from "./audit-input.mjs";
+
+export const USAGE = `remuda inspect FILE [--item N [--hex]] [--json]
+  Shows what an audit file holds, without verifying it.
+  FILE                plain, gzip, hex or base64, or - for standard input
+  --item N            show one item in full; --hex prints its bytes, for \`remuda verify\``;
 
 /** The outline of a file, or one item of it in full. */
-export async function inspect(args) {
-  const { values, positionals } = parseArgs({ args, allowPositionals: true, options: { item: { type: "string" }, json: { type: "boolean" } } });
-  if (positionals.length !== 1) throw new TypeError(USAGE);
-  const file = await openAsBlob(positionals[0]);
-  const seen = await outline(file);
-  if (values.item === undefined) return values.json ? asJson(seen) : outlineText(seen);
-  const [row] = await items(file, seen, Number(values.item), 1);
-  if (!row) throw new RangeError(`there is no item ${values.item}: the file has ${seen.items}`);
-  const described = await describe(new Uint8Array(await file.slice(row.offset, row.offset + row.length).arrayBuffer()));
-  return values.json ? asJson({ ...row, ...described }) : (described?.text ?? `item ${row.item}: its bytes are none`);
+export async function run(args) {
+  const options = { item: { type: "string" }, hex: { type: "boolean" }, json: { type: "boolean" } };
+  const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
+  if (positionals.length !== 1 || (values.hex && values.item === undefined)) throw new TypeError(USAGE);
+  const { blob, format, problem } = await decodeFile((await openFile(positionals[0])).blob);
+  if (problem) console.error(`remuda: ${problem}`);
+  else if (format !== "audit") console.error(`remuda: This is ${format.replace("-", " ")}. Use \`remuda audit\`.`);
+  const seen = await outline(blob);
+  if (values.item !== undefined) console.log(await itemText(blob, seen, values));
+  else console.log(values.json ? asJson(seen) : outlineText(seen));
+  return seen.head ? 0 : 2;
+}
+
+async function itemText(file, seen, { item, hex, json }) {
+  const [row] = /^\d+$/.test(item) && item < seen.items ? await items(file, seen, Number(item), 1) : [];
+  if (!row) throw new RangeError(`there is no item ${item}: the file has ${seen.items}`);
+  const bytes = Buffer.from(await file.slice(row.offset, row.offset + row.length).arrayBuffer());
+  if (hex) return bytes.toString("hex");
+  const described = await describe(bytes);
+  return json ? asJson({ ...row, ...described }) : (described?.text ?? `item ${row.item} does not decode`);
 }
 
 const asJson = (value) => JSON.stringify(value, (_, member) => (typeof member === "bigint" ? String(member) : member));

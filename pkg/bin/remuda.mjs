@@ -1,39 +1,23 @@
 #!/usr/bin/env node
-// remuda audit | inspect | tail. The exit code of an audit is its verdict: 0 consistent, 1 violations, 2 undecodable; 3 is what failed otherwise.
+// Each command is NAME.mjs, which exports `USAGE` and `run(args)`. `run` resolves to the exit code.
+import { readFileSync } from "node:fs";
+
+const COMMANDS = ["audit", "verify", "inspect", "tail", "watch"];
 const FAILED = 3;
 
-const commands = {
-  async audit(args) {
-    const { audit } = await import("./audit.mjs");
-    const { text, code } = await audit(args);
-    console.log(text);
-    return code;
-  },
-  async inspect(args) {
-    const { inspect } = await import("./inspect.mjs");
-    console.log(await inspect(args));
-    return 0;
-  },
-  async tail(args) {
-    const { tail } = await import("./tail.mjs");
-    const end = new AbortController();
-    process.once("SIGINT", () => end.abort());
-    await tail(args, (line) => console.log(line), end.signal).catch((error) => {
-      if (!end.signal.aborted) throw error;
-    });
-    return 0;
-  },
-};
-
 async function usage() {
-  const [audit, inspect, tail] = await Promise.all([import("./audit.mjs"), import("./inspect.mjs"), import("./tail.mjs")]);
-  return `usage: ${[audit, inspect, tail].map(({ USAGE }) => USAGE).join("\n       ")}`;
+  const commands = await Promise.all(COMMANDS.map((name) => import(`./${name}.mjs`)));
+  return commands.map(({ USAGE }) => USAGE.split("\n")[0]).join("\n       ");
 }
 
 const [name, ...args] = process.argv.slice(2);
+const has = (flag) => name === flag || args.includes(flag);
 try {
-  if (!Object.hasOwn(commands, name ?? "")) throw new TypeError(await usage());
-  process.exitCode = await commands[name](args);
+  const command = COMMANDS.includes(name) ? await import(`./${name}.mjs`) : null;
+  if (has("--version")) console.log(JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")).version);
+  else if (has("--help") || has("-h")) console.log(`usage: ${command?.USAGE ?? (await usage())}`);
+  else if (command) process.exitCode = await command.run(args);
+  else throw new TypeError(`usage: ${await usage()}`);
 } catch (error) {
   console.error(`remuda: ${error.message}`);
   process.exitCode = FAILED;

@@ -1,73 +1,64 @@
 /** Follows a stream and prints what comes, verified unless it is told otherwise. */
-import { readFile } from "node:fs/promises";
+import { once } from "node:events";
 import { parseArgs } from "node:util";
 
-import { connectInMemory } from "../dist/node.js";
+import { openStream } from "../dist/monitor/access.js";
+import { connectInMemory as connect } from "../dist/node.js";
+import { withVerifier } from "../dist/verify/load-node.js";
+import { positive } from "./audit-input.mjs";
+import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
-export const USAGE = `remuda tail NODE [--stream ID --context HEX --grant FILE --key FILE [--endpoint URL]] [--lanes ID,…] [--unverified] [--count N] [--json]
-  NODE          the chain node, https://…; without the four options a development provider, which gives them
-  --grant FILE  StreamGrantV1, canonical bytes
-  --key FILE    the holder key that the grant names: Ed25519, PKCS #8, PEM
-  --endpoint    a provider on this machine, dialled without TLS in the place of those that the chain names
-  --lanes       default: every lane of the stream, verified as a whole
-  --unverified  print records of a fast stream as they come, before any proof
-  --count N     end after so many`;
+export const USAGE = `remuda tail URL [--unverified] [--count N] [--json]
+  Prints verified records: new ones of a fast stream, and all retained ones of a standard stream.
+${ACCESS_USAGE}
+  --unverified        print records of a fast stream as they come, before any proof
+  --count N           stop after N items`;
+
+/** Printed items are deleted from memory in steps of this many. */
+const PRUNE_EVERY = 256n;
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
-/** Prints until the stream ends, a count is reached, or `signal` is aborted. */
-export async function tail(args, print, signal) {
-  const { values, positionals } = parseArgs({
-    args,
-    allowPositionals: true,
-    options: {
-      ...{ stream: { type: "string" }, context: { type: "string" }, grant: { type: "string" }, key: { type: "string" }, endpoint: { type: "string" } },
-      ...{ lanes: { type: "string" }, count: { type: "string" }, unverified: { type: "boolean" }, json: { type: "boolean" } },
-    },
-  });
-  const [node] = positionals;
+/** Prints until the stream ends, a count is reached, or the process is interrupted. */
+export async function run(args) {
+  const options = { ...ACCESS_OPTIONS, count: { type: "string" }, unverified: { type: "boolean" }, json: { type: "boolean" } };
+  const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
   if (positionals.length !== 1) throw new TypeError(USAGE);
-  const remuda = await connectInMemory({ node, ...(values.grant === undefined ? await demo(node) : await granted(values)) });
+  let left = positive("count", values.count) ?? Infinity;
+  const access = await streamAccess(values);
+  const { signal } = access;
+  const { remuda, spec } = await withVerifier((verifier) => openStream(connect, verifier, positionals[0], access));
   try {
-    let left = values.count === undefined ? Infinity : Number(values.count);
-    for await (const item of items(remuda, values, signal)) {
-      print(values.json ? asJson(item) : asText(item));
-      if (--left <= 0) return;
+    // A standard record arrives with its receipt, so there is nothing to print earlier.
+    const isEarly = values.unverified && spec.verification !== "receipts";
+    for await (const item of isEarly ? remuda.tail({ lanes: spec.lanes, signal }) : verified(remuda, spec, signal)) {
+      if (!process.stdout.write(`${values.json ? asJson(item) : asText(item)}\n`)) await once(process.stdout, "drain", { signal });
+      if (--left <= 0) break;
     }
+  } catch (error) {
+    if (!signal.aborted && error.code !== "EPIPE") throw error;
   } finally {
     await remuda.close();
   }
+  return 0;
 }
 
-function items(remuda, { lanes, unverified }, signal) {
-  const some = lanes?.split(",");
-  if (unverified) return remuda.tail({ lanes: some ?? "all", signal });
-  return remuda.subscribe({ lanes: some ?? "all", verification: some ? "scoped-proofs" : "full-stream", signal });
-}
-
-/** What was given by files. */
-async function granted({ stream, context, grant, key, endpoint }) {
-  if (stream === undefined || context === undefined || key === undefined) throw new TypeError(USAGE);
-  const der = Buffer.from((await readFile(key, "utf8")).replace(/-----[^-]+-----|\s/g, ""), "base64");
-  const signer = await crypto.subtle.importKey("pkcs8", der, "Ed25519", false, ["sign"]);
-  return { streamId: stream, context, grant: new Uint8Array(await readFile(grant)), signer, ...(endpoint && { endpoint, allowLoopback: true }) };
-}
-
-/** A development provider grants whatever it is asked for. */
-async function demo(node) {
-  const { privateKey, publicKey } = await crypto.subtle.generateKey("Ed25519", false, ["sign", "verify"]);
-  const holderKey = hex(await crypto.subtle.exportKey("raw", publicKey));
-  const headers = { "content-type": "application/json" };
-  const info = await json(new URL("/demo/info", node));
-  const { grant } = await json(new URL("/demo/grant", node), { method: "POST", headers, body: JSON.stringify({ holderKey }) });
-  const endpoint = typeof WebSocket === "undefined" ? [info.endpoint] : [info.webSocket, info.endpoint];
-  return { streamId: info.streamId, context: info.context, grant: Buffer.from(grant, "hex"), signer: privateKey, endpoint, allowLoopback: true };
-}
-
-async function json(address, options) {
-  const response = await fetch(address, options);
-  if (!response.ok) throw new Error(`${address}: HTTP ${response.status}`);
-  return response.json();
+/** Expired records appear as a gap item. */
+async function* verified(remuda, spec, signal) {
+  for (let after = 0n; ; ) {
+    const subscription = remuda.subscribe({ ...spec, after, signal });
+    try {
+      for await (const item of subscription) {
+        yield item;
+        after = item.item;
+        if (after % PRUNE_EVERY === 0n) await subscription.prune({ through: after });
+      }
+      return;
+    } catch (error) {
+      if (error.code !== "provider/cursor-too-old") throw error;
+      await subscription.acceptGap({ signal });
+    }
+  }
 }
 
 function asJson(item) {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { AuditProgress, AuditReport } from "../src/verify-node.js";
-import { audit, checkEvidence, RemudaError, verifySignature } from "../src/verify-node.js";
+import { audit, checkEvidence, HEADLINES, RemudaError, verifySignature } from "../src/verify-node.js";
 
 interface Vector {
   name: string;
@@ -154,7 +154,9 @@ describe("the command", () => {
     const codes = { consistent: 0, violations: 1, undecodable: 2 };
     for (const [name, text] of Object.entries(texts)) {
       const report = await audit(named(name.replace("audit/", "")));
-      expect(await run("audit", fileFor(name)), name).toEqual({ code: codes[report.verdict], out: `${text}\n`, err: "" });
+      const printed = await run("audit", fileFor(name));
+      expect({ ...printed, out: printed.out.slice(0, text.length + 1) }, name).toEqual({ code: codes[report.verdict], out: `${text}\n`, err: "" });
+      expect(printed.out.trim().split("\n").at(-1), name).toBe(`result: ${HEADLINES[report.result]}`);
       const { code, out } = await run("audit", fileFor(name), "--json");
       expect([code, JSON.parse(out)], name).toEqual([codes[report.verdict], report]);
     }

@@ -1,0 +1,86 @@
+// @ts-check
+/** The files and trust flags of the auditing commands. */
+import { createReadStream, createWriteStream, mkdtempSync, openAsBlob, rmSync } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
+
+import { isRecording } from "remuda/verify";
+
+import { MAX_OBJECT_BYTES } from "../dist/verify/bytes.js";
+
+/** @typedef {{ name: string, blob: Blob }} Input */
+
+export const TRUST_OPTIONS = /** @type {const} */ ({
+  chain: { type: "string" },
+  context: { type: "string" },
+  stream: { type: "string" },
+  "provider-key": { type: "string" },
+  node: { type: "string", multiple: true },
+});
+
+export const TRUST_USAGE = `  --provider-key KEY  the key that must have signed: PEM, DER or hex, or a file with it
+  --node URL          a chain node that must confirm the key; may be repeated
+  --stream ID         the stream that you expect
+  --chain NUMBER      the chain that you expect; --context HEX also pins its instance`;
+
+/**
+ * @param {{ chain?: string, context?: string, stream?: string, "provider-key"?: string, node?: string[] }} flags
+ * @returns {Promise<import("remuda/verify").TrustRoot>}
+ */
+export async function trustRoot({ chain, context, stream, "provider-key": key, node }) {
+  return { chainId: chain, context, streamId: stream, providerKey: key && (await fileOrValue(key)), node };
+}
+
+/** The content of a small file or of standard input, or else the argument itself. @type {(argument: string) => Promise<Uint8Array | string>} */
+export async function fileOrValue(argument) {
+  const mayBeValue = argument.length >= 40 && !argument.includes(".");
+  if (mayBeValue && !(await stat(argument).catch(() => null))) return argument;
+  // One byte over the limit is enough for the decoder to refuse it.
+  return buffer(createReadStream(argument, { end: MAX_OBJECT_BYTES, ...(argument === "-" && { fd: 0 }) }));
+}
+
+/** @type {(name: string, text: string | undefined) => number | undefined} */
+export function positive(name, text) {
+  if (text !== undefined && !(Number(text) > 0))
+    throw new TypeError(`--${name} must be a positive number, not "${text}"`);
+  return text === undefined ? undefined : Number(text);
+}
+
+/** A pipe is copied to a temporary file, because evidence is taken out in a second pass. @type {(path: string) => Promise<Input>} */
+export async function openFile(path) {
+  const entry = path === "-" ? null : await stat(path);
+  if (entry?.isFile()) return { name: path, blob: await openAsBlob(path) };
+  if (entry && !entry.isFIFO() && !entry.isSocket())
+    throw new TypeError(`${path} is a ${entry.isDirectory() ? "folder" : "device"}, not a file`);
+  const folder = mkdtempSync(join(tmpdir(), "remuda-"));
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+  process.once("SIGINT", () => process.exit(130));
+  const copy = join(folder, "input");
+  await pipeline(entry ? createReadStream(path) : process.stdin, createWriteStream(copy));
+  return { name: entry ? path : "standard input", blob: await openAsBlob(copy) };
+}
+
+/** Opens files and folders. A folder's other files are skipped, unless they are named like recordings. @type {(paths: string[]) => Promise<{ inputs: Input[], skipped: string[] }>} */
+export async function openAll(paths) {
+  const [inputs, skipped] = [/** @type {Input[]} */ ([]), /** @type {string[]} */ ([])];
+  for (const path of new Set(paths)) {
+    if (path === "-" || !(await stat(path)).isDirectory()) {
+      inputs.push(await openFile(path));
+      continue;
+    }
+    const before = inputs.length;
+    for (const entry of (await readdir(path, { recursive: true })).sort()) {
+      const name = join(path, entry);
+      // A killed `remuda watch` can leave a partial file. Its records are recorded again.
+      if (/^\.\d+\.partial$/.test(entry) || !(await stat(name)).isFile()) continue;
+      const input = await openFile(name);
+      if (await isRecording(input.blob, entry)) inputs.push(input);
+      else skipped.push(name);
+    }
+    if (inputs.length === before) throw new TypeError(`the folder ${path} has no audit files`);
+  }
+  return { inputs, skipped };
+}

@@ -1,0 +1,182 @@
+/** Opens a stream for reading, by the user's own grant or through an access endpoint. Nothing is stored. */
+import type { Remuda } from "../cbqs/remuda.js";
+import type { ConnectOptions, Signer, SubscriptionSpec } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { generateHolderKey } from "../keys/holder-key.js";
+import { described, type Verifier } from "../verify/audit-glue.js";
+import { type Encoded, hex, invalid, PKCS8, SPKI, toBytes, toFixedHex, unhex } from "../verify/bytes.js";
+import { type ChainNode, describeRead, nodeName, readNode, type StreamName } from "../verify/chain-node.js";
+import { appearsToBe } from "../verify/file-kind.js";
+import { Trust, type TrustReport, type TrustRoot } from "../verify/trust.js";
+
+export interface StreamAccess {
+  /** For an access endpoint. */
+  token?: string | (() => Promise<string>) | undefined;
+  /** Your own `StreamGrantV1`. The URL is then a chain node's. A function is called again to renew the grant. */
+  grant?: Encoded | (() => Promise<Encoded>) | undefined;
+  /** The holder's private key as PEM, DER or hex, or a signer as `connect` takes it. */
+  key?: Encoded | Signer | undefined;
+  /** With `grant`: a provider on this machine, dialled without TLS. */
+  endpoint?: string | undefined;
+  /** The connection is refused if the provider does not match it. */
+  trust?: TrustRoot | undefined;
+  /** Default: every lane that the grant covers. `"listed"` checks the lane proofs of a fast stream's created lanes, if it has 1 to 512. */
+  lanes?: readonly string[] | "listed" | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface OpenStream extends StreamName {
+  remuda: Remuda;
+  spec: SubscriptionSpec;
+  providerKey: string;
+  /** The chain read that named the key. */
+  read: Uint8Array;
+  trust: TrustReport;
+}
+
+export type Connect = (options: ConnectOptions) => Promise<Remuda>;
+
+const MAX_PROOF_LANES = 512;
+
+export async function openStream(
+  connect: Connect,
+  verifier: Verifier,
+  url: string | URL,
+  access: StreamAccess,
+): Promise<OpenStream> {
+  const root = new Trust(verifier, access.trust, access.signal);
+  if (!/^https?:\/\//i.test(String(url)) || !URL.canParse(url))
+    throw invalid(`the address must be an http:// or https:// URL, not ${url}`);
+  if ((access.grant === undefined) !== (access.key === undefined))
+    throw invalid("a grant and its holder's key must be given together");
+  if (access.endpoint && access.grant === undefined) throw invalid("an endpoint needs your own grant and key");
+  const remuda = await connectByGrant(
+    connect,
+    verifier,
+    url,
+    access.grant === undefined ? await demoAccess(url, access) : access,
+  );
+  try {
+    const { grant, nodes } = remuda.setup.options;
+    const { lanes: granted, ...name } = describeGrant(verifier, grant);
+    const { read, providerKey, isFast } = await readStream(verifier, nodes[0] ?? url, name, access.signal);
+    const [trust] = await root.check(name, providerKey, []);
+    for (const { code, detail } of trust.mismatches) {
+      throw new RemudaError({
+        code,
+        remedy: "halt",
+        meaning: "The provider does not match your trust root.",
+        details: detail,
+      });
+    }
+    for (const error of trust.errors) throw unreadable(error);
+    let lanes: readonly string[] | undefined = granted;
+    if (access.lanes !== "listed") lanes = access.lanes?.map(laneOf) ?? granted;
+    else if (isFast) lanes ??= await listLanes(remuda, access.signal);
+    const spec: SubscriptionSpec = lanes
+      ? { lanes, verification: isFast ? "scoped-proofs" : "receipts" }
+      : { lanes: "all", verification: isFast ? "full-stream" : "receipts" };
+    return { ...name, remuda, spec, providerKey, read, trust };
+  } catch (thrown) {
+    await remuda.close();
+    throw thrown;
+  }
+}
+
+/** An id in any spelling, or else a lane's name. */
+export const laneOf = (lane: string): string =>
+  /^(0x)?[\da-f]{48,}$/i.test(lane.replace(/\s/g, "")) ? toFixedHex(lane, "a lane id") : lane.trim();
+
+async function listLanes(remuda: Remuda, signal: AbortSignal | undefined): Promise<string[] | undefined> {
+  const lanes: string[] = [];
+  while (remuda.status.connection !== "open") await remuda.wait(50, signal && { signal });
+  try {
+    for await (const { lane } of remuda.lanes(signal && { signal })) {
+      if (/[^0]/.test(lane) && lanes.push(lane) > MAX_PROOF_LANES) return undefined;
+    }
+  } catch (thrown) {
+    if (RemudaError.from(thrown).code !== "provider/verb-denied") throw thrown;
+  }
+  return lanes.length > 0 ? lanes : undefined;
+}
+
+const describeGrant = (verifier: Verifier, grant: Uint8Array): StreamName & { lanes?: string[] } =>
+  described(verifier.describeGrant(grant), `the grant is not a StreamGrantV1; it appears to be ${appearsToBe(grant)}`);
+
+const unreadable = (details: string): RemudaError =>
+  new RemudaError({
+    code: "verify/key-unresolved",
+    remedy: "retry",
+    meaning: "The stream's record could not be read. Check the node's address.",
+    details,
+  });
+
+async function readStream(
+  verifier: Verifier,
+  node: ChainNode,
+  name: StreamName,
+  signal: AbortSignal | undefined,
+): Promise<{ read: Uint8Array; providerKey: string; isFast: boolean; isEncrypted: boolean }> {
+  const read = await readNode(node, name.stream, null, signal).catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    throw unreadable(`${nodeName(node)}: ${thrown}`);
+  });
+  const { providerKey, isFast = false, isEncrypted = false } = read ? describeRead(verifier, read, name) : {};
+  if (!read || !providerKey) throw unreadable(`${nodeName(node)} has no stream ${name.stream}`);
+  return { read, providerKey, isFast, isEncrypted };
+}
+
+async function connectByGrant(
+  connect: Connect,
+  verifier: Verifier,
+  node: string | URL,
+  { grant: source = "", key = "", endpoint, signal }: StreamAccess,
+): Promise<Remuda> {
+  const renewGrant = async (): Promise<Uint8Array> =>
+    new Uint8Array(toBytes(typeof source === "function" ? await source() : source, "the grant"));
+  const [grant, signer] = [await renewGrant(), await toSigner(key)];
+  const name = describeGrant(verifier, grant);
+  const { isEncrypted } = await readStream(verifier, node, name, signal);
+  return connect({
+    node,
+    context: name.context,
+    streamId: name.stream,
+    grant,
+    signer,
+    storage: "memory",
+    ...(typeof source === "function" && { renewGrant }),
+    // Proofs cover ciphertext, so a monitor needs no data key.
+    ...(isEncrypted && { dataKeys: [] }),
+    ...(endpoint && { endpoint, allowLoopback: true }),
+    ...(signal && { signal }),
+  });
+}
+
+async function toSigner(key: Encoded | Signer): Promise<Signer> {
+  if (typeof key !== "string" && !(key instanceof Uint8Array)) return key;
+  const bytes = key instanceof Uint8Array && key.length === 32 ? key : toBytes(key, "the holder key");
+  const der = bytes.length === 32 ? unhex(PKCS8 + hex(bytes)) : new Uint8Array(bytes);
+  return crypto.subtle.importKey("pkcs8", der, "Ed25519", false, ["sign"]).catch(() => {
+    const actual = hex(der.subarray(0, 12)) === SPKI ? "a public key" : appearsToBe(key);
+    throw invalid(
+      `the holder key must be an unencrypted Ed25519 private key as PEM, DER or 64 hex digits. This appears to be ${actual}`,
+    );
+  });
+}
+
+/** A development provider gives a grant to anyone. */
+async function demoAccess(node: string | URL, { signal }: StreamAccess): Promise<StreamAccess> {
+  const ask = async (path: string, init: RequestInit = {}): Promise<{ endpoint: string; grant: string }> => {
+    const response = await fetch(new URL(path, node), { ...init, signal: signal ?? null });
+    if (!response.ok) throw invalid(`${response.url} answered HTTP ${response.status}`);
+    return response.json();
+  };
+  const { privateKey, publicKey } = await generateHolderKey();
+  const request = {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ holderKey: hex(publicKey) }),
+  };
+  const { endpoint } = await ask("/demo/info");
+  return { grant: async () => (await ask("/demo/grant", request)).grant, key: privateKey, endpoint, signal };
+}

@@ -1,0 +1,79 @@
+/** Records one subscription of an in-memory client, from a chosen receipt on and in consecutive parts. */
+import type { AnySpec } from "../cbqs/options.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
+import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
+import { generateHolderKey } from "../keys/holder-key.js";
+import { described, type Verifier } from "../verify/audit-glue.js";
+import { EMPTY, hex, unhex } from "../verify/bytes.js";
+
+/** Room for the largest legal batch. Parts normally end long before this. */
+const MAX_RECORDING_BYTES = 320 << 20;
+
+export class Recorder {
+  #isSubscribed = false;
+
+  constructor(
+    readonly remuda: Remuda,
+    readonly verifier: Verifier,
+    readonly spec: AnySpec,
+    readonly key: string,
+  ) {}
+
+  get status(): SubscriptionStatus | undefined {
+    return this.#isSubscribed ? this.remuda.status.subscriptions.find(({ key }) => key === this.key) : undefined;
+  }
+
+  /** Starts after a receipt, or where the provider starts a new subscriber. */
+  async start(after: Uint8Array | undefined): Promise<void> {
+    const { worker } = this.remuda;
+    const snapshot = after && (await this.#emptySnapshot(after));
+    await worker.call("remove", [this.key]);
+    // Recording starts first, so that it misses no frame.
+    await this.rotate();
+    this.#isSubscribed = true;
+    await Promise.all([
+      snapshot && worker.call("hydrate", [this.spec, snapshot]),
+      worker.call("subscribe", [this.spec]),
+    ]);
+  }
+
+  /** Ends one part and starts the next in one step. */
+  rotate(): Promise<Recording | null> {
+    return this.remuda.worker.call("startRecording", [this.key, MAX_RECORDING_BYTES]);
+  }
+
+  async stop(): Promise<Recording | null> {
+    if (!this.#isSubscribed) return null;
+    this.#isSubscribed = false;
+    await this.remuda.worker.call("unsubscribe", [this.key]);
+    return this.remuda.worker.call("stopRecording", []);
+  }
+
+  acceptGap(): Promise<void> {
+    return this.remuda.worker.call("acceptGap", [this.key]);
+  }
+
+  /** Deletes the client's copy of the verified records, and returns its size in bytes. */
+  async prune(): Promise<number> {
+    const { bytes } = await this.remuda.usage();
+    if (bytes > 0) await this.remuda.worker.call("prune", [this.key, { maxBytes: 0 }]);
+    return bytes;
+  }
+
+  /** A monitor has no application state. Hydrating an empty snapshot verifies the receipt and resumes after it (CIP-39 §15). */
+  async #emptySnapshot(receipt: Uint8Array): Promise<ExpectedGeneration> {
+    const { manifest, digest } = described<{ manifest: string; digest: string }>(
+      this.verifier.draftEmptySnapshot(receipt),
+      "in the stored position",
+    );
+    const key = await generateHolderKey();
+    const publicKey = hex(key.publicKey);
+    const generation = await signDraft(
+      { receipt, manifests: [{ bytes: unhex(manifest), digest: unhex(digest) }] },
+      [{ bytes: EMPTY, lane: null, reference: EMPTY, encryptionGeneration: 0n }],
+      { publicKey, sign: async (bytes) => new Uint8Array(await crypto.subtle.sign("Ed25519", key.privateKey, bytes)) },
+    );
+    return { ...generation, authorizedKeys: [publicKey] };
+  }
+}
