@@ -42,14 +42,19 @@ export async function run(args) {
   if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
   for (const [index, report] of joint.files.entries()) {
     if (!report.file.format.endsWith("-evidence")) continue;
-    if (Object.values(trust).some((pin) => pin !== undefined)) report.trust.errors.push(`${names[index]} is not about a CBQS stream, so the trust root cannot be applied`);
+    if (Object.values(trust).some((pin) => pin !== undefined))
+      report.trust.errors.push(`${names[index]} is not about a CBQS stream, so the trust root cannot be applied`);
     Object.assign(report, await judgeEvidence(blobs[index]));
   }
   Object.assign(joint, summarize(joint));
   // The shape of the output follows the arguments, not the number of files that a folder happens to hold.
   const isSingle = positionals.length === 1 && (positionals[0] === "-" || positionals[0] === names[0]);
   const files = joint.files.map((report, index) => ({ name: names[index], ...report }));
-  console.log(values.json ? JSON.stringify(isSingle ? joint.files[0] : { ...joint, files, skipped }) : text(joint, isSingle ? [] : names, skipped));
+  console.log(
+    values.json
+      ? JSON.stringify(isSingle ? joint.files[0] : { ...joint, files, skipped })
+      : text(joint, isSingle ? [] : names, skipped),
+  );
   if (values.evidence) await saveEvidence(values.evidence, blobs, joint);
   const errors = new Set(joint.files.flatMap((report) => report.trust.errors));
   for (const error of errors) console.error(`remuda: ${printable(error)}`);
@@ -59,25 +64,44 @@ export async function run(args) {
 /** @type {(joint: JointReport, names: string[], skipped: string[]) => string} */
 function text({ files, forks, notes, result }, names, skipped) {
   const lines = files.flatMap((report, index) => {
-    const own = [...(report.file.format.endsWith("-evidence") ? evidenceText : auditText)(report).split("\n"), ...assessmentLines(report)];
-    return names.length > 0 ? [`file: ${names[index]}`, ...[...own, resultLine(report.result)].map((line) => `  ${line}`)] : own;
+    const own = [
+      ...(report.file.format.endsWith("-evidence") ? evidenceText : auditText)(report).split("\n"),
+      ...assessmentLines(report),
+    ];
+    return names.length > 0
+      ? [`file: ${names[index]}`, ...[...own, resultLine(report.result)].map((line) => `  ${line}`)]
+      : own;
   });
-  for (const { code, files: [a, b], items } of forks.slice(0, MAX_FORKS)) {
-    lines.push(`split view: item ${items[0]} of ${names[a]} and item ${items[1]} of ${names[b]}: ${code}: signed by ${signer(files[b])}`);
+  for (const {
+    code,
+    files: [a, b],
+    items,
+  } of forks.slice(0, MAX_FORKS)) {
+    lines.push(
+      `split view: item ${items[0]} of ${names[a]} and item ${items[1]} of ${names[b]}: ${code}: signed by ${signer(files[b])}`,
+    );
   }
   if (forks.length > MAX_FORKS) lines.push(`split view: ${forks.length - MAX_FORKS} more; --json lists all`);
-  const remarks = [...skipped.map((name) => `skipped: ${name} is not an audit file`), ...notes.map((note) => `note: ${note}`)];
+  const remarks = [
+    ...skipped.map((name) => `skipped: ${name} is not an audit file`),
+    ...notes.map((note) => `note: ${note}`),
+  ];
   return [...lines, ...remarks, `tool: remuda ${files[0]?.tool.version}`, resultLine(result)].map(printable).join("\n");
 }
 
 /** Files are named by content, so a later run never overwrites other evidence. @type {(folder: string, blobs: Blob[], joint: JointReport) => Promise<void>} */
 async function saveEvidence(folder, blobs, { files, forks }) {
   const { exportFork } = await import("remuda/inspect");
-  const within = files.flatMap(({ blame }, index) => blame.contradictions.map((fork) => ({ ...fork, files: /** @type {const} */ ([index, index]) })));
+  const within = files.flatMap(({ blame }, index) =>
+    blame.contradictions.map((fork) => ({ ...fork, files: /** @type {const} */ ([index, index]) })),
+  );
   const all = [...forks, ...within];
   for (const fork of all.slice(0, MAX_FORKS)) {
     const bytes = await exportFork(blobs, fork);
-    const path = join(folder, `${fork.code.replace("/", "-")}-${createHash("sha256").update(bytes).digest("hex").slice(0, 12)}.audit`);
+    const path = join(
+      folder,
+      `${fork.code.replace("/", "-")}-${createHash("sha256").update(bytes).digest("hex").slice(0, 12)}.audit`,
+    );
     await mkdir(folder, { recursive: true });
     await writeFile(path, bytes);
     console.error(`saved ${path}`);

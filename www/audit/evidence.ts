@@ -1,16 +1,17 @@
 /** Files of evidence of feeds and broadcasts: by their magic, each is judged by its own entry of the package. */
-import type { AuditReport } from "remuda/verify";
+import { type AuditReport, type AuditResult, decodeFile } from "remuda/verify";
 import type { Judged } from "./protocol.js";
 
-const MAGIC_BYTES = 8;
+type Report = AuditReport & { result: AuditResult };
+
 /** Two messages and a whole schedule, or two chunks. */
 const MAX_FILE_BYTES = 4 << 20;
 
 /** The judgement of a file of evidence; null for a file of another kind. */
-export async function judgeEvidence(file: Blob): Promise<Omit<Judged, "elapsedMs"> | null> {
-  const magic = await file.slice(0, MAGIC_BYTES).text();
-  if (file.size > MAX_FILE_BYTES) return null;
-  if (magic === "WATCHEV1") {
+export async function judgeEvidence(given: Blob): Promise<(Omit<Judged, "report"> & { report: Report }) | null> {
+  const { blob: file, format, problem } = await decodeFile(given, { maxDecompressedBytes: MAX_FILE_BYTES });
+  if (problem || file.size > MAX_FILE_BYTES) return null;
+  if (format === "feed-evidence") {
     const { checkEvidence } = await import("remuda/watchtower");
     const { contradicts, code, stream } = await checkEvidence(new Uint8Array(await file.arrayBuffer()));
     const name = typeof stream === "string" ? stream : stream && hexadecimal(stream);
@@ -24,7 +25,7 @@ export async function judgeEvidence(file: Blob): Promise<Omit<Judged, "elapsedMs
       }),
     };
   }
-  if (magic === "BPSLTEV1") {
+  if (format === "broadcast-evidence") {
     const { checkEvidence } = await import("remuda/bps");
     const { contradicts, code, topic, owner } = await checkEvidence(new Uint8Array(await file.arrayBuffer()));
     return {
@@ -46,10 +47,11 @@ interface Rules {
   notChecked: string;
 }
 
-function report(isRead: boolean, contradicts: boolean, code: string | null, { rule, contradiction, notChecked }: Rules): AuditReport {
+function report(isRead: boolean, contradicts: boolean, code: string | null, { rule, contradiction, notChecked }: Rules): Report {
   const isSigned = contradicts || code === null;
   return {
     verdict: !isRead ? "undecodable" : contradicts || code !== null ? "violations" : "consistent",
+    result: !isRead ? "nothing-verified" : contradicts || code !== null ? "violations" : "unconfirmed",
     items: 2,
     records: 0,
     signatures: isSigned ? 2 : 0,

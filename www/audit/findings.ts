@@ -4,7 +4,7 @@ import { element } from "../shared/dom.js";
 import { differenceOf, differenceView } from "./difference.js";
 import { laterItem } from "./item-view.js";
 import type { Judged, ShownItem } from "./protocol.js";
-import { counted, plain, ruleOf } from "./words.js";
+import { counted, findingWords, plain, ruleOf, signedBy, UNATTRIBUTED } from "./words.js";
 
 /** How many are drawn; the rest is in the report. */
 const SHOWN = 50;
@@ -24,17 +24,19 @@ function rule(code: string, where: string, detail: string): HTMLElement {
   );
 }
 
-function findingCard({ item, code, rule: where, detail }: AuditFinding, isItem: boolean, open: Open): HTMLElement {
+function findingCard(finding: AuditFinding, blame: string, isItem: boolean, open: Open): HTMLElement {
+  const { item, code, rule: where, detail } = finding;
   return element(
     "li",
     { class: "card bad", "data-testid": "finding", "data-code": code, "data-item": String(item ?? "") },
     element(
       "div",
       { class: "card-head" },
-      element("h3", {}, plain(code, detail)),
-      element("span", { class: "tag" }, item === null ? "in the file’s head" : `item ${item}`),
+      element("h3", {}, findingWords(finding)),
+      element("span", { class: "tag" }, item === null ? "the file" : `item ${item}`),
     ),
-    rule(code, where, detail),
+    blame !== "" && element("p", { "data-testid": "blame" }, blame),
+    rule(code, where, where === "trust root" ? "" : detail),
     item !== null && isItem && laterItem(() => open.item(item)),
   );
 }
@@ -53,7 +55,7 @@ function laterDifference([a, b]: [number, number], open: Open): HTMLElement {
   return where;
 }
 
-function evidenceCard(evidence: AuditEvidence, index: number, family: Judged["family"], open: Open): HTMLElement {
+function evidenceCard(evidence: AuditEvidence, index: number, { family, report }: Judged, open: Open): HTMLElement {
   const { code, items: [a, b] } = evidence;
   const save = element("button", { type: "button", "data-testid": "save-evidence" }, "Save this evidence");
   save.addEventListener("click", () => open.saveEvidence(evidence, index));
@@ -66,6 +68,7 @@ function evidenceCard(evidence: AuditEvidence, index: number, family: Judged["fa
       element("h3", {}, plain(code)),
       element("span", { class: "tag" }, family === "audit" ? `items ${a} and ${b}` : "both in this file"),
     ),
+    family === "audit" && element("p", { "data-testid": "blame" }, signedBy(report)),
     rule(code, ruleOf(code), ""),
     family === "audit" && laterDifference(evidence.items, open),
     family === "audit" && element("div", { class: "pair" }, laterItem(() => open.item(a)), laterItem(() => open.item(b))),
@@ -78,27 +81,37 @@ function evidenceCard(evidence: AuditEvidence, index: number, family: Judged["fa
   );
 }
 
-export function findings({ report, family }: Judged, canShow: boolean, open: Open): HTMLElement[] {
+export function findings(judged: Judged, canShow: boolean, open: Open): HTMLElement[] {
+  const { report, family } = judged;
+  const { blame, trust } = report;
+  const evidence = family === "audit" ? blame.contradictions : report.evidence;
+  const cards = (found: AuditFinding[], words: string, isItem: boolean) => found.map((it) => () => findingCard(it, words, isItem, open));
+  const failed = [
+    ...cards(trust.mismatches, "", false),
+    ...cards(blame.signed, signedBy(report), canShow),
+    ...cards(blame.unattributed, UNATTRIBUTED, canShow),
+    ...cards(family !== "audit" || report.verdict === "undecodable" ? report.findings : [], "", false),
+  ];
   const parts: HTMLElement[] = [];
-  if (report.evidence.length > 0) {
+  if (evidence.length > 0) {
     parts.push(
       element(
         "section",
         { id: "contradictions", "aria-labelledby": "contradictions-title" },
-        element("h2", { id: "contradictions-title" }, counted(report.evidence.length, "contradiction")),
-        element("ol", { class: "cards" }, ...report.evidence.slice(0, SHOWN).map((it, index) => evidenceCard(it, index, family, open))),
-        rest(report.evidence.length),
+        element("h2", { id: "contradictions-title" }, counted(evidence.length, "contradiction")),
+        element("ol", { class: "cards" }, ...evidence.slice(0, SHOWN).map((it, index) => evidenceCard(it, index, judged, open))),
+        rest(evidence.length),
       ),
     );
   }
-  if (report.findings.length > 0) {
+  if (failed.length > 0) {
     parts.push(
       element(
         "section",
         { id: "findings", "aria-labelledby": "findings-title" },
-        element("h2", { id: "findings-title" }, counted(report.findings.length, "finding")),
-        element("ol", { class: "cards" }, ...report.findings.slice(0, SHOWN).map((it) => findingCard(it, canShow, open))),
-        rest(report.findings.length),
+        element("h2", { id: "findings-title" }, counted(failed.length, "finding")),
+        element("ol", { class: "cards" }, ...failed.slice(0, SHOWN).map((card) => card())),
+        rest(failed.length),
       ),
     );
   }

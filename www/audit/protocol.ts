@@ -1,5 +1,5 @@
 /** What the page and its worker say to each other. */
-import type { AuditReport } from "remuda/verify";
+import type { AuditAssessment, AuditReport, JointReport, SplitView, TrustRoot } from "remuda/verify";
 import type { Description, ItemRow, Outline } from "remuda/inspect";
 
 /** Which rules a file is judged by. */
@@ -8,10 +8,9 @@ export type Family = "audit" | "feed" | "broadcast";
 /** A report, and what the file is of. */
 export interface Judged {
   family: Family;
-  report: AuditReport;
+  report: AuditReport & AuditAssessment;
   /** Whom a file of evidence is about, by its own words. */
   about: [name: string, value: string][];
-  elapsedMs: number;
 }
 
 /** An item, and its bytes: all of a short one, the start of a long one. */
@@ -29,11 +28,12 @@ export interface Progress {
 }
 
 export interface Calls {
-  judge: { in: { file: Blob }; out: Judged };
-  outline: { in: Record<never, never>; out: Outline };
+  judge: { in: { files: Blob[]; trust: TrustRoot }; out: { joint: JointReport; judged: Judged[]; elapsedMs: number } };
+  /** Also chooses the file that `items` and `item` read. */
+  outline: { in: { index: number }; out: Outline };
   items: { in: { first: number; count: number }; out: ItemRow[] };
   item: { in: { item: number }; out: ShownItem | null };
-  evidence: { in: { items: [number, number] }; out: Uint8Array | null };
+  evidence: { in: { fork: SplitView }; out: Blob };
 }
 
 export type Name = keyof Calls;

@@ -1,16 +1,17 @@
 /** Beside the story: what was proven for each subscription, what was not checked, and what the file is of. */
 import type { Outline } from "remuda/inspect";
-import { digest, element, facts, grouped } from "../shared/dom.js";
+import type { AuditAssessment } from "remuda/verify";
+import { type Child, digest, element, facts, grouped } from "../shared/dom.js";
 import type { Judged } from "./protocol.js";
-import { records } from "./words.js";
+import { plain, records } from "./words.js";
 
 /** How many subscriptions and reads are listed. */
 const SHOWN = 12;
 
 const MODES = { none: "no checkpoint proofs asked for", scoped: "proofs of its lanes", full: "every record of every batch" };
 
-function panel(id: string, title: string, ...children: (HTMLElement | string | false)[]): HTMLElement {
-  return element("section", { class: "panel", "aria-labelledby": `${id}-title`, "data-testid": id }, element("h2", { id: `${id}-title` }, title), ...children);
+export function panel(id: string, title: string, ...children: (HTMLElement | string | false)[]): HTMLElement {
+  return element("section", { id, class: "panel", "aria-labelledby": `${id}-title`, "data-testid": id }, element("h2", { id: `${id}-title` }, title), ...children);
 }
 
 function proven({ report }: Judged): HTMLElement | false {
@@ -44,40 +45,50 @@ function provenWords(proven: number, unproven: number): string {
   return proven > 0 ? "Every record in this file." : "There is no record in this file.";
 }
 
-function notChecked({ report }: Judged): HTMLElement {
-  const read = report.verdict === "undecodable";
-  const items = read ? ["anything: the file is no audit file"] : report.not_checked;
+export function listPanel(id: string, title: string, items: readonly string[]): HTMLElement {
+  return panel(id, title, element("ul", { class: "unchecked" }, ...items.map((text) => element("li", {}, text))));
+}
+
+function notChecked({ report: { verdict, readable, not_checked: items } }: Judged): HTMLElement {
+  const unread = readable ? ["anything after the damage", ...readable.not_checked] : ["anything: the file cannot be read"];
+  return listPanel("not-checked", "What was not checked", verdict === "undecodable" ? unread : items);
+}
+
+/** Ids are shown in full, because their ends can be forged. */
+export function subjectPanel({ subject, trust, tool }: Pick<AuditAssessment, "subject" | "trust" | "tool">, more: [string, Child][] = []): HTMLElement {
   return panel(
-    "not-checked",
-    "What was not checked",
-    element("ul", { class: "unchecked" }, ...items.map((text) => element("li", {}, text))),
+    "about",
+    "What it is about",
+    facts([
+      ["Chain", [subject?.chain_id ?? "–", element("small", {}, "context ", digest(subject?.context))]],
+      ["Stream", element("code", {}, subject?.stream ?? "–")],
+      ["Provider key", element("code", {}, subject?.provider_key ?? "–")],
+      ["Confirmed by", trust.confirmed_by.join(", ") || "nothing"],
+      ...more,
+      ["Checked with", `${tool.name} ${tool.version}`],
+    ]),
+    ...[...trust.errors, ...trust.notes].map((note) => element("p", { class: "fine" }, plain("", note))),
   );
 }
 
-function about({ about: given }: Judged, outline: Outline | null): HTMLElement | false {
-  const head = outline?.head;
+function about({ about: given, report }: Judged, outline: Outline | null): HTMLElement | false {
   if (given.length > 0) {
     return panel("about", "What the file says it is of", facts(given.map(([name, value]) => [name, value.length > 40 ? digest(value) : value])));
   }
-  if (!head) return false;
-  const stream = head.chain.find((read) => read.stream)?.stream;
-  const heights = head.chain.map(({ height }) => height).sort((a, b) => (a < b ? -1 : 1));
-  const view = heights.length === 0 ? "none" : heights.length === 1 ? grouped(heights[0]!) : `${grouped(heights[0]!)} to ${grouped(heights.at(-1)!)}`;
-  return panel(
-    "about",
-    "What the file says it is of",
-    facts([
-      ["Stream", digest(head.stream)],
-      ["Kind", stream ? `${stream.class.toLowerCase()}, ${stream.encrypted ? "encrypted" : "readable"}` : "–"],
-      ["Provider", stream ? digest(stream.provider) : "–"],
-      ["Signs with", stream ? digest(stream.providerKey) : "–"],
-      ["Chain", `number ${grouped(head.chainId)}`],
-      ["Chain reads", [`${grouped(head.chainReads)}`, element("small", {}, `at height ${view}`)]],
-    ]),
-    element("p", { class: "fine" }, "The chain reads are taken as the file gives them. Compare stream and key with what you know from elsewhere."),
-  );
+  if (!report.subject) return false;
+  const stream = outline?.head?.chain.find((read) => read.stream)?.stream;
+  const ranges = report.covered.map(({ epoch, first, last }) => `${first} to ${last}${epoch ? ` of epoch ${epoch}` : ""}`);
+  return subjectPanel(report, [
+    ["Kind", stream ? `${stream.class.toLowerCase()}, ${stream.encrypted ? "encrypted" : "readable"}` : "–"],
+    ["Provider", digest(stream?.provider)],
+    ["Chain reads", outline?.head ? grouped(outline.head.chainReads) : "–"],
+    ["Covered", `${ranges.slice(0, SHOWN).join("; ")}${ranges.length > SHOWN ? "; …" : ""}` || "no range"],
+    ["SHA-256", digest(report.file.sha256)],
+  ]);
 }
 
 export function side(judged: Judged, outline: Outline | null): HTMLElement[] {
-  return [proven(judged), notChecked(judged), about(judged, outline)].filter((part): part is HTMLElement => part !== false);
+  const limits = judged.report.cannot_detect;
+  const parts = [about(judged, outline), proven(judged), limits.length > 0 && listPanel("cannot-detect", "What this recording cannot show", limits), notChecked(judged)];
+  return parts.filter((part): part is HTMLElement => part !== false);
 }

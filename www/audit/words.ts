@@ -1,5 +1,5 @@
 /** The verdict and every code in plain words. Nothing is said that the report does not show. */
-import type { AuditReport } from "remuda/verify";
+import { type AuditAssessment, type AuditFinding, type AuditReport, type AuditResult, HEADLINES, type JointReport } from "remuda/verify";
 import type { ItemKind } from "remuda/inspect";
 import { grouped } from "../shared/dom.js";
 import type { Family } from "./protocol.js";
@@ -20,48 +20,68 @@ export function records({ assurance, records: all }: AuditReport): { proven: num
   return { proven, unproven: Math.max(all - proven, 0) };
 }
 
-export function verdictWords(report: AuditReport, family: Family): VerdictWords {
-  if (report.verdict === "undecodable") {
-    const isOther = report.findings.some(({ code }) => code === "decode/unknown-version");
-    return isOther
-      ? { tone: "wait", title: "This is not an audit file", lead: "Nothing in it was judged. It says nothing about any provider." }
-      : {
-          tone: "wait",
-          title: "This file cannot be read to its end",
-          lead: "It is damaged or cut off, so it is no audit file and nothing of it counts. That may be whoever made or copied it.",
-        };
+export const TONES: Record<AuditResult, Tone> = { verified: "good", unconfirmed: "wait", "nothing-verified": "wait", violations: "bad" };
+
+export const UNATTRIBUTED = "The provider, or anyone who held this file, could have caused this.";
+
+type Trusted = Pick<AuditAssessment, "trust"> | undefined;
+type Assessed = AuditReport & Pick<AuditAssessment, "result" | "trust" | "blame" | "file">;
+
+const signer = (report: Trusted): string => (report?.trust.confirmed_by.length ? "The provider" : "An unconfirmed key");
+
+export const signedBy = (report: Trusted): string =>
+  report?.trust.confirmed_by.length
+    ? "Only the provider could have signed this, and anybody can check it."
+    : "Only the holder of the file’s key could have signed this. Nothing confirms that it is your provider’s key.";
+
+export const findingWords = ({ code, rule, detail }: AuditFinding): string => plain(rule === "trust root" ? "" : code, detail);
+
+export function verdictWords(report: Assessed, family: Family): VerdictWords {
+  const { result, trust, file } = report;
+  const isDamaged = report.verdict === "undecodable";
+  if (family !== "audit" && !isDamaged) return evidenceWords(report, family);
+  if (result === "violations") {
+    const [title, lead] = violationWords(report);
+    return { tone: "bad", title, lead: isDamaged ? `${lead} The file is also damaged after that point.` : lead };
   }
-  if (family !== "audit") return evidenceWords(report, family);
-  const contradictions = report.evidence.length;
-  const findings = report.findings.length;
-  if (contradictions > 0) {
-    const also = findings > 0 ? ` ${counted(findings, "item")} also failed a check.` : "";
-    return {
-      tone: "bad",
-      title: contradictions === 1 ? "The provider signed two things that exclude each other" : `The provider contradicted itself ${grouped(contradictions)} times`,
-      lead: `Both carry its valid signature, so anybody can check it from the two alone.${also}`,
-    };
-  }
-  if (findings > 0) {
-    return {
-      tone: "bad",
-      title: findings === 1 ? "One thing in this file does not hold" : `${grouped(findings)} things in this file do not hold`,
-      lead: `${what(report)}${report.assurance.length > 0 ? " Records proven before it stay proven; later ones of the same subscription do not count." : ""}`,
-    };
-  }
+  const words = (...lead: (string | false | null)[]): VerdictWords => ({ tone: TONES[result], title: HEADLINES[result], lead: lead.filter(Boolean).join(" ") });
+  if (file.format === "unknown") return words("This is not an audit file.", file.problem);
+  if (isDamaged) return words(file.problem ?? "This file is damaged or cut off.", "That may be the fault of whoever made or copied it. Its readable part shows no violation.");
+  if (report.items === 0) return words("This audit file is empty.");
   const { proven, unproven } = records(report);
-  if (report.items === 0) return { tone: "quiet", title: "An empty audit file", lead: "It is well-formed, and holds nothing to judge." };
-  const tail = unproven > 0 ? ` ${counted(unproven, "record")} ${unproven === 1 ? "has" : "have"} no proof in this file: taken on the provider’s word.` : "";
-  const head =
-    proven > 0
-      ? `${counted(proven, "record")} ${proven === 1 ? "is" : "are"} proven, and no two signed statements contradict each other.`
-      : `${counted(report.signatures, "signature")} verified, and no two signed statements contradict each other.`;
-  return { tone: "good", title: "No violation found", lead: `${head}${tail}` };
+  const rest = unproven > 0 && `${counted(unproven, "record has", "records have")} no proof in this file.`;
+  if (result === "nothing-verified") return words(rest || "This file has no signed object.", "It says nothing about the provider’s honesty.");
+  return words(
+    `${proven > 0 ? counted(proven, "record is", "records are") : counted(report.signatures, "object is", "objects are")} signed by one key, with no contradiction.`,
+    rest,
+    result === "verified" ? `The signer is confirmed by ${trust.confirmed_by.join(" and ")}.` : "Anyone could have made this file with a key of their own.",
+    ...trust.errors.map((error) => plain("", error)),
+  );
+}
+
+function violationWords(report: Assessed): [title: string, lead: string] {
+  const { contradictions, signed, unattributed } = report.blame;
+  const [mismatch] = report.trust.mismatches;
+  if (mismatch) return ["This file does not match your trust root", `${findingWords(mismatch)} It proves nothing about your stream.`];
+  const failed = [...signed, ...unattributed];
+  if (contradictions.length > 0) {
+    const also = failed.length > 0 ? ` ${counted(failed.length, "item")} also failed a check.` : "";
+    return [`${signer(report)} signed two things that exclude each other`, `${signedBy(report)}${also}`];
+  }
+  if (signed.length > 0) return [`${signer(report)} signed a broken history`, `A signed object does not link to the one directly before it. ${signedBy(report)}`];
+  return [`${counted(failed.length, "violation")} found`, `${findingWords(failed[0]!)} ${UNATTRIBUTED}`];
+}
+
+/** `worst` describes the first file that has the joint result. */
+export function jointWords({ forks: [fork], files, result, notes }: JointReport, worst: VerdictWords, name: string): VerdictWords {
+  if (fork) return { tone: "bad", title: `${signer(files[fork.files[0]])} signed two different histories`, lead: `These files contradict each other. ${signedBy(files[fork.files[0]])}` };
+  if (result === "verified") return { ...worst, lead: ["Your trust root confirms the signer of every file, and no fork was found between them.", ...notes].join(" ") };
+  return { ...worst, lead: `In ${name}: ${worst.lead}` };
 }
 
 function evidenceWords(report: AuditReport, family: Family): VerdictWords {
   const who = family === "feed" ? "publisher" : "owner";
-  if (report.verdict === "consistent") return { tone: "good", title: "No contradiction", lead: `The ${who} signed both, and they get along.` };
+  if (report.verdict === "consistent") return { tone: "wait", title: HEADLINES.unconfirmed, lead: `The key that the file names signed both, and they agree. Nothing confirms that it is the ${who}’s.` };
   if (report.evidence.length > 0) {
     return {
       tone: "bad",
@@ -71,13 +91,6 @@ function evidenceWords(report: AuditReport, family: Family): VerdictWords {
   }
   return { tone: "wait", title: "This proves nothing", lead: `At least one of the two is not signed by the ${who} that the file names: nobody is shown to have lied.` };
 }
-
-function what({ findings }: AuditReport): string {
-  const first = findings[0]!;
-  return findings.length === 1 ? `${plain(first.code, first.detail)}` : `The first: ${lower(plain(first.code, first.detail))}`;
-}
-
-const lower = (text: string) => `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 
 /** What a code means to somebody who does not know the protocol. */
 const PLAIN: Record<string, string> = {

@@ -1,8 +1,9 @@
 /** Judges and decodes beside the page, which stays free. It ends when it is cancelled: nothing here needs tidying. */
-import { describe, items, outline, portableEvidence } from "remuda/inspect";
+import { describe, exportFork, items, outline } from "remuda/inspect";
 import type { Outline } from "remuda/inspect";
-import { audit } from "remuda/verify";
+import { auditTogether, decodeFile, type SplitView, summarize } from "remuda/verify";
 import { judgeEvidence } from "./evidence.js";
+import { reason } from "./notice.js";
 import type { Answer, Calls, Judged, Name, Progress, Request, ShownItem } from "./protocol.js";
 
 /** How much of a long item is shown. */
@@ -10,21 +11,25 @@ const SHOWN_BYTES = 1 << 14;
 /** Between two words about how far it is. */
 const PROGRESS_MS = 80;
 
+let files: Blob[] = [];
+let judged: Judged[] = [];
 let file = new Blob();
 let seen: Outline | null = null;
 
 const bytesOf = async (from: number, length: number) => new Uint8Array(await file.slice(from, from + length).arrayBuffer());
 
-async function judge(given: Blob, onProgress: (progress: Progress) => void): Promise<Judged> {
-  file = given;
-  seen = null;
+async function judge(given: Calls["judge"]["in"], onProgress: (progress: Progress) => void): Promise<Calls["judge"]["out"]> {
+  [files, judged, seen] = [given.files, [], null];
   const begun = performance.now();
-  const evidence = await judgeEvidence(file);
-  if (evidence) return { ...evidence, elapsedMs: performance.now() - begun };
-  const report = await audit(file, {
-    onProgress: ({ bytes, items: done, declaredItems }) => onProgress({ bytes: Number(bytes), totalBytes: file.size, items: done, declaredItems }),
+  const joint = await auditTogether(files, {
+    trust: given.trust,
+    onProgress: (progress) => onProgress({ ...progress, bytes: Number(progress.bytes), totalBytes: Number(progress.totalBytes) }),
   });
-  return { family: "audit", report, about: [], elapsedMs: performance.now() - begun };
+  for (const [index, report] of joint.files.entries()) {
+    const other = report.file.format.endsWith("-evidence") ? await judgeEvidence(files[index]!) : null;
+    judged.push({ family: "audit", about: [], ...other, report: Object.assign(report, other?.report) });
+  }
+  return { joint: { ...joint, ...summarize(joint) }, judged, elapsedMs: performance.now() - begun };
 }
 
 async function rowOf(item: number) {
@@ -39,22 +44,18 @@ async function shown(item: number): Promise<ShownItem | null> {
   return { row, bytes: bytes.slice(0, SHOWN_BYTES), described: await describe(bytes) };
 }
 
-async function evidence([a, b]: [number, number]): Promise<Uint8Array | null> {
-  const [left, right] = [await rowOf(a), await rowOf(b)];
-  if (!left || !right || !seen?.head) return null;
-  const [head, first, second] = await Promise.all([
-    bytesOf(0, seen.head.bytes),
-    bytesOf(left.offset, left.length),
-    bytesOf(right.offset, right.length),
-  ]);
-  return portableEvidence({ head, a: first, b: second });
+async function evidence(fork: SplitView): Promise<Blob> {
+  // A file of another family is its own evidence.
+  if (judged[fork.files[0]]?.family !== "audit") return files[fork.files[0]]!;
+  return new Blob([(await exportFork(files, fork)) as Uint8Array<ArrayBuffer>]);
 }
 
 async function answer(request: Request, onProgress: (progress: Progress) => void): Promise<Calls[Name]["out"]> {
   switch (request.name) {
     case "judge":
-      return judge(request.given.file, onProgress);
+      return judge(request.given, onProgress);
     case "outline":
+      file = (await decodeFile(files[request.given.index]!)).blob;
       seen = await outline(file, {
         onProgress: ({ bytes, items: done }) => onProgress({ bytes: Number(bytes), totalBytes: file.size, items: done, declaredItems: null }),
       });
@@ -64,7 +65,7 @@ async function answer(request: Request, onProgress: (progress: Progress) => void
     case "item":
       return shown(request.given.item);
     case "evidence":
-      return evidence(request.given.items);
+      return evidence(request.given.fork);
   }
 }
 
@@ -82,8 +83,8 @@ addEventListener("message", ({ data: request }: MessageEvent<Request>) => {
   answer(request, onProgress).then(
     (value) => say({ id, kind: "answer", answer: value }),
     (thrown: unknown) => {
-      const { code = "client/unexpected", message = String(thrown) } = thrown as { code?: string; message?: string };
-      say({ id, kind: "failure", code, message });
+      const { code = "client/unexpected" } = thrown as { code?: string };
+      say({ id, kind: "failure", code, message: reason(thrown) });
     },
   );
 });

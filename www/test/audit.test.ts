@@ -12,8 +12,17 @@ import { duration, plain, records, size, verdictWords } from "../audit/words.js"
 
 const id = (number: number) => number.toString(16).padStart(64, "0");
 
-function report(over: Partial<AuditReport> = {}): AuditReport {
-  return { verdict: "consistent", items: 3, records: 2, signatures: 1, findings: [], evidence: [], assurance: [], not_checked: [], ...over };
+type Report = Parameters<typeof verdictWords>[0];
+
+function report(over: Partial<Report> = {}): Report {
+  const base: AuditReport = { verdict: "consistent", items: 3, records: 2, signatures: 1, findings: [], evidence: [], assurance: [], not_checked: [], ...over };
+  return {
+    result: ({ consistent: "unconfirmed", violations: "violations", undecodable: "nothing-verified" } as const)[base.verdict],
+    trust: { confirmed_by: [], mismatches: [], errors: [], notes: [] },
+    blame: { contradictions: base.evidence, signed: [], unattributed: base.findings },
+    file: { format: "audit", encodings: [], problem: null, sha256: null },
+    ...base,
+  };
 }
 
 const finding = (item: number | null, code = "verify/lane-count") => ({ item, code, rule: "CIP-39 §12.2.1", detail: "a detail" });
@@ -48,7 +57,7 @@ describe("the verdict in words", () => {
     expect(records(partly)).toEqual({ proven: 1, unproven: 1 });
     expect(verdictWords(partly, "audit").lead).toContain("1 record has no proof in this file");
     expect(verdictWords(report({ assurance: [assured(2)] }), "audit").lead).not.toContain("no proof");
-    expect(verdictWords(report({ items: 0, records: 0 }), "audit").title).toBe("An empty audit file");
+    expect(verdictWords(report({ items: 0, records: 0, result: "nothing-verified" }), "audit")).toEqual({ tone: "wait", title: "Nothing verified", lead: "This audit file is empty." });
   });
 
   test("puts a contradiction before a finding, and blames nobody for a damaged file", () => {

@@ -61,7 +61,7 @@ test("an honest file: the verdict in words, the history, the lane map, and what 
   await open(page, provider);
   await tryOut(page, "honest-fast.audit");
   await expect(part(page, "verdict")).toHaveAttribute("data-verdict", "consistent");
-  await expect(part(page, "verdict-title")).toHaveText("No violation found");
+  await expect(part(page, "verdict-title")).toHaveText("Consistent, but the signer is not confirmed");
   await expect(part(page, "records-count"), "what has no proof is not said to be proven").toHaveText("61 of 64");
   await expect(part(page, "finding")).toHaveCount(0);
 
