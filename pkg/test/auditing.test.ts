@@ -153,6 +153,16 @@ describe("blame", () => {
     },
   );
 
+  test("a replay that lacks its first record is not verified", async () => {
+    const file = await takeApart("honest-standard");
+    const late = file.with(file.all.filter((item) => item !== file.of("record")[0]));
+    expect(await audit(late)).toMatchObject({ verdict: "consistent", findings: [], result: "violations" });
+    expect(await audit(late, file)).toMatchObject({
+      verdict: "violations",
+      findings: [{ code: "verify/global-chain" }],
+    });
+  });
+
   test("a deleted batch does not convict it either", async () => {
     expect((await audit(sample("skipped-batch"))).blame).toMatchObject({
       signed: [],

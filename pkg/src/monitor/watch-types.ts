@@ -19,6 +19,8 @@ export type WatchEvent = { message: string } & (
 export interface WatchOptions extends StreamAccess {
   /** It is awaited. If it throws, the watch ends with that error and the position stays. */
   onEvent?: (event: WatchEvent) => unknown;
+  /** Called while the subscription is live, with the number of records that this run has verified, saved or not. */
+  onProgress?: (records: number) => void;
   /** Holds the position and the provider key between runs. Use one for each stream and set of lanes. */
   state?: MonitorState | undefined;
   /** Follows a consumer group or its dead letters instead of lanes. Following a group takes its leases and settles none. */

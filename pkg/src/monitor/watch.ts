@@ -66,6 +66,7 @@ class Watch {
   #expected: Receipt | undefined;
   #alarm: "stall" | "rollback" | undefined;
   #records = 0;
+  #checked = 0;
   #batches = 0n;
   #segment = { since: performance.now(), bytes: 0, batches: 0 };
   /** When the subscription was last live, last not live, and last made progress. */
@@ -80,6 +81,11 @@ class Watch {
     const { remuda } = stream;
     remuda.addEventListener("failure", ({ detail }) => this.#failed(detail));
     remuda.addEventListener("signed", ({ detail }) => this.#served(detail.objects));
+    for (const name of ["batch", "receipts"] as const) {
+      remuda.addEventListener(name, ({ detail }) => {
+        this.#checked += detail.records;
+      });
+    }
     remuda.addEventListener("status", ({ detail }) => {
       // A provider that restarts from a backup accepts a standard cursor beyond its head in silence.
       if (detail.connection !== "open" && recorder.spec.verification === "receipts") this.#needsStart = true;
@@ -172,7 +178,15 @@ class Watch {
     this.#batches = batches;
     await this.#reportHealth(hasProgress);
     const segment = this.#segment;
-    const isDue = segment.batches > 0 && performance.now() - segment.since >= (this.options.segmentMs ?? 60_000);
+    // The client accepts a replay that starts late. Only the audit reports it, so that part is audited at once.
+    const mayBeLate =
+      "lanes" in recorder.spec &&
+      recorder.spec.lanes === "all" &&
+      recorder.spec.verification === "receipts" &&
+      !this.position.latest &&
+      recorder.status?.boundary?.anchor === "provider";
+    const isDue =
+      segment.batches > 0 && (mayBeLate || performance.now() - segment.since >= (this.options.segmentMs ?? 60_000));
     if (!this.#fault && (isDue || segment.bytes >= SEGMENT_BYTES || segment.batches >= SEGMENT_BATCHES)) {
       const recording = await recorder.rotate();
       await this.#save(recording);
@@ -260,6 +274,7 @@ class Watch {
     const { stallMs = 30_000, idleMs = Infinity } = this.options;
     const [now, state] = [performance.now(), this.recorder.status?.state];
     const isLive = hasProgress || (this.stream.remuda.status.connection === "open" && state === "live");
+    if (isLive) this.options.onProgress?.(this.#checked);
     this.#at[isLive ? "live" : "down"] = now;
     if (this.#fault || (this.#expected && this.#alarm === "rollback")) return;
     if (this.#expected && now - this.#at.down > stallMs) {

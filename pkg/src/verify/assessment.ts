@@ -51,7 +51,9 @@ export async function assess(
     );
 
   const judged = report.verdict === "undecodable" ? readable : report;
-  const { findings = [], evidence = [] } = judged ?? {};
+  const evidence = judged?.evidence ?? [];
+  const detail = "a replay from the start skips earlier records, and no signed retention floor explains it";
+  const findings = [...(details.lateStart ? [{ ...details.lateStart, detail }] : []), ...(judged?.findings ?? [])];
   const known = new Set(evidence.map(({ code, items }) => `${code} ${items[1]}`));
   const more = details.forks.filter(({ file, code, items }) => file === index && !known.has(`${code} ${items[1]}`));
   const signed = new Set<number | null>(details.signedFaults);
@@ -60,7 +62,8 @@ export async function assess(
     signed: findings.filter(({ item }) => signed.has(item)),
     unattributed: findings.filter(({ item }) => !signed.has(item)),
   };
-  if (trust.mismatches.length > 0 && report.verdict !== "undecodable") {
+  // Without a trust root, the verdict stays that of the conformance vectors.
+  if ((trust.mismatches.length > 0 || (details.lateStart && root.canConfirm)) && report.verdict !== "undecodable") {
     report = { ...report, verdict: "violations", findings: [...trust.mismatches, ...findings] };
   }
   const hasViolations = findings.length + blame.contradictions.length + trust.mismatches.length > 0;

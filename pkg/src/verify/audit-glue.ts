@@ -2,7 +2,7 @@
 import type * as glue from "../../generated/verifier/remuda_verifier.js";
 import { CommonError } from "../common/common-error.js";
 import type { CoveredRange } from "./assessment-types.js";
-import type { AuditEvidence, AuditReport } from "./audit-types.js";
+import type { AuditEvidence, AuditFinding, AuditReport } from "./audit-types.js";
 
 export type Verifier = Omit<typeof glue, "default" | "initSync">;
 
@@ -10,6 +10,7 @@ export type Verifier = Omit<typeof glue, "default" | "initSync">;
 export interface FileDetails {
   report: AuditReport;
   readable?: AuditReport;
+  lateStart?: AuditFinding;
   sha256: string;
   context?: string;
   stream?: string;

@@ -7,7 +7,7 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::Bytes32;
 
-use super::{AuditReport, Comparison, Fork};
+use super::{AuditReport, Comparison, Finding, Fork};
 use crate::sorted::SortedMap;
 
 /// What the caller knows besides the file.
@@ -37,6 +37,9 @@ pub struct AuditDetails {
     pub recent: [Option<HeldObject>; 2],
     /// Items whose finding follows from signed bytes alone.
     pub signed_faults: Vec<usize>,
+    /// The first item with which a replay from the start skipped records, with no signed floor to explain it. The verdict
+    /// ignores this (`RESOLUTIONS.md` §10).
+    pub late_start: Option<Finding>,
     /// Contradictions with earlier files and among held objects. They may repeat the report's evidence.
     pub forks: Vec<Fork>,
     /// For a damaged file, the report on the part before the damage.

@@ -7,7 +7,7 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::ServerMessage;
-use remuda_wire::request::OpenSubscriptionRequest;
+use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::Bytes32;
@@ -15,6 +15,7 @@ use remuda_wire::Bytes32;
 use super::groups::Followed;
 use super::judge::Judge;
 use super::provenance::Provenance;
+use super::report::Finding;
 use super::subscription::Verifier;
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
@@ -69,7 +70,9 @@ impl Judge {
             // Verified only under its checkpoint.
             Some(Verifier::Fast(fast)) => fast.handle_delivery(delivery, ()).map(|()| 0).map_err(Failure::Subscription),
             Some(Verifier::Replay(replay)) => {
-                replay_delivery(item, at, delivery, replay, provenance).map(|()| 1).map_err(Failure::Subscription)
+                replay_delivery(item, at, &subscription.request, delivery, replay, provenance)
+                    .map(|()| 1)
+                    .map_err(Failure::Subscription)
             }
             Some(Verifier::Group { config, place }) => match groups.find(place) {
                 Followed::Chain(chain) => leased_delivery(item, delivery, config, chain, provenance).map(|_| 1),
@@ -175,12 +178,15 @@ enum Failure {
 fn replay_delivery(
     item: usize,
     subscription: usize,
+    request: &OpenSubscriptionRequest,
     delivery: &RecordDelivery,
     replay: &mut StandardReplay,
     provenance: &mut Provenance,
 ) -> Result<(), Refusal> {
     let receipt = provenance.authenticate(item, replay.admit(delivery)?)?;
     let sequence = receipt.record_id.sequence();
+    let is_from_start = matches!(&request.source, SubscriptionSource::StandardReplay(source) if source.after.is_none());
+    let skipped = replay.check_genesis(&receipt).err().filter(|_| is_from_start);
     if let Err(error) = replay.link(delivery, &receipt) {
         // A deleted receipt breaks a link too. The signer is at fault only where no receipt can be missing.
         let state = replay.state();
@@ -191,6 +197,9 @@ fn replay_delivery(
         };
         provenance.details.signed_faults.extend(is_unbroken.then_some(item));
         return Err(error.into());
+    }
+    if let Some(error) = skipped {
+        provenance.details.late_start.get_or_insert(Finding { item: Some(item), refusal: error.into() });
     }
     provenance.details.cover(subscription, None, [sequence; 2], (*receipt).into());
     Ok(())

@@ -170,6 +170,22 @@ impl StandardReplay {
         Ok(())
     }
 
+    /// For a replay from the start: the first receipt of each chain that is followed names that chain's genesis.
+    pub(crate) fn check_genesis(&self, receipt: &AppendReceipt) -> Result<(), VerifyError> {
+        let StandardReplayConfig { context, stream_id, scope, .. } = &self.config;
+        let is_first = matches!(scope, LaneScope::Any) && self.state.global_tail.is_none();
+        if is_first && receipt.previous_global_receipt != stream_receipt_genesis(context, stream_id) {
+            return Err(VerifyError::GlobalChain);
+        }
+        let is_first_of_lane = self.state.lane_tails.get(&receipt.lane_id).is_none();
+        if is_first_of_lane
+            && receipt.previous_lane_receipt != lane_receipt_genesis(context, stream_id, &receipt.lane_id)
+        {
+            return Err(VerifyError::LaneChain);
+        }
+        Ok(())
+    }
+
     /// A record of sequence zero can only be the first of its stream, whatever else is known.
     fn check_global(&self, receipt: &AppendReceipt, sequence: u64) -> Result<(), VerifyError> {
         let named = receipt.previous_global_receipt;

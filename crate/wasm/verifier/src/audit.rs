@@ -3,7 +3,7 @@
 use alloc::string::String;
 use core::mem::take;
 
-use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison};
+use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison, Finding};
 use remuda_verify::json::Json;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::{Bytes32, Canonical};
@@ -86,6 +86,12 @@ fn write_details(json: &mut Json, details: &AuditDetails) {
     }
     if let Some(key) = &details.provider_key {
         json.hex_field("providerKey", &key.0);
+    }
+    if let Some(Finding { item: Some(item), refusal }) = details.late_start {
+        json.raw(",\"lateStart\":{\"item\":");
+        json.number(item);
+        json.refusal(refusal);
+        json.raw("}");
     }
     json.flag("hasUnreadViews", details.has_unread_views);
     json.flag("hasLaneReplay", details.has_lane_replay);
