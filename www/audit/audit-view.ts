@@ -1,7 +1,7 @@
 /** Open files: their verdict, and the details of one of them at a time. */
 import type { Outline } from "remuda/inspect";
 import type { AuditFinding, JointReport, SplitView, TrustRoot } from "remuda/verify";
-import { byTestId, grouped, say } from "../shared/dom.js";
+import { byTestId, element, grouped, say } from "../shared/dom.js";
 import { groupHistories, receiptChains } from "./chains.js";
 import type { NamedFile } from "./files.js";
 import { findings } from "./findings.js";
@@ -85,7 +85,7 @@ export class AuditView {
   async #show(joint: JointReport, all: readonly Judged[], index: number): Promise<void> {
     const judged = all[index] as Judged;
     // The worker holds one file's outline, so nothing may ask about another while it changes.
-    byTestId("story").replaceChildren();
+    byTestId("story").replaceChildren(element("div", { class: "panel ghost", "aria-hidden": "true" }));
     byTestId("side").replaceChildren(...side(judged, null));
     const outline =
       judged.family === "audit"

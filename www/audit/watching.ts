@@ -81,6 +81,7 @@ async function record(open: Open, signal: AbortSignal): Promise<void> {
     trust: trustRoot(),
     stallMs: STALL_MS,
     onEvent,
+    onProgress: (records) => say(byTestId("watch-count"), `${counted(records, "record")} checked so far.`),
     signal,
   };
   try {
@@ -128,7 +129,7 @@ export function setUpWatching(open: Open): void {
   onSubmit("record", async () => {
     end = new AbortController();
     notice(null);
-    byTestId("watch-log").replaceChildren();
+    for (const id of ["watch-log", "watch-count"]) byTestId(id).replaceChildren();
     [start.disabled, panel.hidden] = [true, false];
     byTestId("watch-stop").focus();
     await record(open, end.signal).catch(reportFailure("The recording was not opened"));

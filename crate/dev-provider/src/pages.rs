@@ -17,6 +17,20 @@ const WIKI_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-ev
                            http://127.0.0.1:* http://localhost:* ws://127.0.0.1:* ws://localhost:*; \
                            style-src 'self' 'unsafe-inline'; img-src 'self' data: https:; object-src 'none'; base-uri 'none'";
 
+/// The auditor reaches any provider or node that its user names. Its workers take their policy from their scripts.
+const AUDIT_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self' https: wss: \
+                            http://127.0.0.1:* http://localhost:* ws://127.0.0.1:* ws://localhost:*; \
+                            img-src 'self' data:; object-src 'none'; base-uri 'none'";
+
+fn policy(path: &str) -> &'static str {
+    match path {
+        "/wiki.html" => WIKI_POLICY,
+        "/audit.html" => AUDIT_POLICY,
+        script if script.starts_with("/assets/worker-") => AUDIT_POLICY,
+        _ => POLICY,
+    }
+}
+
 /// Files of `directory` wherever no other route answers. HTML is revalidated each time; hashed files may be kept.
 pub fn serve(router: Router, directory: &Path) -> Router {
     router.fallback_service(Router::new().fallback_service(ServeDir::new(directory)).layer(map_response(with_headers)))
@@ -39,7 +53,7 @@ async fn with_headers<B>(uri: Uri, mut response: Response<B>) -> Response<B> {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
     for (name, value) in [
-        (header::CONTENT_SECURITY_POLICY, if uri.path() == "/wiki.html" { WIKI_POLICY } else { POLICY }),
+        (header::CONTENT_SECURITY_POLICY, policy(uri.path())),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
     ] {

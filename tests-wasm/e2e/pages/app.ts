@@ -1,6 +1,7 @@
 /** A minimal application for tests. It sets only the options that a loopback provider needs. */
 import * as remuda from "remuda";
 import * as bps from "remuda/bps";
+import * as monitor from "remuda/monitor";
 import * as watchtower from "remuda/watchtower";
 
 const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -117,4 +118,4 @@ function texts(items) {
   );
 }
 
-Object.assign(window, { app: { remuda, bps, watchtower, open, demo, bytes, until, outcome, sleep } });
+Object.assign(window, { app: { remuda, bps, monitor, watchtower, open, demo, bytes, until, outcome, sleep } });

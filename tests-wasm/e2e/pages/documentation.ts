@@ -1,10 +1,12 @@
 /** Runs the blocks of the package's documentation: a test names a story, and is told which of them ran to their end. */
+import { auditing } from "./documented/auditing.js";
 import { documents } from "./documented/documents.js";
 import { Reader } from "./documented/reader.js";
 import { sources } from "./documented/sources.js";
 import { streams } from "./documented/streams.js";
 
 const stories = {
+  auditing,
   ...streams,
   ...sources,
   ...{ yjs: documents.yjs, hooks: documents.hooks, documentSnapshots: documents.snapshots },

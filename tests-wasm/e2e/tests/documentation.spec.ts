@@ -29,6 +29,7 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   topics: { blocks: ["README-14", "README-15", "README-16"] },
   errors: { blocks: ["docs-errors-1"], more: ["--max-lanes", "12"] },
   loading: { blocks: ["docs-install-3", "docs-install-4"] },
+  auditing: { blocks: ["docs-auditing-1", "docs-auditing-2", "docs-auditing-3"], more: ["--class", "standard"] },
   observing: { blocks: ["docs-observe-1"] },
   hooks: { blocks: ["docs-react-1", "docs-react-2"] },
   storage: { blocks: ["docs-storage-1", "docs-storage-2", "docs-storage-3"] },
