@@ -1,4 +1,5 @@
 // @vitest-environment happy-dom
+import "fake-indexeddb/auto";
 import type { ReactNode } from "react";
 import { StrictMode, act } from "react";
 import type { Root } from "react-dom/client";

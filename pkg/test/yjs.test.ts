@@ -1,51 +1,78 @@
+import "fake-indexeddb/auto";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Item, RecordItem, SubscriptionStatus } from "../src/cbqs/types.js";
+import { documentTable } from "../src/cbqs/document-database.js";
+import type { RecordItem } from "../src/cbqs/types.js";
 import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/yjs/message.js";
 import { Peers } from "../src/yjs/peers.js";
+import type { Row } from "../src/yjs/row-store.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { Browser } from "./browser.js";
-import { DURABLE, FAILED, LANE, PROVISIONAL, record, settle, status } from "./fakes.js";
+import { CONNECT, FAILED, LANE, record, settle, status } from "./fakes.js";
+import { AWARENESS, ScriptedStream } from "./scripted-stream.js";
 
-const AWARENESS = "aa".repeat(32);
-const KEY = `scoped-proofs:${LANE}`;
 const ROOM = { document: LANE, awareness: AWARENESS };
+const poll = (read: () => unknown) => expect.poll(read, { timeout: 30_000, interval: 10 });
 
-async function open(browser: Browser, doc = new Y.Doc()) {
-  const remuda = await browser.open();
-  const provider = new RemudaProvider(remuda, ROOM, doc);
-  await provider.whenLoaded;
-  return { text: doc.getText(), provider };
+let b: Browser;
+let stream: ScriptedStream;
+
+function newBrowser(): void {
+  CONNECT.database = crypto.randomUUID();
+  b = new Browser();
 }
 
-/** What waits in the outbox, as the text that it makes. */
-function queued({ origin }: Browser): string {
+beforeEach(() => {
+  newBrowser();
+  stream = new ScriptedStream();
+});
+afterEach(() => b.close());
+
+async function open(doc = new Y.Doc()) {
+  const provider = new RemudaProvider(await b.open(), ROOM, doc);
+  const errors: string[] = [];
+  provider.on("connection-error", ({ code }) => errors.push(code));
+  await provider.whenLoaded;
+  return { text: doc.getText(), provider, errors };
+}
+
+async function synced() {
+  const opened = await open();
+  stream.connect(b.client);
+  await opened.provider.whenSynced;
+  return opened;
+}
+
+/** The text that these records make. */
+function textOf(records: { payload: Uint8Array | null }[]): string {
   const doc = new Y.Doc();
-  for (const { payload } of origin.outbox) Y.applyUpdate(doc, decode(payload!)!.bytes);
+  for (const { payload } of records) Y.applyUpdate(doc, decode(payload!)!.bytes);
   return doc.getText().toJSON();
 }
 
-function written(item: bigint, text: string): Item {
-  const doc = new Y.Doc();
-  doc.getText().insert(0, text);
-  return { ...(record(item) as RecordItem), payload: encode(UPDATE, [], Y.encodeStateAsUpdate(doc)) };
+/** A record that appends `text` to somebody else's document. */
+function written(text: string, doc = new Y.Doc()): Uint8Array {
+  const before = Y.encodeStateVector(doc);
+  doc.getText().insert(doc.getText().length, text);
+  return encode(UPDATE, [], Y.encodeStateAsUpdate(doc, before));
 }
 
-function voided(item: bigint): Item {
-  const places = { fromEpoch: 0n, toEpoch: 1n, lastDurableSequence: null, lastProvisionalSequence: null };
-  return { kind: "transition", item, transition: "void", digest: "", lastDurableCheckpoint: "", ...places, assurance: "transition" };
+async function append(index: number) {
+  await poll(() => stream.appends.length).toBeGreaterThan(index);
+  return stream.appends[index]!;
 }
 
-let b: Browser;
-beforeEach(() => void (b = new Browser()));
-afterEach(() => b.close());
+async function rows(): Promise<Row[]> {
+  const key = (await documentTable.keys([])).find(([owner]) => owner!.includes(CONNECT.database));
+  return key ? documentTable.values(key.slice(0, 1)) : [];
+}
 
 test("a halt of the client rejects what waits for it", async () => {
-  const { text, provider } = await open(b);
+  const { text, provider } = await open();
   text.insert(0, "a");
   const waits = Promise.allSettled([provider.whenSynced, provider.whenDurable()]);
   b.client.emit({ type: "status", status: status({ connection: "closed", halted: { ...FAILED.failure, atMs: 0 } }) });
@@ -57,138 +84,219 @@ describe("own edits", () => {
     const provider = new RemudaProvider(b.open(), ROOM, new Y.Doc());
     provider.doc.getText().insert(0, "last words");
     provider.destroy();
-    await expect.poll(() => queued(b), { timeout: 30_000 }).toBe("last words");
+    await poll(() => textOf(b.origin.outbox)).toBe("last words");
   });
 
   test("are merged while an append is on its way, and durable when all of them are", async () => {
-    const { text, provider } = await open(b);
+    const { text, provider } = await synced();
     text.insert(0, "a");
-    await settle();
-    b.advance(1n, { state: "sent" });
-    await settle();
-    for (const letter of "bcd") text.insert(text.length, letter);
-    await settle();
-    expect(b.origin.outbox).toHaveLength(1);
+    const first = await append(0);
+    for (const letter of "bcd") {
+      text.insert(text.length, letter);
+      await provider.whenStored();
+    }
+    expect(stream.appends).toHaveLength(1);
     let isDurable = false;
     void provider.whenDurable().then(() => (isDurable = true));
-    b.advance(1n, PROVISIONAL);
-    await settle();
-    expect([b.origin.outbox.length, queued(b), provider.pendingDurable]).toEqual([2, "abcd", 2]);
-    b.advance(1n, DURABLE);
-    await settle();
+    first.accept();
+    const second = await append(1);
+    expect([textOf(stream.appends), provider.pendingDurable]).toEqual(["abcd", 2]);
+    stream.commit([first.payload]);
+    await poll(() => provider.pendingDurable).toBe(1);
     expect(isDurable).toBe(false);
-    b.advance(2n, DURABLE);
-    await settle();
-    expect([isDurable, provider.pendingDurable]).toEqual([true, 0]);
+    stream.commit([second.payload]);
+    await poll(() => [isDurable, provider.pendingDurable]).toEqual([true, 0]);
   });
 
   test("offline take each other's place in the outbox, and are there after a reload", async () => {
-    const { text } = await open(b);
+    const { text } = await open();
     for (const letter of "abc") {
       text.insert(text.length, letter);
-      await new Promise((resolve) => setTimeout(resolve, 300));
+      await poll(() => [b.origin.outbox.length, textOf(b.origin.outbox)]).toEqual([1, text.toJSON()]);
     }
-    expect([b.origin.outbox.length, queued(b)]).toEqual([1, "abc"]);
     await b.close();
-    const again = await open(b);
+    const again = await open();
     expect([again.text.toJSON(), again.provider.pendingDurable]).toEqual(["abc", 1]);
   });
 
   test("are appended again when they became no record, and kept when nobody takes them", async () => {
-    const { text, provider } = await open(b);
-    const errors: string[] = [];
-    provider.on("connection-error", ({ code }) => errors.push(code));
+    const { text, provider, errors } = await synced();
     text.insert(0, "a");
-    await settle();
-    b.advance(1n, { state: "failed", failure: { ...FAILED.failure, code: "encryption/generation-stale" } });
-    await settle();
-    expect([queued(b), errors]).toEqual(["a", []]);
-    b.advance(b.origin.outbox[0]!.entry, { state: "failed", failure: { ...FAILED.failure, code: "provider/verb-denied" } });
-    await settle();
-    expect([queued(b), errors, provider.pendingDurable]).toEqual(["a", ["provider/verb-denied"], 1]);
+    (await append(0)).refuse("provider/encryption-generation-stale");
+    expect([textOf([await append(1)]), errors]).toEqual(["a", []]);
+    (await append(1)).refuse("provider/verb-denied");
+    await expect(provider.whenDurable()).rejects.toMatchObject({ code: "provider/verb-denied" });
+    expect([errors, provider.pendingDurable]).toEqual([["provider/verb-denied"], 1]);
+  });
+
+  test("are not called stored while the storage is full, and are stored once it is not", async () => {
+    const { text, provider, errors } = await open();
+    const full = vi.spyOn(IDBObjectStore.prototype, "put").mockImplementation(() => {
+      throw new DOMException("full", "QuotaExceededError");
+    });
+    text.insert(0, "a");
+    await expect(provider.whenStored()).rejects.toMatchObject({ code: "store/quota" });
+    expect([provider.stored, errors]).toEqual([false, ["store/quota"]]);
+    full.mockRestore();
+    await poll(() => [provider.stored, provider.saveError]).toEqual([true, null]);
+  });
+
+  test("are visible after a reload although what they build on was never verified", async () => {
+    const { text, provider } = await synced();
+    stream.paint(5n, written("theirs"));
+    await poll(() => text.length).toBe(6);
+    text.insert(6, " mine");
+    await provider.whenStored();
+    await b.close();
+    const again = await open();
+    expect([again.text.toJSON(), again.provider.assurance]).toEqual(["theirs mine", "none"]);
   });
 });
 
 describe("a document", () => {
   test("is what is stored, then what comes, with the durable part apart", async () => {
-    b.origin.commit(KEY, [written(1n, "stored")]);
-    const { text, provider } = await open(b);
+    b.origin.commit(`scoped-proofs:${LANE}`, [{ ...(record(1n) as RecordItem), payload: written("stored") }]);
+    const { text, provider } = await synced();
     expect(text.toJSON()).toBe("stored");
-    b.commit(KEY, written(2n, "more"));
-    await settle();
+    stream.commit([written("more")]);
     text.insert(0, "own ");
-    expect(text.length).toBe("own storedmore".length);
+    await poll(() => text.length).toBe("own storedmore".length);
     expect(provider.durableDoc.getText().length).toBe("storedmore".length);
   });
 
   test("that had something in it before is appended", async () => {
     const doc = new Y.Doc();
     doc.getText().insert(0, "before");
-    await open(b, doc);
-    await settle();
-    expect(queued(b)).toBe("before");
+    await open(doc);
+    stream.connect(b.client);
+    expect(textOf([await append(0)])).toBe("before");
   });
 
   test("leaves out what is no update, and says so", async () => {
-    const { text, provider } = await open(b);
-    const errors: string[] = [];
-    provider.on("connection-error", ({ code }) => errors.push(code));
-    b.commit(KEY, { ...(record(1n) as RecordItem), payload: Uint8Array.of(UPDATE, 200, 200) }, written(2n, "fine"));
-    await settle();
-    expect([text.toJSON(), errors]).toEqual(["fine", ["client/not-an-update"]]);
+    const { text, errors } = await synced();
+    stream.commit([Uint8Array.of(UPDATE, 200, 200), written("fine")]);
+    await poll(() => [text.toJSON(), errors]).toEqual(["fine", ["client/not-an-update"]]);
+  });
+
+  test("takes storage by its size, not by its number of updates", async () => {
+    const { text, provider } = await synced();
+    const theirs = new Y.Doc();
+    for (let batch = 0; batch < 300; batch++) stream.commit(Array.from("0123456789", (key) => written(key, theirs)));
+    await poll(() => text.length).toBe(3_000);
+    await poll(async () => (await rows()).reduce((sum, { bytes }) => sum + bytes.length, 0)).toSatisfy((bytes: number) => bytes > 3_000 && bytes < 4_500);
+    provider.disconnect();
+    for (let key = 0; key < 1_000; key++) await text.insert(text.length, "x");
+    await provider.whenStored();
+    expect((await rows()).length).toBeLessThan(200);
+    expect((await open()).text.toJSON()).toBe(text.toJSON());
+  });
+
+  test("fetches a batch that its subscription skipped", async () => {
+    const { text } = await synced();
+    stream.commit([written("a")], false);
+    stream.commit([written("b")]);
+    await poll(() => text.length).toBe(2);
+  });
+
+  test("is not synced while the snapshot store is down, and still exchanges edits", async () => {
+    stream.commit([written("old")]);
+    stream.isStoreDown = true;
+    const { text, provider, errors } = await open();
+    stream.connect(b.client);
+    text.insert(0, "own");
+    await poll(() => errors).toEqual(["client/snapshot-store"]);
+    stream.commit([(await append(0)).payload, written("new")]);
+    await provider.whenDurable();
+    expect([text.length, provider.synced, provider.assurance]).toEqual([6, false, "none"]);
+    stream.isStoreDown = false;
+    await provider.whenSynced;
+    expect([text.length, provider.assurance]).toEqual([9, "lane-set"]);
   });
 });
 
-/** The document is verified and stored up to here. */
-function verified(brokerEpoch: bigint, sequence: bigint, lastItem: bigint): void {
-  const boundary = { brokerEpoch, sequence, checkpoint: `${brokerEpoch}/${sequence}`, lastItem, revision: lastItem, anchor: "provider" } as const;
-  const line = { key: KEY, lanes: [LANE], verification: "scoped-proofs", state: "live", boundary } as unknown as SubscriptionStatus;
-  b.client.emit({ type: "status", status: status({ subscriptions: [line] }) });
-}
+describe("a snapshot", () => {
+  test("has nothing provisional, and may lie between the parts of a large update", async () => {
+    const { provider } = await synced();
+    const [first, second] = split(decode(written("x".repeat(100_000)))!.bytes);
+    stream.paint(9n, written("provisional"));
+    stream.commit([first!]);
+    await poll(() => provider.durable).not.toBeNull();
+    await provider.whenArchived();
+    await b.close();
+    stream.expire();
+    stream.commit([second!], false);
+    newBrowser();
+    expect((await synced()).text.length).toBe(100_000);
+  });
 
-/** Somebody else's words, as they come before any proof. Gives their payload. */
-function painted(sequence: bigint, text: string): Uint8Array | null {
-  const { item: _, assurance: __, checkpoint: ___, ...rest } = written(1n, text) as RecordItem;
-  const key = `none:${LANE},${AWARENESS}`;
-  b.client.emit({ type: "painted", key, record: { ...rest, kind: "painted-record", sequence, assurance: "none" } });
-  return rest.payload;
-}
+  test("is not published over an unreadable record", async () => {
+    const { provider, text } = await synced();
+    stream.commit([null, written("readable")]);
+    await poll(() => provider.synced).toBe(false);
+    await expect(provider.whenArchived()).rejects.toMatchObject({ code: "encryption/no-key" });
+    expect([stream.snapshot, text.toJSON(), provider.assurance]).toEqual([null, "readable", "none"]);
+  });
+});
 
 test("what a void took from somebody who is gone is appended by one who still has it, and what came back is not", async () => {
-  const { text, provider } = await open(b);
+  const { text, provider } = await synced();
   const seen: string[] = [];
   provider.on("void", ({ transition }) => seen.push(transition));
   provider.on("assurance", (assurance) => seen.push(assurance));
-  verified(0n, 0n, 0n);
-  await settle();
-  painted(1n, "lost");
-  const payload = painted(2n, "back");
-  await settle();
-  b.commit(KEY, voided(1n), { ...(written(2n, "back") as RecordItem), payload });
-  await vi.waitFor(() => expect(queued(b)).toBe("lost"), { timeout: 3_000 });
-  expect([text.length, seen]).toEqual([8, ["none", "void"]]);
+  const back = written("back");
+  stream.paint(1n, written("lost"));
+  stream.paint(2n, back);
+  await poll(() => text.length).toBe(8);
+  stream.crash();
+  stream.commit([back], false);
+  expect([textOf([await append(0)]), seen]).toEqual(["lost", ["none", "void"]]);
 });
 
 test("what was painted and is not in the verified history counts as unproven until it is", async () => {
-  const { text, provider } = await open(b);
+  const { text, provider } = await synced();
   const seen: string[] = [];
   provider.on("assurance", (assurance) => seen.push(assurance));
-  verified(0n, 0n, 0n);
+  const payload = written("true");
+  stream.paint(0n, payload);
+  stream.paint(1n, written("untrue"));
+  await poll(() => text.length).toBe(10);
+  stream.commit([payload]);
+  stream.commit([]);
+  expect([textOf([await append(0)]), seen]).toEqual(["untrue", ["none"]]);
+  stream.commit([(await append(0)).payload]);
+  await poll(() => seen).toEqual(["none", "lane-set"]);
+});
+
+test("whoever is present is asked for history that has expired", async () => {
+  stream.commit([written("gone")]);
+  stream.expire();
+  const { provider, errors } = await open();
+  stream.connect(b.client);
+  await poll(() => stream.presence.some(([kind]) => kind === REQUEST)).toBe(true);
+  expect([provider.synced, errors]).toEqual([false, ["client/history-missing"]]);
+});
+
+test("what is missed while others are asked is asked for once they have answered", async () => {
+  const doc = new Y.Doc();
+  const say = vi.fn(async () => undefined);
+  const peers = new Peers({ doc, awareness: new Awareness(doc), room: 1, append: say, say, wait: () => new Promise(() => undefined) });
+  void peers.ask();
+  void peers.ask();
   await settle();
-  const payload = painted(1n, "true");
-  painted(2n, "untrue");
-  await settle();
-  b.commit(KEY, { ...(written(1n, "true") as RecordItem), payload });
-  await settle();
-  verified(0n, 2n, 1n);
-  await settle();
-  expect([text.length, seen]).toEqual([10, ["none"]]);
-  await vi.waitFor(() => expect(queued(b)).toBe("untrue"), { timeout: 3_000 });
-  b.commit(KEY, { ...(written(2n, "") as RecordItem), payload: b.origin.outbox[0]!.payload });
-  await settle();
-  verified(0n, 3n, 2n);
-  await settle();
-  expect(seen).toEqual(["none", "lane-set"]);
+  expect(say).toHaveBeenCalledTimes(1);
+  await peers.hear(decode(encode(ANSWERED, [1, doc.clientID]))!);
+  await poll(() => say.mock.calls.length).toBe(2);
+  doc.destroy();
+});
+
+test("the status is that of the connection", async () => {
+  const { provider } = await open();
+  const seen: string[] = [];
+  provider.on("status", (event) => seen.push(event.status));
+  stream.connect(b.client);
+  await poll(() => [seen, provider.wsconnected]).toEqual([["connected"], true]);
+  provider.disconnect();
+  expect(seen).toEqual(["connected", "disconnected"]);
 });
 
 test("whoever is present is asked until there is an answer, and then no more", async () => {
@@ -212,34 +320,6 @@ test("whoever is present is asked until there is an answer, and then no more", a
   awareness.destroy();
 });
 
-test("what is missed while others are asked is asked for once they have answered", async () => {
-  const { provider } = await open(b);
-  provider.awareness.getStates().set(7, {});
-  const asked = () => b.client.sent.map(({ payload }) => decode(payload)!).filter(({ kind }) => kind === REQUEST).length;
-  const missed = (item: bigint) => b.commit(KEY, { kind: "gap", item, after: null, before: { brokerEpoch: 0n, sequence: item }, assurance: "none" });
-  missed(1n);
-  await vi.waitFor(() => expect(asked()).toBe(1));
-  missed(2n);
-  await settle();
-  expect(asked()).toBe(1);
-  const { item: _, assurance: __, checkpoint: ___, ...rest } = record(1n) as RecordItem;
-  const payload = encode(ANSWERED, [parseInt(LANE.slice(0, 8), 16), provider.doc.clientID]);
-  const answer = { ...rest, lane: AWARENESS, payload, kind: "painted-record" as const, sequence: 0n, assurance: "none" as const };
-  b.client.emit({ type: "painted", key: `none:${LANE},${AWARENESS}`, record: answer });
-  await vi.waitFor(() => expect(asked()).toBe(2), { timeout: 1_000 });
-});
-
-test("the status is that of the connection", async () => {
-  const { provider } = await open(b);
-  const seen: string[] = [];
-  provider.on("status", (event) => seen.push(event.status));
-  b.client.emit({ type: "status", status: status() });
-  await settle();
-  expect([seen, provider.wsconnected]).toEqual([["connected"], true]);
-  provider.disconnect();
-  expect(seen).toEqual(["connected", "disconnected"]);
-});
-
 test("a large update goes in parts, whatever comes between and twice", () => {
   const update = new Uint8Array(120_003).map((_, index) => index);
   const parts = split(update);
@@ -250,11 +330,11 @@ test("a large update goes in parts, whatever comes between and twice", () => {
   expect(Buffer.compare(joined[4]!, update)).toBe(0);
 });
 
-test("`remuda/yjs` is at most 6 KB beyond the client and Yjs", async () => {
-  const isOwn = (id: string) => /\/yjs(\.ts|\/)/.test(id);
+test("`remuda/yjs` is at most 15 KB beyond the client and Yjs", async () => {
+  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\/|concatenate/.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   const { output } = await bundle.generate({ format: "esm", minify: true });
-  expect(output[0].imports.sort()).toEqual(["common/abort.js", "common/error.js", "y-protocols/awareness", "yjs"]);
-  expect(gzipSync(output[0].code, { level: 9 }).length).toBeLessThan(6_000);
+  expect(output[0].imports.filter((id) => !/^(cbqs|common|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+  expect(gzipSync(output[0].code, { level: 9 }).length).toBeLessThan(15_000);
 });

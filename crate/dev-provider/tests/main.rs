@@ -13,6 +13,7 @@ mod library;
 mod lies;
 mod refusals;
 mod retention;
+mod snapshots;
 mod standard;
 mod watchtower;
 mod websocket;

@@ -28,6 +28,6 @@ export default defineConfig({
     outDir: "dist",
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    rollupOptions: { input: { app: "app.html", document: "document.html", documentation: "documentation.html", editors: "editors.html", release: "release.html", wiki: "wiki.html" } },
+    rollupOptions: { input: { app: "app.html", document: "document.html", documentation: "documentation.html", editors: "editors.html", release: "release.html", team: "team.html", wiki: "wiki.html" } },
   },
 });

@@ -3,6 +3,8 @@ import type { AddressInfo, Socket } from "node:net";
 import { connect, createServer } from "node:net";
 
 export class Line {
+  /** The bytes that the browser has received. */
+  bytesDown = 0;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
@@ -37,12 +39,14 @@ export class Line {
     const far = connect(Number(this.to.port), this.to.hostname);
     for (const [one, other] of [[near, far], [far, near]] as const) {
       this.#sockets.add(one);
+      one.setNoDelay();
       one.on("error", () => undefined);
       one.on("close", () => {
         this.#sockets.delete(one);
         other.destroy();
       });
     }
+    far.on("data", (bytes) => (this.bytesDown += bytes.length));
     if (this.#isCut) near.destroy();
     else near.pipe(far).pipe(near);
   }
