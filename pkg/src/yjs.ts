@@ -4,7 +4,5 @@ export { Joiner as UpdateReader } from "./yjs/message.js";
 export { lanesOf } from "./yjs/lanes.js";
 export type { Lanes } from "./yjs/lanes.js";
 export type { DurablePlace, ProviderEvents, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";
-export { keepDocuments } from "./yjs/keeper.js";
-export type { KeeperOptions } from "./yjs/keeper.js";
 export { httpSnapshotStore } from "./snapshots/store.js";
 export type { SnapshotStore } from "./snapshots/types.js";

@@ -3,16 +3,14 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { documentTable } from "../src/cbqs/document-database.js";
 import type { RecordItem } from "../src/cbqs/types.js";
 import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/yjs/message.js";
-import { Peers } from "../src/yjs/peers.js";
 import type { Row } from "../src/yjs/row-store.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { Browser } from "./browser.js";
-import { CONNECT, FAILED, LANE, record, settle, status } from "./fakes.js";
+import { CONNECT, FAILED, LANE, record, status } from "./fakes.js";
 import { AWARENESS, ScriptedStream } from "./scripted-stream.js";
 
 const ROOM = { document: LANE, awareness: AWARENESS };
@@ -267,26 +265,24 @@ test("what was painted and is not in the verified history counts as unproven unt
   await poll(() => seen).toEqual(["none", "lane-set"]);
 });
 
-test("whoever is present is asked for history that has expired", async () => {
+test("whoever is present or arrives is asked for history that has expired", async () => {
   stream.commit([written("gone")]);
   stream.expire();
   const { provider, errors } = await open();
   stream.connect(b.client);
   await poll(() => stream.presence.some(([kind]) => kind === REQUEST)).toBe(true);
   expect([provider.synced, errors]).toEqual([false, ["client/history-missing"]]);
+  const greeting = stream.presence[0]!;
+  stream.paint(1n, greeting, AWARENESS);
+  await poll(() => stream.presence.filter(([kind]) => kind === REQUEST).length).toBe(2);
 });
 
-test("what is missed while others are asked is asked for once they have answered", async () => {
-  const doc = new Y.Doc();
-  const say = vi.fn(async () => undefined);
-  const peers = new Peers({ doc, awareness: new Awareness(doc), room: 1, append: say, say, wait: () => new Promise(() => undefined) });
-  void peers.ask();
-  void peers.ask();
-  await settle();
-  expect(say).toHaveBeenCalledTimes(1);
-  await peers.hear(decode(encode(ANSWERED, [1, doc.clientID]))!);
-  await poll(() => say.mock.calls.length).toBe(2);
-  doc.destroy();
+test("a member who asks is sent what it lacks", async () => {
+  const theirs = new Y.Doc();
+  stream.commit([written("known", theirs), written("lacking")]);
+  await synced();
+  stream.paint(1n, encode(REQUEST, [parseInt(LANE.slice(0, 8), 16), 7, 0], Y.encodeSnapshot(Y.snapshot(theirs))), AWARENESS);
+  expect([textOf([await append(0)]), stream.presence.some(([kind]) => kind === ANSWERED)]).toEqual(["lacking", true]);
 });
 
 test("the status is that of the connection", async () => {
@@ -297,27 +293,6 @@ test("the status is that of the connection", async () => {
   await poll(() => [seen, provider.wsconnected]).toEqual([["connected"], true]);
   provider.disconnect();
   expect(seen).toEqual(["connected", "disconnected"]);
-});
-
-test("whoever is present is asked until there is an answer, and then no more", async () => {
-  const doc = new Y.Doc();
-  const awareness = new Awareness(doc);
-  awareness.states.set(doc.clientID + 1, {});
-  let asked = 0;
-  const peers = new Peers({
-    ...{ doc, awareness, room: 1, append: async () => undefined },
-    wait: () => new Promise<void>((resolve) => setTimeout(resolve)),
-    async say() {
-      asked += 1;
-      if (asked === 5) await peers.hear(decode(encode(ANSWERED, [1, doc.clientID]))!);
-    },
-  });
-  await peers.ask();
-  expect(asked, "it does not hold up whoever waits for it").toBe(3);
-  await vi.waitFor(() => expect(asked).toBe(5));
-  await new Promise((resolve) => setTimeout(resolve, 20));
-  expect(asked).toBe(5);
-  awareness.destroy();
 });
 
 test("a large update goes in parts, whatever comes between and twice", () => {
@@ -331,7 +306,7 @@ test("a large update goes in parts, whatever comes between and twice", () => {
 });
 
 test("`remuda/yjs` is at most 15 KB beyond the client and Yjs", async () => {
-  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\/|concatenate/.test(id);
+  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\//.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   const { output } = await bundle.generate({ format: "esm", minify: true });

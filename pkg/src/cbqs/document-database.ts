@@ -1,5 +1,6 @@
 /** The IndexedDB database of Yjs documents. The page writes it, so an edit is stored without waiting for a worker. */
 import { RemudaError } from "../common/error.js";
+import { rescued } from "./rescued-edits.js";
 
 /** An owner, a kind of row, a lane and an id. */
 export type RowKey = string[];
@@ -16,12 +17,13 @@ export interface Table {
 }
 
 /** The owner of edits that were made before their connection said whose they are. */
-export const UNCLAIMED = "";
+export const UNCLAIMED = "?";
 const STORE = "rows";
 
 let opening: Promise<IDBDatabase> | undefined;
 /** The writes of one turn share a transaction. */
 let next: { changes: Change[]; written: Promise<void> } | undefined;
+const writing = new Set<Promise<void>>();
 
 export const documentTable: Table = {
   generation: 0,
@@ -33,11 +35,19 @@ export const documentTable: Table = {
       const detach = (): void => {
         if (next?.changes === all) next = undefined;
       };
-      const written = transact("readwrite", (store) => {
+      const start = (): Promise<void> =>
+        transact("readwrite", (store) => {
+          detach();
+          for (const [key, value] of all) value === undefined ? store.delete(key) : store.put(value, key);
+        });
+      // An unloading page loses its queued transactions, so a burst must not queue many.
+      const turn = (): Promise<unknown> => Promise.race([...writing, new Promise((resolve) => setTimeout(resolve))]);
+      const written: Promise<void> = (writing.size < 2 ? start() : turn().then(start, start)).finally(() => {
         detach();
-        for (const [key, value] of all) value === undefined ? store.delete(key) : store.put(value, key);
+        writing.delete(written);
       });
-      next = { changes: all, written: written.finally(detach) };
+      writing.add(written);
+      next = { changes: all, written };
     }
     for (const change of changes) next.changes.push(change);
     return next.written;
@@ -50,6 +60,7 @@ export function ownerKey(database: string, user: string, stream = ""): string {
 
 /** Deletes a user's documents, and all unclaimed edits. */
 export function deleteDocuments(database: string, user: string): Promise<void> {
+  for (const { remove } of [ownerKey(database, user), UNCLAIMED].flatMap(rescued)) remove();
   return transact("readwrite", (store) => {
     store.delete(IDBKeyRange.bound([ownerKey(database, user)], [ownerKey(database, user, "\uffff")]));
     store.delete(range([UNCLAIMED]));

@@ -226,6 +226,7 @@ export type FailureCode =
   | "client/snapshot-store"
   | "client/stalled"
   | "client/stopped"
+  | "client/stream-rolled-back"
   | "client/subscription-in-use"
   | "client/suspended"
   | "client/trap"

@@ -17,6 +17,7 @@ const CLIENT_CODES = {
   "client/key-store": ["surface", "The database of keys refused an operation."],
   "client/not-an-update": ["surface", "A record of a document's lane is no update of it: it was left out."],
   "client/history-missing": ["surface", "Part of the document is missing. A member who has it must come online, or call `acceptGap()` to continue without it."],
+  "client/stream-rolled-back": ["surface", "The provider has lost durable records, for example by restoring a backup. A writer appends its copy of the document again."],
   "client/document-store": ["surface", "IndexedDB refused to read or write a document. Allow site storage; edits stay in memory until then."],
   "client/snapshot-store": ["retry", "The snapshot store gave no usable answer."],
   "client/snapshot-refused": ["fix-request", "The snapshot store refused the request."],

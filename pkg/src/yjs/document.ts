@@ -1,4 +1,4 @@
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
@@ -47,6 +47,7 @@ export class Document {
   lane = "";
   awarenessLane: string | null = null;
   isLoaded = false;
+  hasEdited = false;
   /** Whether it sends and receives. */
   isAttached = false;
   /** Why it was detached for good. */
@@ -94,11 +95,14 @@ export class Document {
     this.journal ??= new Journal(store, lane, this);
     for (const { row } of this.edits.all) row.laneNonce = this.edits.laneNonce;
     this.journal.save();
+    // The last edits of a provider that was just destroyed may not be stored yet.
+    const recent = [...hub.provided].flatMap((other) => (other !== this && other.lane === lane ? other.edits.own : []));
     await this.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       for (const row of edits) this.edits.restore(row);
       this.#show([...updates, ...edits.map(({ bytes }) => bytes)]);
     });
+    for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;
     this.#hasBase = Boolean(base);
     if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)], null);
@@ -128,6 +132,7 @@ export class Document {
     // Another provider of the same document may bring what the stream already has.
     if (this.isLoaded && contains(this.replica.doc, update)) return;
     const { row } = this.edits.add(update, "own");
+    this.hasEdited = true;
     this.sender.wake();
     this.journal?.append([...this.edits.storeDependencies(), row]);
     this.observer?.edited(row);
@@ -142,6 +147,20 @@ export class Document {
     this.edits.compact(() => this.#unverified());
     this.journal?.save();
     this.changed();
+  }
+
+  /** Appends the verified content that is not in `theirs`, unless another member does so first. */
+  repair(theirs: Y.Snapshot): void {
+    const missing = Y.encodeStateAsUpdate(this.replica.doc, Y.encodeStateVector(theirs.sv));
+    if (this.hub?.canAppend && !Y.snapshotContainsUpdate(theirs, missing)) this.edits.add(missing, "repair");
+    this.changed();
+  }
+
+  /** The stream no longer has the verified history. The content counts as unverified until it is appended again. */
+  rebase(): void {
+    this.edits.add(this.replica.clear(), "painted", { needsStoring: true });
+    this.history.seen = this.publisher.covered = "";
+    this.showVerified([]);
   }
 
   /** Shows a record before its proof. Parts of large updates wait for theirs. */
@@ -216,6 +235,7 @@ export class Document {
     await this.until(() => this.isStored || !journal || journal.error);
     if (journal?.error && !this.isStored) this.report(journal.error);
     await this.until(() => this.isStored || !journal || journal.error?.code === "client/signed-out");
+    this.hub?.provided.delete(this);
     await this.until(() => this.pending === 0 || isOver());
     if (publishes) {
       await this.until(() => history.synced || isOver());

@@ -37,7 +37,7 @@ export class Edits {
 
   add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
     const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
-    const dueMs = source === "tab" ? afterAuthor(bytes) + 2_000 : 0;
+    const dueMs = source === "own" ? 0 : afterAuthor(bytes) + (source === "tab" ? 2_000 : 0);
     const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
     this.all.push(edit);
     return edit;

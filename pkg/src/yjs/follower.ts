@@ -25,7 +25,8 @@ interface Subscription {
   isAnchored: boolean;
   /** Whether the head was still `place` after it went live. */
   isConfirmed: boolean;
-  isLive: boolean;
+  /** Undefined until a status lists it. */
+  isLive?: boolean;
 }
 
 /** One verified subscription and one tail, shared by up to 512 documents, for the length of one connection. */
@@ -35,7 +36,8 @@ export class Follower {
   readonly #alarm: Alarm;
   #subscription: Subscription | null = null;
   #heads: Heads | null = null;
-  #wasRefused = false;
+  /** The code that ended the last subscription. */
+  #refusal = "";
 
   constructor(
     private readonly hub: Hub,
@@ -79,14 +81,20 @@ export class Follower {
   onStatus(): void {
     const subscription = this.#subscription;
     const status = this.hub.remuda.status.subscriptions.find(({ key }) => key === subscription?.id);
+    if (!status && subscription?.isLive !== undefined) {
+      // It ended with this tab's previous worker.
+      this.#restart();
+      this.wake();
+    }
     if (!subscription || !status) return;
     if (status.state === "failed" && status.failure) {
       this.#failed(RemudaError.fromFailure(status.failure));
       return;
     }
     const isLive = status.state === "live" || status.state === "stalled";
-    if (isLive === subscription.isLive) return;
+    const wasLive = subscription.isLive ?? false;
     subscription.isLive = isLive;
+    if (isLive === wasLive) return;
     subscription.isConfirmed = false;
     for (const { history } of this.documents) {
       if (isLive) history.retryAtMs = 0;
@@ -148,6 +156,7 @@ export class Follower {
     if (stale.length === 0) return;
     const { hub, signal } = this;
     const epochs = stale.flatMap(({ epoch }) => epoch ?? []);
+    const places = new Map(stale.map((document) => [document, document.replica.place]));
     const query = {
       lanes: stale.map(({ lane }) => lane),
       documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
@@ -171,6 +180,10 @@ export class Follower {
       for (const item of heads.transitions)
         if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
       document.epoch = heads.epoch;
+      if (isRolledBack(heads, places.get(document) ?? "")) {
+        document.rebase();
+        document.report(RemudaError.client("client/stream-rolled-back"));
+      }
       await document.history.catchUp(hub, heads, signal);
       if (!document.isAttached) document.history.reset();
     });
@@ -182,7 +195,7 @@ export class Follower {
     const ready = [...this.documents].filter(({ history }) => history.target !== null);
     if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
     const starts = ready
-      .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#wasRefused))
+      .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#refusal))
       .map(({ replica }) => replica)
       .sort((one, other) => (one.place < other.place ? -1 : 1));
     const start: Checkpoint | null = starts[0] ? starts[0].end : (heads?.checkpoint ?? null);
@@ -192,13 +205,14 @@ export class Follower {
       current?.lanes?.size === lanes?.size && [...(lanes ?? [])].every((lane) => current?.lanes?.has(lane));
     if (current && hasLanes && (starts.length === 0 || current.place <= place)) return;
     this.#unsubscribe();
-    // The provider accepts no cursor from before the previous epoch (CIP-39 §12.2.2).
-    const after = start && start.brokerEpoch + 1n >= (heads?.epoch ?? 0) ? start : null;
+    // The provider accepts no cursor from before the previous epoch (CIP-39 §12.2.2), and none without REPLAY.
+    const after =
+      start && start.brokerEpoch + 1n >= (heads?.epoch ?? 0) && this.#refusal !== "provider/verb-denied" ? start : null;
     const id = (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
     const spec: SubscriptionSpec = lanes
       ? { lanes: [...lanes], verification: "scoped-proofs" }
       : { lanes: "all", verification: "full-stream" };
-    this.#subscription = { id, lanes, place, isAnchored: after !== null, isConfirmed: false, isLive: false };
+    this.#subscription = { id, lanes, place, isAnchored: after !== null, isConfirmed: false };
     await this.hub.remuda.worker.call("subscribe", [{ ...spec, id, after }]);
   }
 
@@ -219,7 +233,7 @@ export class Follower {
     // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
     const isOutdated = /cursor-too-old|-denied/.test(error.code);
     const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
-    this.#wasRefused = true;
+    this.#refusal = error.code;
     this.#restart();
     for (const document of followed) {
       if (mayPass) document.history.fail(error, !isOutdated);
@@ -227,4 +241,14 @@ export class Follower {
     }
     this.wake();
   }
+}
+
+/** Whether the stream has lost a checkpoint that was verified before it gave this answer. */
+function isRolledBack({ checkpoint, transitions }: Heads, place: PlaceKey): boolean {
+  return (
+    place > (checkpoint?.place ?? "") ||
+    transitions.some(
+      (item) => place > placeKey(item.fromEpoch, item.lastDurableSequence ?? 0) && place < placeKey(item.toEpoch, 0),
+    )
+  );
 }

@@ -7,7 +7,7 @@ import type { Entry } from "./message.js";
 import { later } from "./place.js";
 import { GAP_ACCEPTED } from "./replica.js";
 import { backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
-import { applyAll, contains, difference, hasOrphans } from "./updates.js";
+import { applyAll, hasOrphans } from "./updates.js";
 
 /** Brings the replica of one document up to the head of the stream, and knows whether it is complete. */
 export class History {
@@ -133,7 +133,7 @@ export class History {
 
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
   async #hydrate(hub: Hub): Promise<RemudaError | null> {
-    const { replica, lane, publisher, edits } = this.document;
+    const { replica, lane, publisher } = this.document;
     try {
       const file = await publisher.withStore(hub, (store) => store.get(lane));
       if (!file) return null;
@@ -147,8 +147,7 @@ export class History {
         // This browser may have what the snapshot's author gave up on.
         const theirs = new Y.Doc();
         applyAll(theirs, updates);
-        const lost = difference(replica.doc, theirs);
-        if (!contains(theirs, lost)) edits.add(lost, "repair");
+        this.document.repair(Y.snapshot(theirs));
       }
       return null;
     } catch (thrown) {

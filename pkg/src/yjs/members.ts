@@ -1,12 +1,11 @@
 import type { Awareness } from "y-protocols/awareness";
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
-import { AWARENESS, decode, encode, REQUEST, UPDATE } from "./message.js";
-import { Peers } from "./peers.js";
+import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "./message.js";
 import { expiry, Presence } from "./presence.js";
 
 /** How often the own presence is checked, by the worker's clock. */
@@ -23,14 +22,15 @@ export class Members {
   readonly #end = new AbortController();
   readonly #tabs: BroadcastChannel | null;
   readonly #presence: Presence;
-  readonly #peers: Peers;
+  /** Names the document on an awareness lane that others may share. */
+  readonly #room: number;
   #hasGreeted = false;
   #hasAsked = false;
 
   constructor(
     private readonly hub: Hub,
     private readonly document: Document,
-    doc: Y.Doc,
+    private readonly doc: Y.Doc,
     private readonly awareness: Awareness,
     private readonly laneNonce: string | undefined,
   ) {
@@ -39,20 +39,8 @@ export class Members {
     const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
     this.#tabs = storage === "memory" ? null : new BroadcastChannel(name);
     this.#tabs?.addEventListener("message", ({ data }) => this.hear(data, true));
+    this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
     this.#presence = new Presence(awareness, (message) => this.#say(message));
-    this.#peers = new Peers({
-      doc,
-      awareness,
-      room: Number.parseInt(document.lane.slice(0, 8), 16),
-      say: (message) => this.#say(message),
-      append: async (update) => {
-        if (!hub.canAppend) return;
-        const edit = document.edits.add(update, "repair");
-        document.changed();
-        await document.until(() => !document.edits.all.includes(edit));
-      },
-      wait: (ms) => remuda.wait(ms, { signal }),
-    });
     globalThis.addEventListener?.("pagehide", () => this.#presence.leave(), { signal });
     if (document.awarenessLane) this.#renew().catch(this.#report);
   }
@@ -69,10 +57,9 @@ export class Members {
       this.#hasGreeted = true;
       void this.#say(concatenate([this.#presence.renewedState(), Uint8Array.of(GREETING)]));
     }
-    if (error && !this.#hasAsked) {
-      this.#hasAsked = true;
-      this.#peers.ask().catch(this.#report);
-    }
+    if (error && !this.#hasAsked)
+      void this.#say(encode(REQUEST, [this.#room, this.doc.clientID, 0], Y.encodeSnapshot(Y.snapshot(this.doc))));
+    this.#hasAsked = error !== null;
   }
 
   shareWithTabs(update: Uint8Array): void {
@@ -86,9 +73,12 @@ export class Members {
       if (message.kind === UPDATE && isTab) this.document.adopt(message.bytes, "tab");
       if (!this.document.awarenessLane) return;
       if (message.kind === AWARENESS) this.#presence.hear(message.bytes);
-      if (!isTab) this.#peers.hear(message).catch(this.#report);
-      if (message.kind === REQUEST || (message.kind === AWARENESS && payload.at(-1) === GREETING))
+      if (message.kind === REQUEST && !isTab) this.#answer(message);
+      if (message.kind === AWARENESS && payload.at(-1) === GREETING) {
+        // The newcomer may have missing history.
+        this.#hasAsked = false;
         void this.#presence.announce();
+      }
     } catch (thrown) {
       this.#report(thrown);
     }
@@ -100,6 +90,13 @@ export class Members {
     this.#end.abort();
     this.#tabs?.close();
     if (this.document.awarenessLane) this.#presence.forget();
+  }
+
+  /** Appends what a member lacks who cannot get it from the store, or who runs version 0.1. */
+  #answer({ numbers: [room, client = 0], bytes }: Message): void {
+    if (room !== this.#room || client === this.doc.clientID) return;
+    this.document.repair(Y.decodeSnapshot(bytes));
+    void this.#say(encode(ANSWERED, [room, client]));
   }
 
   async #say(payload: Uint8Array): Promise<void> {

@@ -10,8 +10,8 @@ import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
 import { Members } from "./members.js";
+import { SafetyNet } from "./safety-net.js";
 import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
-import { UnclaimedEdits } from "./unclaimed.js";
 
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
@@ -32,7 +32,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   wsconnected = false;
   wsconnecting = false;
   readonly #document: Document;
-  readonly #unclaimed: UnclaimedEdits | null;
+  readonly #safetyNet: SafetyNet | null;
   readonly #open: () => Promise<void>;
   #opening: Promise<void>;
   #openError: RemudaError | null = null;
@@ -42,7 +42,6 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
   #isLoaded = false;
-  #hasEdited = false;
   #isDestroyed = false;
 
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
@@ -53,16 +52,12 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.roomname = typeof room === "string" ? room : "document" in room ? room.document : room.name;
     this.doc = doc;
     this.awareness = options.awareness ?? new Awareness(doc);
-    const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
-    this.#unclaimed =
-      globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new UnclaimedEdits(room) : null;
     const document: Document = new Document(options, doc, {
       origin: this,
       changed: () => this.#update(),
       edited: (row) => {
-        this.#hasEdited = true;
         this.#members?.shareWithTabs(row.bytes);
-        if (!document.journal) this.#unclaimed?.add(row).catch((thrown: unknown) => document.report(thrown));
+        if (!document.journal) this.#safetyNet?.add(row).catch((thrown: unknown) => document.report(thrown));
       },
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {
@@ -73,6 +68,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       error: (error) => this.#emit("connection-error", error, this),
     });
     this.#document = document;
+    const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
+    this.#safetyNet =
+      globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
     const halted = (): unknown => this.#openError ?? (document.hub?.remuda.status.halted && document.hub.ended);
     this.whenLoaded = document.until(
       () => this.#isLoaded,
@@ -87,7 +85,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#open = () =>
       this.#load(remuda, room).catch((thrown: unknown) => {
         document.failure = this.#openError = RemudaError.from(thrown);
-        this.#unclaimed?.release();
+        this.#safetyNet?.release();
         document.changed();
       });
     this.#opening = this.#open();
@@ -195,11 +193,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /**
    * Gives up the history that `historyError` reports as lost, and continues with the content that there is. A writer
    * publishes that content for all members. It does not skip records that only lack their key.
+   * After a `closed` event it gives up the verified position instead, and appends what the stream lacks.
    */
   acceptGap(): void {
     const { history, hub, failure } = this.#document;
-    if (!history.problem && !history.error && !failure) return;
-    history.acceptsGap = true;
+    if (failure && this.#isLoaded) this.#document.rebase();
+    else if (history.error) history.acceptsGap = true;
+    else return;
     history.error = null;
     history.retryAtMs = 0;
     this.connect();
@@ -240,9 +240,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     document.view = document.observer = null;
     super.destroy();
     void this.#opening.then(async () => {
-      const publishes = this.#hasEdited || document.pending > 0;
+      const publishes = document.hasEdited || document.pending > 0;
       if (sends && publishes && this.#isLoaded) document.hub?.attach(document);
-      document.hub?.provided.delete(document);
       const error = await document.finish(publishes);
       if (error && publishes) document.report(error);
     });
@@ -263,12 +262,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     // Other tabs are heard from before the read, so that no edit falls between the two.
     this.#attach();
     await loading;
-    if (remuda.setup.options.storage !== "memory")
-      for (const update of (await this.#unclaimed?.claim(hub.store.owner)) ?? []) document.adopt(update);
-    document
-      .until(() => document.isStored)
-      .then(() => this.#unclaimed?.clear())
-      .catch((thrown: unknown) => document.report(thrown));
+    await this.#safetyNet?.recover(hub.store);
     this.#isLoaded = true;
     this.#attach();
     document.changed();

@@ -54,7 +54,7 @@ export class Publisher {
     for (const [payload] of entries) this.#backlogBytes += RECORD_BYTES + payload.length;
     // The provider archives records only for its own store, so any other store gets a snapshot at each pause.
     const isWorthIt = this.#backlogBytes > Math.max(8_000, this.document.replica.storedBytes / 2);
-    if (isWorthIt || !this.covered || this.document.options.snapshots) this.#quiet.postpone(jitter(QUIET_MS));
+    if (isWorthIt || !this.covered || this.document.options.snapshots) this.#quiet.postpone(this.#delay(QUIET_MS));
   }
 
   /** The stored snapshot is unusable or outdated, whatever its place. */
@@ -70,8 +70,8 @@ export class Publisher {
     const isUrgent = this.waiters > 0 || this.#mustReplace || this.covered >= replica.last;
     if (this.#attempts > 0) this.#deadline.within(backoffMs(this.#attempts));
     else if (isUrgent && hub?.canAppend) void this.#run();
-    else if (isUrgent || !this.covered) this.#deadline.within(jitter(2_000));
-    else this.#deadline.within(jitter(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
+    else if (isUrgent || !this.covered) this.#deadline.within(this.#delay(2_000));
+    else this.#deadline.within(this.#delay(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
   }
 
   /** Gives the errors of an application's store a code. */
@@ -123,8 +123,10 @@ export class Publisher {
     this.noteSnapshot(end.place, generation);
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });
   }
-}
 
-function jitter(ms: number): number {
-  return ms * (1 + Math.random() / 2);
+  /** A member who only reads leaves the authors time for their upload. */
+  #delay(ms: number): number {
+    const { hasEdited, replica } = this.document;
+    return (ms + (hasEdited ? 0 : replica.storedBytes / 1_500)) * (1 + Math.random() / 2);
+  }
 }

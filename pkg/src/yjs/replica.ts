@@ -24,7 +24,7 @@ export class Replica {
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
   readonly joiner = new Joiner();
-  readonly #doc: Y.Doc;
+  #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
   #deferred: Uint8Array[] = [];
   #isExposed = false;
@@ -85,6 +85,16 @@ export class Replica {
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
     if (this.storedBytes > 1.5 * largest + 32_000) this.compact();
     return { updates, malformed };
+  }
+
+  /** Forgets everything, and returns the content as one update. */
+  clear(): Uint8Array {
+    const content = Y.encodeStateAsUpdate(this.doc);
+    this.#doc = new Y.Doc({ gc: this.#doc.gc });
+    this.rows = [];
+    this.end = null;
+    this.last = this.imported = "";
+    return content;
   }
 
   advance(end: Checkpoint | null): void {

@@ -37,7 +37,7 @@ export class RowStore {
   constructor(
     readonly table: Table,
     readonly owner: string,
-    private readonly isEncrypted: boolean,
+    readonly isEncrypted: boolean,
     private readonly remuda?: Remuda,
   ) {}
 
@@ -63,6 +63,10 @@ export class RowStore {
     return new RowStore(table, "memory", false);
   }
 
+  get isSignedOut(): boolean {
+    return this.remuda?.status.halted?.code === "client/signed-out";
+  }
+
   async read(lane: string, kind: Row["kind"]): Promise<Row[]> {
     // The key is fetched even without rows, so that the first edit need not wait for it.
     const [rows, key] = await Promise.all([this.table.values<StoredRow>([this.owner, kind, lane]), this.#key()]);
@@ -83,7 +87,7 @@ export class RowStore {
       return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
-    if (this.remuda?.status.halted?.code === "client/signed-out") throw RemudaError.client("client/signed-out");
+    if (this.isSignedOut) throw RemudaError.client("client/signed-out");
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
   }
 

@@ -1,6 +1,7 @@
 /** One member with any number of documents. It stores its grants, so that it also opens offline. */
 import { connect, holderKey, memberKey, type Remuda, signOut } from "remuda";
-import { httpSnapshotStore, keepDocuments, lanesOf, type ProviderOptions, RemudaProvider, type Room } from "remuda/yjs";
+import { httpSnapshotStore, lanesOf, type ProviderOptions, RemudaProvider, type Room } from "remuda/yjs";
+import { keepDocuments } from "remuda/yjs/keeper";
 import * as Y from "yjs";
 
 const parameters = new URLSearchParams(location.search);

@@ -1,4 +1,5 @@
 /** A document is complete when it says `synced`, whoever else is online. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { READ_ONLY, test } from "../support/team.js";
 import { expect } from "../support/test.js";
 
@@ -138,4 +139,25 @@ test("documents share one subscription, and one outside the grant fails alone", 
   expect([await guest.sync("1"), await guest.sync("2")]).toEqual(["1", "2"]);
   const seen = await guest.run(async () => [team.errors, (await team.connection()).status.subscriptions]);
   expect(seen).toMatchObject([["provider/lane-scope-denied"], [{ lanes: lanes.sort() }]]);
+});
+
+test("edits that a restored backup lacks are reported and appended again", async ({ startTeam }) => {
+  const { join, provider } = await startTeam();
+  const [author, file] = [await join(), `${provider.data}/provider.redb`];
+  await author.sync();
+  await author.type("before");
+  await provider.end("SIGTERM");
+  const backup = readFileSync(file);
+  await provider.start();
+  await author.type(" and after", "whenArchived");
+  await expect.poll(() => author.run(() => team.stored())).toContain("before and after");
+  await author.page.reload();
+  await provider.end("SIGKILL");
+  writeFileSync(file, backup);
+  await provider.start();
+  expect(await author.sync()).toBe("before and after");
+  expect(await author.run(() => team.errors)).toEqual(["client/stream-rolled-back"]);
+  const reader = await join(READ_ONLY);
+  await reader.sync();
+  await reader.sees("before and after");
 });

@@ -1,0 +1,21 @@
+/** An unloading page loses its queued IndexedDB writes. localStorage is synchronous, so it carries them to the next page. */
+
+const PREFIX = "remuda/edits/";
+/** localStorage holds about five million characters. */
+const MAX_BYTES = 2_000_000;
+
+/** `name` starts with the owner. Throws if localStorage is full or denied. */
+export function rescue(name: string, update: Uint8Array): void {
+  if (update.length > MAX_BYTES) return;
+  const text = Array.from(update, (byte) => String.fromCharCode(byte)).join("");
+  localStorage.setItem(PREFIX + name + crypto.randomUUID(), text);
+}
+
+/** The rescued updates whose name starts with `name`. */
+export function rescued(name: string): { bytes: Uint8Array; remove(): void }[] {
+  const keys = Object.keys(globalThis.window?.localStorage ?? {}).filter((key) => key.startsWith(PREFIX + name));
+  return keys.map((key) => ({
+    bytes: Uint8Array.from(localStorage.getItem(key) ?? "", (character) => character.charCodeAt(0)),
+    remove: () => localStorage.removeItem(key),
+  }));
+}

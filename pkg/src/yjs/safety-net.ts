@@ -1,0 +1,81 @@
+import { documentTable, UNCLAIMED } from "../cbqs/document-database.js";
+import { rescue, rescued } from "../cbqs/rescued-edits.js";
+import { hold, untilAborted } from "../runtime/locks.js";
+import type { Document } from "./document.js";
+import { type Row, RowStore, rowId } from "./row-store.js";
+import type { Room } from "./types.js";
+import { isUpdate, merge } from "./updates.js";
+
+const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
+
+/**
+ * Stores the edits that the journal cannot: those of an unloading page, and those made before the connection has said
+ * whose they are. The latter are filed under the page's path and the room, and a Web Lock marks them as in use.
+ */
+export class SafetyNet {
+  readonly #lock = `remuda/yjs/${rowId()}`;
+  readonly #released = new AbortController();
+  readonly #name: string;
+  readonly #rows: Row[] = [];
+  readonly #writes: Promise<unknown>[] = [];
+  /** Read while the worker starts, which also opens the database. */
+  readonly #mayHaveRows: Promise<unknown>;
+
+  constructor(
+    private readonly document: Document,
+    room: Room,
+  ) {
+    this.#name = JSON.stringify([globalThis.location?.pathname, room]);
+    // After an error, `recover` reads again and reports it.
+    this.#mayHaveRows = documentTable.keys([UNCLAIMED, "edit", this.#name]).then(({ length }) => length, Boolean);
+    globalThis.addEventListener?.("pagehide", () => this.#rescue(), { signal: document.signal });
+  }
+
+  async add(edit: Row): Promise<void> {
+    const row = { ...edit, id: `${this.#lock} ${edit.id}` };
+    const written = Promise.all([
+      this.#rows.push(row) === 1 && hold(navigator.locks, this.#lock, {}, untilAborted(this.#released.signal)),
+      unclaimed.write(this.#name, [row]),
+    ]);
+    this.#writes.push(written);
+    await written;
+  }
+
+  /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
+  async recover({ owner, table }: RowStore): Promise<void> {
+    const { document } = this;
+    const [found, early] =
+      table === documentTable ? [rescued(owner + document.lane), rescued(UNCLAIMED + this.#name)] : [];
+    const isOnlyOwner = async (): Promise<boolean> =>
+      (await table.keys([])).every(([other]) => other === owner || other === UNCLAIMED);
+    if (early && (early.length > 0 || (await this.#mayHaveRows)) && (await isOnlyOwner())) {
+      const rows = await unclaimed.read(this.#name, "edit");
+      const { held = [] } = await navigator.locks.query();
+      for (const row of rows.filter(({ id }) => !held.some(({ name }) => id.startsWith(`${name} `))))
+        early.push({ bytes: row.bytes, remove: () => this.#rows.push(row) });
+      found?.push(...early);
+    }
+    for (const { bytes } of found ?? []) if (isUpdate(bytes)) document.adopt(bytes);
+    const clear = async (): Promise<void> => {
+      await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
+      for (const { remove } of found ?? []) remove();
+      if (this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
+      this.release();
+    };
+    clear().catch((thrown: unknown) => document.report(thrown));
+  }
+
+  /** Lets another provider claim the edits. */
+  release(): void {
+    this.#released.abort();
+  }
+
+  #rescue(): void {
+    const { hub, lane, journal, edits, isStored } = this.document;
+    // WebCrypto is asynchronous, so nothing can be encrypted now.
+    if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.isSignedOut)))
+      return;
+    const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
+    rescue(hub ? hub.store.owner + lane : UNCLAIMED + this.#name, merge(updates));
+  }
+}
