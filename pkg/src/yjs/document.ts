@@ -63,7 +63,6 @@ export class Document {
   #typed: Uint8Array[] = [];
   #waiters: (() => void)[] = [];
   #isChangeQueued = false;
-  #hasBase = false;
   #awaitsKey = false;
 
   /** `view` is the application's document. */
@@ -104,7 +103,6 @@ export class Document {
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;
-    this.#hasBase = Boolean(base);
     if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)], null);
     await this.#import(hub);
     this.epoch = this.replica.end && Number(this.replica.end.brokerEpoch);
@@ -254,7 +252,7 @@ export class Document {
   }
 
   async #import({ remuda }: Hub): Promise<void> {
-    const hasItems = await importItems(remuda, this, this.#hasBase);
+    const hasItems = await importItems(remuda, this, Boolean(await this.options.base));
     this.#awaitsKey = !(await this.#outbox.adopt(remuda)) || !hasItems;
   }
 

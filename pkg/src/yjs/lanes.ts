@@ -23,8 +23,8 @@ export async function lanesOf(remuda: Remuda, room: Room, options: { signal?: Ab
 
 /** The nonce that creates a lane of a room; undefined for a lane that is given by id. */
 export async function laneNonce(room: Room, which: keyof Lanes): Promise<string | undefined> {
-  const name = typeof room === "string" ? room : "name" in room && !(which in room) ? room.name : null;
-  if (name === null) return undefined;
+  const name = typeof room === "string" ? room : which in room ? undefined : (room as { name?: string }).name;
+  if (name === undefined) return undefined;
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`remuda/yjs/${which}/${name}`));
   return Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -55,7 +55,7 @@ export class Members {
     if (target === null || !this.document.awarenessLane) return;
     if (!this.#hasGreeted) {
       this.#hasGreeted = true;
-      void this.#say(concatenate([this.#presence.renewedState(), Uint8Array.of(GREETING)]));
+      void this.#say(concatenate([this.#presence.renewed(), Uint8Array.of(GREETING)]));
     }
     if (error && !this.#hasAsked)
       void this.#say(encode(REQUEST, [this.#room, this.doc.clientID, 0], Y.encodeSnapshot(Y.snapshot(this.doc))));

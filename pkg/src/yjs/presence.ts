@@ -47,7 +47,7 @@ export class Presence {
   }
 
   /** The own state under a new clock, so that others take it even after they saw this client leave. */
-  renewedState(): Uint8Array {
+  renewed(): Uint8Array {
     const meta = this.#awareness.meta.get(this.#awareness.clientID);
     if (meta?.clock) meta.clock += 1;
     return this.state();

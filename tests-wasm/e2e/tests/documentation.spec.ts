@@ -35,7 +35,7 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   storage: { blocks: ["docs-storage-1", "docs-storage-2", "docs-storage-3"] },
   testing: { blocks: ["docs-testing-1"] },
   yjs: { blocks: ["docs-yjs-1", "docs-yjs-2"] },
-  documentSnapshots: { blocks: ["docs-yjs-3", "docs-yjs-4"] },
+  documentSnapshots: { blocks: ["docs-snapshots-1", "docs-yjs-3", "docs-yjs-4"] },
 };
 
 /** An audit file with a finding. */

@@ -54,6 +54,17 @@ export const documents = {
     await reader.runs("docs-yjs-4");
     while (empty.getText().toJSON() !== "kept") await new Promise((resolve) => empty.once("update", resolve));
     empty.destroy();
+
+    // An author leaves after an edit that no snapshot has.
+    const author = await reader.connect(await reader.provider.member());
+    const left = new RemudaProvider(author, "page", new Y.Doc());
+    await left.whenArchived();
+    left.doc.getText().insert(0, "more");
+    await left.whenDurable();
+    await author.close();
+    const end = new AbortController();
+    reader.supply({ signal: end.signal });
+    await Promise.all([reader.runs("docs-snapshots-1"), reader.called("log", (kept) => kept === lane).then(() => end.abort())]);
   },
 
   async hooks(reader: Reader) {
