@@ -54,6 +54,8 @@ pub(crate) enum Asker {
     Outbox(u64),
     /// The consumer of the group of this position, for a decision of its application.
     Lease(PositionKey, CommandId),
+    /// The engine, which creates this lane for a request that found it missing.
+    Lane(Bytes32),
 }
 
 /// A request on its way.

@@ -9,8 +9,10 @@ mod follow;
 mod grant;
 mod group;
 mod holder;
+mod lanes;
 mod network;
 mod outbox;
+mod peer;
 mod recording;
 mod snapshot_draft;
 mod stall;
@@ -191,6 +193,8 @@ pub struct Engine {
     requests: BTreeMap<RequestHandle, PendingRequest>,
     /// Requests that were never sent: told once it is known why.
     unsent: Vec<PendingRequest>,
+    /// Commands that wait for the chain read before a session.
+    before_start: Vec<PendingRequest>,
     outbox: Outbox,
     watermarks: Option<Watermarks>,
     clock: ProviderClock,
@@ -205,6 +209,12 @@ pub struct Engine {
     /// Another owner has taken the database over: this engine can keep nothing any more.
     fenced: bool,
     last_failure: Option<Failure>,
+    /// The nonces of the lanes that are created on first use, by lane id.
+    lane_nonces: BTreeMap<Bytes32, Bytes32>,
+    /// The only provider key that chain reads may name.
+    pinned_key: Option<Bytes32>,
+    /// The last version byte other than 1 that a peer sent.
+    peer_version: Option<u8>,
     outputs: VecDeque<Output>,
     seed: Bytes32,
     ids: u64,
@@ -239,6 +249,7 @@ impl Engine {
             hydrations: BTreeMap::new(),
             requests: BTreeMap::new(),
             unsent: Vec::new(),
+            before_start: Vec::new(),
             outbox: Outbox::new(outbox),
             watermarks: None,
             clock: ProviderClock::default(),
@@ -250,6 +261,9 @@ impl Engine {
             sessions: 0,
             fenced: false,
             last_failure: None,
+            lane_nonces: BTreeMap::new(),
+            pinned_key: None,
+            peer_version: None,
             outputs: VecDeque::new(),
             seed: Bytes32::ZERO,
             ids: 0,
@@ -404,6 +418,7 @@ impl Engine {
         if is_internal && failure.code.starts_with("provider/") {
             return;
         }
+        let failure = failure.with_version(self.peer_version);
         self.last_failure = Some(failure.clone());
         self.tell(Event::Failure { key: key.filter(|_| !is_internal), failure });
     }

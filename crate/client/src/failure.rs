@@ -22,7 +22,36 @@ pub struct Failure {
 /// There is no data key yet.
 pub(crate) const NO_KEY: &str = "encryption/no-key";
 
+impl core::fmt::Display for Failure {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        write!(f, "{}: {}", self.code, self.meaning)
+    }
+}
+
+impl core::error::Error for Failure {}
+
 impl Failure {
+    /// A failure that cites no rule.
+    pub fn new(code: &str, remedy: Remedy, meaning: &str) -> Self {
+        Self { code: code.into(), remedy, rule: String::new(), meaning: meaning.into() }
+    }
+
+    /// An argument that cannot be used.
+    pub fn argument(meaning: &str) -> Self {
+        Self::new("misuse/argument", Remedy::FixRequest, meaning)
+    }
+
+    /// Names the peer's version byte in a `decode/unknown-version`. Other failures are unchanged.
+    #[must_use]
+    pub fn with_version(mut self, version: Option<u8>) -> Self {
+        if let Some(version) = version.filter(|version| *version != 1 && self.code == "decode/unknown-version") {
+            self.meaning = alloc::format!(
+                "The peer uses CIP-39 version {version}, but Remuda implements only version 1. Use a version 1 provider."
+            );
+        }
+        self
+    }
+
     /// The provider's record announces nothing that may be dialled.
     pub fn no_endpoint() -> Self {
         Self {
@@ -229,6 +258,12 @@ impl From<Refusal> for Failure {
         let section = refusal.section();
         let rule = if section.starts_with("RES") { section.to_string() } else { alloc::format!("CIP-39 §{section}") };
         Self { code: refusal.code().into(), remedy: refusal.remedy(), rule, meaning: refusal.meaning().into() }
+    }
+}
+
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Self {
+        Self::from(&error)
     }
 }
 

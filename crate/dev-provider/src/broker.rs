@@ -118,14 +118,13 @@ impl Broker {
     /// [`Closed`].
     pub async fn append(&self, record: StoredRecord) -> Result<(FastRecordId, DurableWatermark), Closed> {
         let mut head = self.head.subscribe();
-        let limit = self.batch_limit();
         loop {
             let mut open = self.open.lock().await;
             if open.closed {
                 return Err(Closed);
             }
             let current = head.borrow_and_update().clone();
-            if self.provisional().records.len() < limit {
+            if self.provisional().records.len() < self.batch_limit() {
                 let sequence = self.push(&current, record);
                 open.opened_at_ms.get_or_insert_with(|| self.chain.now_ms());
                 self.changed.notify_one();
@@ -160,11 +159,12 @@ impl Broker {
         if self.chain.stream().delivery_class == DeliveryClass::Standard {
             return;
         }
-        let longest = Duration::from_millis(u64::from(self.chain.records().stream.config.fast_batch_max_ms));
-        let limit = self.batch_limit();
         loop {
             let left = {
                 let mut open = self.open.lock().await;
+                // An instruction can change both.
+                let longest = Duration::from_millis(u64::from(self.chain.records().stream.config.fast_batch_max_ms));
+                let limit = self.batch_limit();
                 let left = open.opened_at_ms.map(|opened_at_ms| self.chain.clock().left(opened_at_ms, longest));
                 if self.provisional().records.len() >= limit || left.is_some_and(|left| left.is_zero()) {
                     if let Err(error) = self.commit(&mut open).await {

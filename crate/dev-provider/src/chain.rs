@@ -23,7 +23,7 @@ mod operation;
 mod records;
 
 pub use operation::Operation;
-pub use records::{endpoints, stream_config, Genesis};
+pub use records::{endpoints, key_stream_config, stream_config, Genesis};
 
 /// The numeric chain id of every dev chain.
 pub const CHAIN_ID: u64 = 39_039;
@@ -103,8 +103,7 @@ impl Chain {
         genesis: &Genesis,
         clock: Clock,
     ) -> anyhow::Result<Self> {
-        let instance = chain_instance_id(genesis_source(keys).as_bytes());
-        let context = SigningContext { version: VersionOne, chain_id: CHAIN_ID, chain_instance_id: instance };
+        let context = signing_context(keys);
         let height = match store.meta(HEIGHT)? {
             Some(height) => u64::from_bytes(&height)?.saturating_add(1),
             None => 1,
@@ -122,7 +121,7 @@ impl Chain {
         };
         finalize(&store, height, records.as_ref())?;
         history.extend(records.map(|records| (height, Arc::new(records))));
-        let view = watch::Sender::new(view_at(&instance, height));
+        let view = watch::Sender::new(view_at(&context.chain_instance_id, height));
         Ok(Self {
             context,
             history: RwLock::new(history),
@@ -132,6 +131,16 @@ impl Chain {
             store,
             clock,
         })
+    }
+
+    /// Stores the first block of a stream that an instruction created.
+    pub(crate) fn create(store: &Store, records: &Records) -> anyhow::Result<()> {
+        finalize(store, 1, Some(records))
+    }
+
+    /// Whether the store holds a stream.
+    pub(crate) fn exists(store: &Store) -> anyhow::Result<bool> {
+        Ok(store.meta(HEIGHT)?.is_some())
     }
 
     pub(crate) fn create_tables(transaction: &WriteTransaction) -> anyhow::Result<()> {
@@ -299,6 +308,12 @@ fn finalize(store: &Store, height: u64, records: Option<&Records>) -> anyhow::Re
         }
         Ok(())
     })
+}
+
+/// The chain that these keys stand for.
+pub fn signing_context(keys: &DevKeys) -> SigningContext {
+    let chain_instance_id = chain_instance_id(genesis_source(keys).as_bytes());
+    SigningContext { version: VersionOne, chain_id: CHAIN_ID, chain_instance_id }
 }
 
 fn genesis_source(keys: &DevKeys) -> String {

@@ -8,7 +8,6 @@ use remuda_wire::{Canonical, ProviderEpoch, Signature, Signed};
 use crate::broker::Broker;
 use crate::keys::sign;
 use crate::refusal::{Code, Refusal};
-use crate::store::Store;
 
 /// epoch -> FastRetentionAnchor
 const FLOORS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("fast-floors");
@@ -59,7 +58,7 @@ impl Broker {
         anchor.signature = sign(&self.keys.provider, &anchor);
         self.store().write(|transaction| {
             crate::snapshots::history::expire(self, transaction, floor, &last)?;
-            Store::prune_batches_in(transaction, epoch, &last)?;
+            self.store().prune_batches_in(transaction, epoch, &last)?;
             transaction.open_table(FLOORS)?.insert(epoch, anchor.to_bytes().as_slice())?;
             Ok(())
         })?;

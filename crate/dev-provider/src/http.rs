@@ -20,8 +20,9 @@ use remuda_wire::bound::MAX_WIRE_FRAME_BYTES;
 use remuda_wire::frame::ClientFrame;
 use remuda_wire::Canonical;
 use serde::Deserialize;
-use tower_http::cors::{AllowOrigin, CorsLayer};
+use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
+use crate::access;
 use crate::application;
 use crate::chain::NodeFault;
 use crate::control;
@@ -32,30 +33,37 @@ use crate::site::Site;
 pub fn router(site: Arc<Site>, beside: Router, control: bool) -> Router {
     let router = if control { control::routes() } else { Router::new() };
     router
-        .route("/cbqs", post(exchange))
-        .route("/cbqs/broker-state", get(broker_state))
+        .merge(stream_routes("/cbqs"))
+        .route("/access", post(access::answer))
         .route("/demo/info", get(info))
         .route("/demo/grant", post(grant))
         .merge(application::routes())
-        .merge(crate::snapshots::routes())
         .with_state(site)
         .merge(beside)
         .layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES))
         .layer(cors())
 }
 
+/// The routes that every stream has. `endpoint` is the path of its long-poll transport.
+pub(crate) fn stream_routes(endpoint: &str) -> Router<Arc<Site>> {
+    Router::new()
+        .route(endpoint, post(exchange))
+        .route("/cbqs/broker-state", get(broker_state))
+        .merge(crate::snapshots::routes())
+}
+
 /// Any page of this machine, without credentials; preflights are kept for a day.
-fn cors() -> CorsLayer {
+pub fn cors() -> CorsLayer {
     CorsLayer::new()
         .allow_origin(AllowOrigin::predicate(|origin, _| is_loopback(origin)))
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
-        .allow_headers([header::CONTENT_TYPE, header::IF_MATCH, header::IF_NONE_MATCH])
-        .expose_headers([header::ETAG])
+        .allow_headers(AllowHeaders::mirror_request())
+        .expose_headers([header::ETAG, header::RETRY_AFTER])
         .max_age(std::time::Duration::from_secs(86_400))
 }
 
 /// Whether a page of this machine asks.
-pub(crate) fn is_loopback(origin: &HeaderValue) -> bool {
+pub fn is_loopback(origin: &HeaderValue) -> bool {
     origin.to_str().ok().and_then(|origin| origin.strip_prefix("http://")).is_some_and(is_loopback_host)
 }
 
@@ -69,8 +77,8 @@ fn is_loopback_host(authority: &str) -> bool {
 }
 
 #[derive(Debug, Deserialize)]
-struct StateQuery {
-    stream: String,
+pub(crate) struct StateQuery {
+    pub(crate) stream: String,
     block: Option<String>,
 }
 

@@ -4,7 +4,9 @@ use ed25519_dalek::{Signer, SigningKey};
 use remuda_wire::chain::StreamRecord;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::{Address, Bytes32, Signature, Signed};
+use remuda_wire::{Address, Bytes32, Canonical, Signature, Signed};
+
+use crate::store::Store;
 
 /// Rotation keys that one stream has at most.
 const MAX_ROTATION_KEYS: u32 = 1_024;
@@ -19,6 +21,19 @@ pub struct DevKeys {
 }
 
 impl DevKeys {
+    /// The keys of the seed in `store`, which is generated on first use.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn open(store: &Store) -> anyhow::Result<Self> {
+        Ok(Self::from_seed(Bytes32::from_bytes(&store.meta_or("seed", || Ok(random32()?.to_bytes()))?)?))
+    }
+
+    /// The data key that the demo's access endpoint gives to every visitor.
+    pub fn demo_data_key(&self, generation: u64) -> Bytes32 {
+        derive(&self.seed, &format!("data-{generation}"))
+    }
+
     /// The keys of `seed`.
     pub fn from_seed(seed: Bytes32) -> Self {
         let key = |name: &str| SigningKey::from_bytes(&derive(&seed, name).0);

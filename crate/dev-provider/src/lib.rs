@@ -12,14 +12,15 @@
 //! | [`lie`], [`fault`], [`control`] | every falsehood by name with the verdict that must catch it; what goes wrong; both at run time |
 //! | [`http`], `websocket`, [`demo`], `pages`, [`writer`] | the routes, demo grants, static files, and a writer that fills the lanes |
 //! | [`snapshots`] | the snapshot store: the newest snapshot of each lane, and the batches after it (§15) |
+//! | [`registry`], `host`, [`access`] | streams created by instructions (§5); the self-hosted mode; the demo's access endpoint |
 //! | [`application`] | an application's service beside the provider: members, values, blobs (§16.2) |
 //! | `watchtower`, `bps`, `backend` | a Watchtower feed, a BPS broker and the backend of the streaming document, honest and lying |
 //!
 //! Whatever needs no socket also runs in a browser (`crate/wasm/testing`), in memory and from its clock.
 //!
 //! It shares no machine with the client: only `wire`, `verify` and the messages of `streaming`, so one misunderstanding cannot pass on both sides.
-//! It is no production broker: one stream and one provider key.
 
+pub mod access;
 pub mod application;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod backend;
@@ -37,6 +38,8 @@ pub mod fault;
 pub mod floor;
 pub mod grant;
 pub mod groups;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod host;
 pub mod http;
 pub mod key_stream;
 pub mod keys;
@@ -48,6 +51,7 @@ pub mod outbox;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod pages;
 pub mod refusal;
+pub mod registry;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod server;
 pub mod session;

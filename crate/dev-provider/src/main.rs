@@ -1,12 +1,13 @@
 //! `remuda-dev-provider serve --data DIR`.
 
 use clap::{Args, Parser, Subcommand};
+use remuda_dev_provider::host::{self, HostSettings};
 use remuda_dev_provider::server::{self, BesideSettings};
 use remuda_dev_provider::settings::Settings;
 
-/// A development provider of CBQS streams. Never for production.
+/// A provider of CBQS streams.
 #[derive(Debug, Parser)]
-#[command(version, about)]
+#[command(version, about, propagate_version = true)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -22,8 +23,10 @@ struct Serve {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Serve the dev chain, its one fast stream and the pages until SIGTERM or SIGINT.
+    /// Demo mode: serve one stream and give anyone access to it. Never for production.
     Serve(Box<Serve>),
+    /// Serve a team's streams. Set REMUDA_OPERATOR_TOKEN to the token that may create and change them.
+    Host(HostSettings),
 }
 
 #[tokio::main]
@@ -34,5 +37,6 @@ async fn main() -> anyhow::Result<()> {
         .init();
     match Arguments::parse().command {
         Command::Serve(serve) => server::serve(serve.settings, serve.beside).await,
+        Command::Host(settings) => host::serve(settings).await,
     }
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use remuda_wire::{Bytes32, Canonical};
 use tokio::sync::watch;
 
 use crate::broker::Broker;
@@ -12,7 +11,7 @@ use crate::exchange::Exchange;
 use crate::fault::Faults;
 use crate::groups::Groups;
 use crate::key_stream::KeyStream;
-use crate::keys::{random32, DevKeys};
+use crate::keys::DevKeys;
 use crate::lane_book::LaneBook;
 use crate::lanes::{demo_lanes, DemoLane};
 use crate::lie::{Liar, Lie};
@@ -49,8 +48,18 @@ impl Site {
         address: &str,
         closing: watch::Receiver<bool>,
     ) -> anyhow::Result<Self> {
-        let seed = Bytes32::from_bytes(&store.meta_or("seed", || Ok(random32()?.to_bytes()))?)?;
-        let keys = Arc::new(DevKeys::from_seed(seed));
+        Self::with_keys(settings, Arc::new(DevKeys::open(&store)?), store, clock, address, closing)
+    }
+
+    /// As [`Self::open`], with keys that are stored elsewhere.
+    pub(crate) fn with_keys(
+        settings: &Settings,
+        keys: Arc<DevKeys>,
+        store: Arc<Store>,
+        clock: Clock,
+        address: &str,
+        closing: watch::Receiver<bool>,
+    ) -> anyhow::Result<Self> {
         let class = settings.class.delivery();
         let mut config = stream_config(class, settings.batch_ms, settings.batch_records);
         config.retention_ms = settings.retention_ms.unwrap_or(config.retention_ms);

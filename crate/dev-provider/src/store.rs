@@ -9,11 +9,13 @@
 //! Only durable records are here: what a crash loses was never written, so a void lineage needs no cleaning.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use anyhow::Context;
 use redb::backends::InMemoryBackend;
-use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
+use redb::{
+    Database, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageBackend, TableDefinition, WriteTransaction,
+};
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::record::RecordHeader;
 use remuda_wire::transition::BrokerEpochTransition;
@@ -29,6 +31,11 @@ const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 const RECORDS: TableDefinition<'_, (u64, u64), &[u8]> = TableDefinition::new("records");
 const CHECKPOINTS: TableDefinition<'_, (u64, u64), &[u8]> = TableDefinition::new("checkpoints");
 const TRANSITIONS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("transitions");
+
+/// The page cache of each database. A host opens one database for each stream.
+const CACHE_BYTES: usize = 16 << 20;
+/// The length of a key of `RECORDS`.
+const KEY_BYTES: usize = 16;
 
 const EPOCH: &str = "epoch";
 const CLEAN: &str = "clean";
@@ -58,6 +65,10 @@ impl StoredRecord {
     }
 }
 
+fn stored_bytes(record: &[u8]) -> u64 {
+    u64::try_from(KEY_BYTES + record.len()).unwrap_or(u64::MAX)
+}
+
 /// How the last run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRun {
@@ -72,6 +83,9 @@ pub struct LastRun {
 pub struct Store {
     database: Database,
     commits: AtomicU64,
+    /// Bytes of the stored records of a fast stream.
+    fast_bytes: AtomicU64,
+    has_failed: AtomicBool,
 }
 
 impl Store {
@@ -82,7 +96,12 @@ impl Store {
     pub fn open(directory: &Path) -> anyhow::Result<Self> {
         std::fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let path = directory.join("provider.redb");
-        Self::create(Database::create(&path).with_context(|| format!("cannot open {}", path.display()))?)
+        Self::create(
+            Database::builder()
+                .set_cache_size(CACHE_BYTES)
+                .create(&path)
+                .with_context(|| format!("cannot open {}", path.display()))?,
+        )
     }
 
     /// A database that lasts as long as this value, whatever becomes of the brokers that write to it.
@@ -90,20 +109,33 @@ impl Store {
     /// # Errors
     /// When memory cannot be used.
     pub fn in_memory() -> anyhow::Result<Self> {
-        Self::create(Database::builder().create_with_backend(InMemoryBackend::new())?)
+        Self::on(InMemoryBackend::new())
+    }
+
+    /// A database on other storage, such as a file that Node opened.
+    ///
+    /// # Errors
+    /// When the storage cannot be used.
+    pub fn on(backend: impl StorageBackend) -> anyhow::Result<Self> {
+        Self::create(Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(backend)?)
+    }
+
+    /// Bytes of the stored records of a fast stream, with their headers.
+    pub(crate) fn fast_bytes(&self) -> u64 {
+        self.fast_bytes.load(Ordering::Relaxed)
     }
 
     fn create(database: Database) -> anyhow::Result<Self> {
         let transaction = database.begin_write()?;
         transaction.open_table(META)?;
-        transaction.open_table(RECORDS)?;
+        let fast_bytes = AtomicU64::new(transaction.open_table(RECORDS)?.stats()?.stored_bytes());
         transaction.open_table(CHECKPOINTS)?;
         transaction.open_table(TRANSITIONS)?;
         Chain::create_tables(&transaction)?;
         floor::create_tables(&transaction)?;
         application::create_tables(&transaction)?;
         transaction.commit()?;
-        let store = Self { database, commits: AtomicU64::new(0) };
+        let store = Self { database, commits: AtomicU64::new(0), fast_bytes, has_failed: AtomicBool::new(false) };
         snapshots::index::open(&store)?;
         Ok(store)
     }
@@ -129,6 +161,17 @@ impl Store {
         &self,
         work: impl FnOnce(&WriteTransaction) -> anyhow::Result<(T, bool)>,
     ) -> anyhow::Result<T> {
+        let outcome = self.transact(work);
+        self.has_failed.store(outcome.is_err(), Ordering::Relaxed);
+        outcome
+    }
+
+    /// Whether the last write failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed.load(Ordering::Relaxed)
+    }
+
+    fn transact<T>(&self, work: impl FnOnce(&WriteTransaction) -> anyhow::Result<(T, bool)>) -> anyhow::Result<T> {
         let transaction = self.database.begin_write()?;
         let (done, is_kept) = work(&transaction)?;
         if is_kept {
@@ -175,12 +218,16 @@ impl Store {
 
     /// Removes the records up to the end of `last`, and every checkpoint of its epoch before it.
     pub(crate) fn prune_batches_in(
+        &self,
         transaction: &WriteTransaction,
         epoch: u64,
         last: &CheckpointReceipt,
     ) -> anyhow::Result<()> {
         let end = (epoch, last.last_sequence);
-        transaction.open_table(RECORDS)?.retain_in((epoch, 0)..=end, |_, _| false)?;
+        transaction.open_table(RECORDS)?.retain_in((epoch, 0)..=end, |_, record| {
+            self.fast_bytes.fetch_sub(stored_bytes(record), Ordering::Relaxed);
+            false
+        })?;
         transaction.open_table(CHECKPOINTS)?.retain_in((epoch, 0)..end, |_, _| false)?;
         Ok(())
     }
@@ -260,7 +307,9 @@ impl Store {
         self.write(|transaction| {
             let mut table = transaction.open_table(RECORDS)?;
             for (sequence, record) in (receipt.first_sequence..).zip(records) {
-                table.insert((receipt.broker_epoch, sequence), record.to_bytes().as_slice())?;
+                let record = record.to_bytes();
+                table.insert((receipt.broker_epoch, sequence), record.as_slice())?;
+                self.fast_bytes.fetch_add(stored_bytes(&record), Ordering::Relaxed);
             }
             let key = (receipt.broker_epoch, receipt.last_sequence);
             transaction.open_table(CHECKPOINTS)?.insert(key, receipt.to_bytes().as_slice())?;

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::ws::{close_code, CloseFrame, Message, WebSocket, WebSocketUpgrade};
-use axum::extract::State;
-use axum::http::{header, HeaderMap, StatusCode};
+use axum::extract::{Request, State};
+use axum::http::{header, StatusCode};
+use axum::middleware::{from_fn, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::Router;
@@ -15,21 +16,28 @@ use crate::exchange::{Connection, Exchange};
 use crate::http::is_loopback;
 use crate::site::Site;
 
-/// The route.
-pub fn routes(site: Arc<Site>) -> Router {
-    Router::new().route("/cbqs", get(upgrade)).with_state(site)
+/// The route, at `path`. Its caller checks the origin, because CORS does not cover WebSockets.
+pub fn routes(site: Arc<Site>, path: &str) -> Router {
+    Router::new().route(path, get(upgrade)).with_state(site)
 }
 
-async fn upgrade(State(site): State<Arc<Site>>, headers: HeaderMap, upgrade: WebSocketUpgrade) -> Response {
-    // A page of another site must not speak through a visitor's browser: CORS does not cover WebSockets.
-    if headers.get(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
-        return (StatusCode::FORBIDDEN, "not from this origin").into_response();
-    }
+/// The route, for pages of this machine only.
+pub fn loopback_routes(site: Arc<Site>, path: &str) -> Router {
+    routes(site, path).route_layer(from_fn(async |request: Request, next: Next| {
+        if request.headers().get(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
+            return (StatusCode::FORBIDDEN, "not from this origin").into_response();
+        }
+        next.run(request).await
+    }))
+}
+
+async fn upgrade(State(site): State<Arc<Site>>, upgrade: WebSocketUpgrade) -> Response {
     if site.exchange.faults.is_offline() {
         return (StatusCode::SERVICE_UNAVAILABLE, "offline").into_response();
     }
     let upgrade = upgrade.max_message_size(MAX_WIRE_FRAME_BYTES).max_frame_size(MAX_WIRE_FRAME_BYTES);
-    upgrade.on_upgrade(async move |socket| serve(&site.exchange, socket).await)
+    // The default of 128 KiB is allocated for each idle connection.
+    upgrade.read_buffer_size(16 << 10).on_upgrade(async move |socket| serve(&site.exchange, socket).await)
 }
 
 /// Serves one connection until either side ends it.

@@ -12,6 +12,10 @@ use remuda_wire::Bytes32;
 use crate::dial::{Endpoint, PlainLoopback};
 use crate::driver::transport_error;
 use crate::fetch::{self, ExchangeLimits, HttpFault};
+use crate::Callback;
+
+/// Reads the canonical `BrokerStateV1` of a stream, at the given view or else the latest.
+pub type ChainReader = Callback<(Bytes32, Option<FinalizedView>), ChainAnswer>;
 
 /// A broker state is a few kilobytes.
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: 256 * 1024, timeout_ms: 20_000 };
@@ -21,6 +25,7 @@ const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: 256 * 1024, time
 pub struct ChainNodes {
     nodes: Rc<[String]>,
     quorum: ChainQuorum,
+    reader: Option<ChainReader>,
 }
 
 impl ChainNodes {
@@ -32,7 +37,12 @@ impl ChainNodes {
             Some(needed) => ChainQuorum::new(needed, nodes.len())?,
             None => ChainQuorum::majority(nodes.len()),
         };
-        (!nodes.is_empty()).then(|| Self { nodes: nodes.into(), quorum })
+        (!nodes.is_empty()).then(|| Self { nodes: nodes.into(), quorum, reader: None })
+    }
+
+    /// Reads through the application's own function instead of HTTP.
+    pub fn custom(reader: ChainReader) -> Self {
+        Self { nodes: Rc::default(), quorum: ChainQuorum::majority(1), reader: Some(reader) }
     }
 
     /// Reads the latest view of a stream, or the one given.
@@ -40,6 +50,9 @@ impl ChainNodes {
     /// # Errors
     /// [`ChainReadError`].
     pub async fn read(&self, stream_id: Bytes32, view: Option<&FinalizedView>, plain: PlainLoopback) -> ChainAnswer {
+        if let Some(reader) = &self.reader {
+            return reader.call((stream_id, view.copied())).await;
+        }
         match self.ask(stream_id, view, plain).await {
             ChainConclusion::Settled(answer) => answer,
             ChainConclusion::Pin(common) => match self.ask(stream_id, Some(&common), plain).await {

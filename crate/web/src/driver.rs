@@ -43,6 +43,7 @@ pub struct Addresses {
     nodes: ChainNodes,
     endpoints: Vec<String>,
     plain: PlainLoopback,
+    provider_key: Option<Bytes32>,
 }
 
 impl Addresses {
@@ -59,7 +60,13 @@ impl Addresses {
                 long_poll => long_poll,
             }?;
         }
-        Ok(Self { nodes, endpoints, plain })
+        Ok(Self { nodes, endpoints, plain, provider_key: None })
+    }
+
+    /// Accepts only a stream whose record names this provider key.
+    #[must_use]
+    pub fn pinned(self, provider_key: Option<Bytes32>) -> Self {
+        Self { provider_key, ..self }
     }
 
     /// The transports that the caller named endpoints for; `None` without any.
@@ -133,6 +140,8 @@ pub enum Command {
     Request(CommandId, Box<RequestBody>),
     /// Decide what becomes of a lease of a group.
     Decide(CommandId, PositionKey, Bytes32, Decision),
+    /// Create the lane of this nonce when a request finds it missing.
+    CreateOnDemand(Bytes32),
     /// The outbox of the database has more.
     Enqueued,
     /// There are more data keys: what waits for another seal may have one.
@@ -257,6 +266,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     /// The same code for whoever observes.
     async fn drive(mut self, config: EngineConfig, observe: &dyn Fn(&Engine, &Event)) -> Result<(), StartError> {
         let mut engine = Engine::new(config).map_err(StartError::Misuse)?;
+        engine.pin_provider_key(self.addresses.provider_key);
         engine.handle_start(random_bytes().map_err(StartError::NoRandomness)?);
         loop {
             self.drain(&mut engine, observe);
@@ -350,6 +360,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Decide(id, key, lease_id, decision)) => {
                 engine.decide(id, key, &lease_id, decision, now);
             }
+            Input::Command(Command::CreateOnDemand(nonce)) => engine.create_on_demand(nonce),
             Input::Command(Command::Enqueued) => engine.handle_enqueued(),
             Input::Command(Command::Reseal) => engine.tell_stale(),
             Input::Command(Command::Resealed(number, sealed)) => engine.handle_resealed(number, *sealed, now),

@@ -7,6 +7,7 @@
 //! ```
 //! Everything runs in a page and in a worker. Nothing here judges what a peer says: bytes come out as they came in.
 
+mod callback;
 pub mod chain_nodes;
 pub mod clock;
 mod database;
@@ -24,5 +25,6 @@ pub mod store;
 pub mod topics;
 pub mod web_socket;
 
+pub use callback::Callback;
 pub use database::IdbStore;
 pub use ordered_store::OrderedStore;

@@ -14,7 +14,7 @@ use crate::workspace::Workspace;
 use crate::{process, stamp};
 
 /// The modules that ship. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
-const SHIPPED: [&str; 7] = ["client", "feeds", "inspect", "recovery", "streaming", "testing", "verifier"];
+const SHIPPED: [&str; 8] = ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "verifier"];
 /// The modules that the demo pages import.
 const DEMO: [&str; 4] = ["client", "feeds", "inspect", "verifier"];
 
@@ -60,7 +60,7 @@ fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &
 }
 
 /// Copies the files that differ. The others stay untouched, because a running test may be reading them.
-fn install(from: &Path, to: &Path) -> Result<()> {
+pub fn install(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name();

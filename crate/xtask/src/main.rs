@@ -97,6 +97,10 @@ enum Command {
         #[arg(long)]
         quick: bool,
     },
+    /// Build the npm package as it ships. `npm pack -w pkg` then makes its tarball.
+    Package,
+    /// Build examples/rust-page.
+    RustExample,
     /// Run the wasm test suites in a headless browser.
     Browser(Selection),
     /// Drive the pages in headless Chromium against a real provider.
@@ -153,6 +157,8 @@ fn run(command: Command) -> anyhow::Result<()> {
             artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
         }
+        Command::Package => pages::build_package(workspace, setup, Modules::Release).map(drop),
+        Command::RustExample => playwright::rust_example(workspace, setup),
         Command::Browser(selection) => playwright::browser(workspace, setup, &selection, tally),
         Command::E2e { arguments } => {
             playwright::e2e(workspace, setup, &Selection { filters: arguments, ..Selection::default() }, tally)

@@ -23,7 +23,8 @@ const LIMITS_HEAD: &str = "# Limits\n\nOf the protocol, immutable: what a decode
                            name.\n\n| name | value | what it bounds |\n|---|---|---|\n";
 
 /// Where codes are that are no verdict on a peer.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
+    "crate/remuda/src",
     "crate/session/src",
     "crate/position/src",
     "crate/client/src",
@@ -35,7 +36,8 @@ const SOURCES: [&str; 9] = [
     "pkg/src",
 ];
 /// The planes that those codes are of.
-const PLANES: [&str; 16] = [
+const PLANES: [&str; 17] = [
+    "admin",
     "backend",
     "client",
     "command",

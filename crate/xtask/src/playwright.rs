@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::artefacts::Modules;
+use crate::artefacts::{self, Modules};
 use crate::glue::{Glue, Host};
 use crate::setup::{Engine, Setup};
 use crate::suites::Selection;
@@ -35,7 +35,24 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Dev };
     pages::build_pages(workspace, setup, modules)?;
     let mut command = script(workspace, setup, selection, "test")?;
+    if selection.filters.is_empty() || selection.filters.iter().any(|filter| filter.contains("example")) {
+        rust_example(workspace, setup)?;
+    }
+    if selection.full {
+        command.env("NGINX", setup.nginx()?);
+    }
     process::run_watched(command.args(&selection.filters), |line| tally.read(Runner::Playwright, line))
+}
+
+/// Builds `examples/rust-page` into its `dist` folder.
+pub fn rust_example(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    let compiled = wasm::compile_tests(workspace, setup)?;
+    let glue = Glue { name: "page", build: Build::Dev, host: Host::Web };
+    let script = glue.make(workspace, setup, compiled.module(wasm::EXAMPLE)?)?;
+    artefacts::install(
+        script.parent().context("the glue has no folder")?,
+        &workspace.root.join("examples/rust-page/dist"),
+    )
 }
 
 /// Takes the README's screenshots from the end-to-end tests.

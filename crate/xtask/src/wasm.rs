@@ -65,7 +65,10 @@ pub const BROWSER_TESTS: &str = "remuda-tests-wasm";
 /// The crate that runs conformance vectors in wasm.
 pub const VECTORS: &str = "remuda-tests-wasm-vectors";
 
-/// Compiles [`BROWSER_TESTS`] and [`VECTORS`].
+/// The crate of `examples/rust-page`.
+pub const EXAMPLE: &str = "remuda-wasm-example";
+
+/// Compiles [`BROWSER_TESTS`], [`VECTORS`] and [`EXAMPLE`].
 pub fn compile_tests(workspace: &Workspace, setup: &Setup) -> Result<Compiled> {
-    compile(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS], &["--test", "browser"])
+    compile(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE], &["--test", "browser"])
 }

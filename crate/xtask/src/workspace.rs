@@ -82,7 +82,8 @@ impl Package {
 
     /// Whether it is of use only in wasm32, so that testing it natively would test nothing.
     pub fn is_wasm_only(&self) -> bool {
-        ["remuda-wasm-", "remuda-tests-wasm"].iter().any(|prefix| self.name.starts_with(prefix))
+        self.name == "remuda"
+            || ["remuda-wasm-", "remuda-tests-wasm"].iter().any(|prefix| self.name.starts_with(prefix))
     }
 
     fn from_metadata(package: &Value) -> Result<Self> {

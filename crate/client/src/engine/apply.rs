@@ -189,6 +189,7 @@ impl Engine {
             Asker::Outbox(number) => self.append_answered(number, judged, now_ms),
             // The chain says what was done, whatever an answer says.
             Asker::Lease(..) => {}
+            Asker::Lane(_) => self.outbox.resume(),
         }
     }
 
@@ -423,6 +424,7 @@ impl Engine {
     /// Closes for good: nothing more is sent, and nothing that still comes counts.
     pub(super) fn halt(&mut self, now_ms: u64) {
         self.chain_retry_at_ms = None;
+        self.refuse_waiting(&self.last_failure.clone().unwrap_or_else(Failure::no_session), now_ms);
         self.abandon_renewal(now_ms);
         self.abandon_hydrations();
         self.channel.close(now_ms);

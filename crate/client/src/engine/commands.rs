@@ -127,11 +127,16 @@ impl Engine {
     /// is to be kept until it is known what came of it goes through the outbox: here it is sent in the session that is open, or not at all.
     pub fn command(&mut self, id: CommandId, request: RequestBody, now_ms: u64) {
         let asker = Asker::Command(id);
-        if matches!(request, RequestBody::Append(_)) && !self.in_session {
+        if matches!(request, RequestBody::Append(_)) && !self.in_session || self.chain_retry_at_ms.is_some() {
             self.settle_refused(asker, Failure::no_session(), now_ms);
             return;
         }
-        self.send_request(PendingRequest { asker, request, sent_again: false }, now_ms);
+        let request = PendingRequest { asker, request, sent_again: false };
+        if self.awaits_start() && !self.renewal.is_needed() {
+            self.before_start.push(request);
+            return;
+        }
+        self.send_request(request, now_ms);
         self.handle_channel(now_ms);
     }
 
@@ -154,6 +159,8 @@ impl Engine {
             Asker::Command(id) => self.tell(Event::Settled { id, outcome: CommandOutcome::Refused(failure) }),
             Asker::Outbox(number) => self.append_not_taken(number, now_ms),
             Asker::Lease(key, id) => self.decision_refused(key, id, failure, now_ms),
+            // The next attempt to append asks again.
+            Asker::Lane(_) => {}
         }
     }
 
@@ -163,6 +170,8 @@ impl Engine {
             Asker::Command(id) => self.tell(Event::Settled { id, outcome: CommandOutcome::Unknown }),
             Asker::Outbox(number) => self.append_unanswered(number, now_ms),
             Asker::Lease(key, id) => self.send_decision_later(key, id, true, now_ms),
+            // The next attempt to append asks again.
+            Asker::Lane(_) => {}
         }
     }
 

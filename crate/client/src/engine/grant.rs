@@ -178,6 +178,10 @@ impl Engine {
             }
             Ok(handshake) => {
                 self.channel.set_handshake(handshake);
+                // Removing a member voids every grant. That explains the refusal, so it does not count.
+                if grant.authorization_generation > self.config.grant.authorization_generation {
+                    self.renewal.attempts = 0;
+                }
                 self.config.grant = grant;
                 self.plan_renewal(now_ms);
                 if core::mem::take(&mut self.renewal.needed) {

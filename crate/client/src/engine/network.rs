@@ -36,6 +36,7 @@ impl Engine {
         if slot == Slot::Poll {
             self.work_bytes = self.work_bytes.saturating_add(bytes.len());
         }
+        self.note_version(bytes);
         self.channel.handle_body(slot, post, bytes, now_ms);
         self.handle_channel(now_ms);
     }
@@ -71,6 +72,7 @@ impl Engine {
     /// One binary message came over a WebSocket.
     pub fn handle_message(&mut self, socket: SocketId, bytes: &[u8], now_ms: u64) {
         self.work_bytes = self.work_bytes.saturating_add(bytes.len());
+        self.note_version(bytes);
         self.channel.handle_message(socket, bytes, now_ms);
         self.handle_channel(now_ms);
     }
@@ -106,8 +108,9 @@ impl Engine {
     ) {
         let sealing = |engine: &Self| engine.stream().map(|it| (it.encryption_generation, it.rotation_key));
         let sealing_before = sealing(self);
+        self.note_version(answer.unwrap_or_default());
         match answer {
-            Ok(bytes) => match self.keys.handle_read(bytes, view) {
+            Ok(bytes) => match self.check_pinned_key(bytes).and_then(|()| Ok(self.keys.handle_read(bytes, view)?)) {
                 Ok(()) => {
                     if view.is_none() {
                         self.chain_reread = Reread::No;
@@ -122,8 +125,7 @@ impl Engine {
                     }
                     self.chain_read(view, now_ms);
                 }
-                Err(refusal) => {
-                    let failure = Failure::from(refusal);
+                Err(failure) => {
                     view.into_iter().for_each(|view| self.hydrations_unread(view, &failure, now_ms));
                     self.chain_failed(view, failure, None, now_ms);
                 }
@@ -149,7 +151,7 @@ impl Engine {
     }
 
     /// Whether a read of the latest view is what starts the session.
-    fn awaits_start(&self) -> bool {
+    pub(super) fn awaits_start(&self) -> bool {
         self.connection == Connection::Connecting && self.channel.is_closed()
     }
 
@@ -205,7 +207,17 @@ impl Engine {
             self.fail(None, misuse.into());
         }
         self.resend_refused(now_ms);
+        for request in core::mem::take(&mut self.before_start) {
+            self.send_request(request, now_ms);
+        }
         self.handle_channel(now_ms);
+    }
+
+    /// Refuses the commands that waited for a session that is not about to open.
+    pub(super) fn refuse_waiting(&mut self, failure: &Failure, now_ms: u64) {
+        for request in core::mem::take(&mut self.before_start) {
+            self.settle_refused(request.asker, failure.clone(), now_ms);
+        }
     }
 
     /// A read failed: again at `retry_at_ms`, or for good.
@@ -219,6 +231,7 @@ impl Engine {
             return;
         }
         self.chain_attempts = self.chain_attempts.saturating_add(1);
+        self.refuse_waiting(&failure, now_ms);
         self.fail(None, failure);
         match (view, retry_at_ms) {
             (Some(view), Some(retry_at_ms)) => {
@@ -361,6 +374,11 @@ impl Engine {
                     self.record_answer(&body);
                     self.work.push_back(Work::Answer(Box::new((request, body))));
                 }
+                (Err(error), asker) if self.create_missing_lane(&request, &error, now_ms) => match asker {
+                    Asker::Outbox(number) => self.append_not_taken(number, now_ms),
+                    _ => self.send_request(PendingRequest { sent_again: true, ..request }, now_ms),
+                },
+                (Err(error), Asker::Lane(lane)) => self.lane_refused(&lane, &error, now_ms),
                 (Err(error), Asker::Outbox(number)) => self.append_refused(number, &error, now_ms),
                 // The session is gone, not the right to ask: it had no effect, and the next session takes it.
                 (Err(error), _) if error.kind() == ErrorKind::InvalidProofOfPossession && !request.sent_again => {

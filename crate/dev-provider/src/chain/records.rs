@@ -1,5 +1,6 @@
 //! What the dev chain holds at its first block: one stream, its key stream when it is encrypted, one provider.
 
+use remuda_registry::instruction::CreateStream;
 use remuda_wire::bound::MAX_PROVIDER_ENDPOINTS;
 use remuda_wire::chain::{
     BaseRateAdmission, BaseRateReservationTotals, DeliveryClass, EndpointTransport, PricingBasis, ProviderEndpoint,
@@ -7,7 +8,7 @@ use remuda_wire::chain::{
 };
 use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::{keccak256, key_stream_id, stream_id};
-use remuda_wire::{Bytes32, List, ProviderEpoch, Text, VersionOne};
+use remuda_wire::{Address, Bytes32, List, ProviderEpoch, Text, VersionOne};
 
 use super::Records;
 use crate::keys::{public_key, DevKeys};
@@ -27,8 +28,34 @@ pub struct Genesis {
 
 impl Genesis {
     pub(super) fn records(&self, context: &SigningContext, keys: &DevKeys, endpoints: Endpoints) -> Records {
-        let stream = self.main_stream(context, keys);
-        let key_stream = self.encrypted.then(|| StreamRecord {
+        let args = CreateStream {
+            owner_nonce: 0,
+            initial_escrow: 1_000_000_000_000,
+            admin_key: public_key(&keys.admin(0)),
+            rotation_key: self.encrypted.then(|| public_key(&keys.rotation(0))),
+            delivery_class: self.class,
+            encrypted: self.encrypted,
+            provider: keys.address("provider-account"),
+            config: self.config.clone(),
+            price_quote: None,
+        };
+        let mut records = Records::new(context, keys, endpoints, keys.address("owner"), &args);
+        records.stream.rate_per_block = 8_000;
+        records
+    }
+}
+
+impl Records {
+    /// The records of a new stream, which pays no rent.
+    pub(crate) fn new(
+        context: &SigningContext,
+        keys: &DevKeys,
+        endpoints: Endpoints,
+        owner: Address,
+        args: &CreateStream,
+    ) -> Self {
+        let stream = Self::main_stream(context, keys, owner, args);
+        let key_stream = args.encrypted.then(|| StreamRecord {
             stream_id: key_stream_id(&stream.stream_id),
             purpose: Purpose::Key,
             delivery_class: DeliveryClass::Standard,
@@ -36,14 +63,14 @@ impl Genesis {
             linked_stream_id: Some(stream.stream_id),
             rate_per_block: 0,
             escrow_balance: 0,
-            config: stream_config(DeliveryClass::Standard, 0, 0),
+            config: key_stream_config(&args.config),
             ..stream.clone()
         });
         Records { stream, key_stream, provider: provider_record(context, keys, endpoints), admin_number: 0 }
     }
 
-    fn main_stream(&self, context: &SigningContext, keys: &DevKeys) -> StreamRecord {
-        let (instance, owner, owner_nonce) = (context.chain_instance_id, keys.address("owner"), 0);
+    fn main_stream(context: &SigningContext, keys: &DevKeys, owner: Address, args: &CreateStream) -> StreamRecord {
+        let (instance, owner_nonce) = (context.chain_instance_id, args.owner_nonce);
         let stream_id = stream_id(context.chain_id, &instance, &owner, owner_nonce);
         StreamRecord {
             version: VersionOne,
@@ -52,11 +79,11 @@ impl Genesis {
             purpose: Purpose::Main,
             owner,
             owner_nonce,
-            admin_key: public_key(&keys.admin(0)),
-            rotation_key: self.encrypted.then(|| public_key(&keys.rotation(0))),
-            delivery_class: self.class,
-            encrypted: self.encrypted,
-            linked_stream_id: self.encrypted.then(|| key_stream_id(&stream_id)),
+            admin_key: args.admin_key,
+            rotation_key: args.rotation_key,
+            delivery_class: args.delivery_class,
+            encrypted: args.encrypted,
+            linked_stream_id: args.encrypted.then(|| key_stream_id(&stream_id)),
             provider: keys.address("provider-account"),
             provider_epoch: ProviderEpoch,
             provider_signing_key: public_key(&keys.provider),
@@ -64,18 +91,24 @@ impl Genesis {
             encryption_generation: 0,
             pricing_generation: 1,
             status: StreamStatus::Active,
-            config: self.config.clone(),
+            config: args.config.clone(),
             pricing_basis: PricingBasis::ProviderQuote(ProviderQuoteBasis {
                 quote_digest: keccak256(b"remuda-dev-quote"),
             }),
-            rate_per_block: 8_000,
-            escrow_balance: 1_000_000_000_000,
+            rate_per_block: 0,
+            escrow_balance: args.initial_escrow,
             last_settled_block: 1,
             suspended_at_block: None,
             suspension_grace_deadline_block: None,
             created_at_block: 1,
         }
     }
+}
+
+/// A key stream retains its batches at least as long as its main stream retains records (§4.2).
+pub fn key_stream_config(main: &StreamConfig) -> StreamConfig {
+    let config = stream_config(DeliveryClass::Standard, 0, 0);
+    StreamConfig { retention_ms: config.retention_ms.max(main.retention_ms), ..config }
 }
 
 /// Both transports at one address: a chain record can only hold TLS endpoints.

@@ -41,6 +41,9 @@ impl Exchange {
         if let Err(refusal) = self.lanes.check_open(&body.lane_id)? {
             return Ok(Err(refusal));
         }
+        if self.broker.store().fast_bytes() >= self.broker.chain.records().stream.config.retained_bytes_limit {
+            return Ok(Err(Refusal::new(Code::Backpressure, "the stream's retained bytes are used up")));
+        }
         let appended = self.broker.append(appended_record(body)).await;
         Ok(appended.map_err(|_| Refusal::new(Code::Backpressure, "the provider is closing")).map(|(id, watermark)| {
             AppendResult { record_id: RecordId::Fast(id), append_receipt: None, durable_watermark: Some(watermark) }

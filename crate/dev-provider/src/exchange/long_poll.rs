@@ -8,6 +8,7 @@ use remuda_wire::Bytes32;
 use super::wait::Wait;
 use super::Exchange;
 use crate::deliver::fill;
+use crate::grant::check_standing;
 use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Transport};
@@ -98,6 +99,12 @@ impl Exchange {
             wait.change(left).await;
             if session.expires_at_ms < self.broker.chain.now_ms() {
                 let refusal = Refusal::new(Code::InvalidProofOfPossession, "the session has ended");
+                return Ok(Outbox::batch(&refusal.frame(request_id)).into_bytes());
+            }
+            // The holder may have been removed while the poll was held.
+            let (grant, records) = (&session.admitted.grant, self.broker.chain.records());
+            if let Some(Err(refusal)) = records.of(&grant.stream_id).map(|it| check_standing(grant, it, clock.now_ms()))
+            {
                 return Ok(Outbox::batch(&refusal.frame(request_id)).into_bytes());
             }
         }

@@ -1,8 +1,6 @@
 //! The exports behind Yjs documents: a subscription that stores nothing, and the formats of the snapshot store.
 //! They run in the tab that holds the connection, and throw `client/no-session` before its first chain read.
 
-use std::cell::RefCell;
-
 use js_sys::{Array, Uint8Array};
 use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
 use remuda_position::{
@@ -158,7 +156,7 @@ impl Client {
     }
 
     fn with_keyring<T>(&self, read: impl FnOnce(Option<&Keyring>) -> T) -> T {
-        read(self.0.keyring.as_ref().map(RefCell::borrow).as_deref())
+        read(self.0.keyring().as_deref())
     }
 }
 

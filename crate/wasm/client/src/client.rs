@@ -1,75 +1,31 @@
 //! `Client`: one stream of one provider, with its database.
 
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-use js_sys::{Array, Function, Uint8Array};
-use remuda_client::{
-    CommandId, Decision, EngineConfig, Event, Failure, GroupId, GroupNews, Keyring, StalePolicy, TailKey, VoidPolicy,
-};
-use remuda_position::outbox::OutboxKey;
-use remuda_position::{history, AdmissionBudget, Boundary, Fence, PositionKey, Store};
-use remuda_session::CreditTarget;
-use remuda_wasm_js::source::{dialable, plain};
-use remuda_web::chain_nodes::ChainNodes;
+use js_sys::{Array, Uint8Array};
+use remuda::{Command, Outcome};
+use remuda_client::{CommandId, Failure, GroupId, TailKey};
+use remuda_position::{Boundary, Fence, PositionKey, Store};
 use remuda_web::clock::random_bytes;
-use remuda_web::dial::Transport;
-use remuda_web::driver::{channel, Addresses, Command, Commands, Driver, Inputs};
-
-use remuda_web::store::AnyStore;
-use remuda_web::IdbStore;
-use remuda_wire::context::SigningContext;
-use remuda_wire::grant::StreamGrant;
 use remuda_wire::preimage::lane_id;
 use remuda_wire::request::{
-    AppendRequest, CloseLaneRequest, CreateGroupRequest, CreateLaneRequest, DeleteGroupRequest, ListLanesRequest,
-    RedriveRequest, RequestBody, UpdateGroupRequest,
+    CloseLaneRequest, CreateGroupRequest, CreateLaneRequest, DeleteGroupRequest, ListLanesRequest, RedriveRequest,
+    RequestBody, UpdateGroupRequest,
 };
-use remuda_wire::{Bytes24, Bytes32};
+use remuda_wire::{Bytes32, Canonical};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
-use crate::holder::JsHolder;
-use crate::members::Members;
-use crate::object::Builder;
-use crate::options::{
-    asked_for, bytes, data_key, digest, flag, function, keyring, member, object, optional, optional_count,
-    optional_function, optional_text, text, texts, AskedFor,
-};
+use crate::config::{config, key_batch};
+use crate::object::{Builder, ToJs};
+use crate::observer::Observer;
+use crate::options::{asked_for, data_key, digest, function, optional_text, text, AskedFor};
 use crate::thrown::{bad_argument, store_error, thrown};
 use crate::{archive, group, options, snapshots, to_js};
 
-/// How far a subscription may be sent ahead: some batches of the default size.
-pub(crate) const CREDIT: CreditTarget = CreditTarget { records: 4_096, bytes: 8 * 1024 * 1024 };
-
-pub(crate) struct Inner {
-    pub(crate) store: Rc<AnyStore>,
-    context: SigningContext,
-    stream_id: Bytes32,
-    grant: StreamGrant,
-    pub(crate) addresses: Addresses,
-    holder: Rc<JsHolder>,
-    /// The data keys, of a stream that the application expects to be encrypted.
-    pub(crate) keyring: Option<RefCell<Keyring>>,
-    /// Where data keys come from by themselves.
-    pub(crate) members: Option<Rc<Members>>,
-    on_event: Function,
-    void_appends: VoidPolicy,
-    stale_appends: StalePolicy,
-    pub(crate) commands: Commands,
-    inputs: RefCell<Option<Inputs>>,
-    /// The promises of commands that are not settled.
-    pending: RefCell<BTreeMap<CommandId, (Function, Function)>>,
-    next_command: Cell<u64>,
-    tails: RefCell<BTreeSet<TailKey>>,
-    /// Who waits for the end of a recording, or for the beginning of the next one.
-    recordings: RefCell<VecDeque<Function>>,
-}
-
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Client(pub(crate) Rc<Inner>);
+pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>);
 
 #[wasm_bindgen]
 impl Client {
@@ -78,59 +34,10 @@ impl Client {
     /// # Errors
     /// Throws by code: `misuse/argument`, a `decode/…` of context or grant, a `store/…`.
     pub async fn open(options: JsValue) -> Result<Client, JsValue> {
-        let context: SigningContext = object(
-            &hex::decode(options::unprefixed(&text(&options, "context")?))
-                .map_err(|_| bad_argument("`context` is hexadecimal"))?,
-        )?;
-        let stream_id = digest(&text(&options, "streamId")?, "streamId")?;
-        let grant: StreamGrant = object(&bytes(&options, "grant")?)?;
-        let nodes =
-            texts(&options, "nodes")?.into_iter().map(|node| dialable(node, "node", Transport::LongPoll, &options));
-        let nodes = ChainNodes::new(nodes.collect::<Result<_, _>>()?, optional_count(&options, "quorum")?)
-            .ok_or_else(|| bad_argument("`quorum` is more than half of the nodes, and not more than all"))?;
-        let addresses = Addresses::new(nodes, texts(&options, "endpoints")?, plain(&options))
-            .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?;
-        let store = match text(&options, "storage")?.as_str() {
-            "durable" => {
-                let opened = IdbStore::open_stream(
-                    &text(&options, "database")?,
-                    &text(&options, "user")?,
-                    &context,
-                    stream_id,
-                    flag(&options, "mayAdopt"),
-                )
-                .await;
-                AnyStore::durable(opened.map_err(|error| store_error(&error))?)
-            }
-            "memory" => AnyStore::in_memory(),
-            _ => return Err(bad_argument("`storage` is \"durable\" or \"memory\"")),
-        };
-        let sign = function(&options, "sign")?;
-        let members = optional(&options, "members").map(|it| Members::open(&it, &grant, sign.clone())).transpose()?;
-        let mut keyring = keyring(&member(&options, "dataKeys"))?;
-        if members.is_some() {
-            keyring.get_or_insert_default();
-        }
-        let (commands, inputs) = channel();
-        Ok(Self(Rc::new(Inner {
-            store: Rc::new(store),
-            context,
-            stream_id,
-            grant,
-            addresses,
-            holder: Rc::new(JsHolder { sign, renew_grant: optional_function(&options, "renewGrant")? }),
-            keyring: keyring.map(RefCell::new),
-            members: members.map(Rc::new),
-            on_event: function(&options, "onEvent")?,
-            stale_appends: if flag(&options, "reseals") { StalePolicy::Reseal } else { StalePolicy::Fail },
-            void_appends: if flag(&options, "returnsVoid") { VoidPolicy::Return } else { VoidPolicy::Resend },
-            commands,
-            inputs: RefCell::new(Some(inputs)),
-            pending: RefCell::default(),
-            next_command: Cell::new(0),
-            tails: RefCell::default(),
-            recordings: RefCell::default(),
-        })))
+        let observer = Rc::new(Observer::new(function(&options, "onEvent")?));
+        let observing = Rc::clone(&observer);
+        let client = remuda::Client::open(config(&options)?, move |client, notice| observing.notify(client, notice));
+        Ok(Self(client.await.map_err(|failure| thrown(&failure))?, observer))
     }
 
     /// Takes the data keys that were kept, by this database's owner or by another life of this tab.
@@ -139,10 +46,7 @@ impl Client {
     /// Throws a `store/…`.
     #[wasm_bindgen(js_name = restoreKeys)]
     pub async fn restore_keys(&self) -> Result<(), JsValue> {
-        match (&self.0.members, &self.0.keyring) {
-            (Some(members), Some(keyring)) => members.restore(&self.0, keyring).await,
-            _ => Ok(()),
-        }
+        self.0.restore_keys().await.map_err(|failure| thrown(&failure))
     }
 
     /// Fences off the stream's previous leader. Returns the fence for [`Client::run`].
@@ -158,34 +62,7 @@ impl Client {
     /// # Errors
     /// Throws `misuse/already-started`.
     pub async fn run(&self, fence: u64) -> Result<(), JsValue> {
-        let inner = Rc::clone(&self.0);
-        let started = || thrown(&Failure::from(remuda_session::ApiMisuse::AlreadyStarted));
-        let inputs = inner.inputs.borrow_mut().take().ok_or_else(started)?;
-        let driver = Driver::new(
-            Rc::clone(&inner.store),
-            Rc::clone(&inner.holder),
-            inner.addresses.clone(),
-            inner.commands.clone(),
-            inputs,
-        );
-        let fence = Fence(fence);
-        Members::run(&inner, fence);
-        let configure = |transports| EngineConfig {
-            context: inner.context.clone(),
-            stream_id: inner.stream_id,
-            grant: inner.grant.clone(),
-            fence,
-            budget: AdmissionBudget::default(),
-            credit: CREDIT,
-            encrypted: inner.keyring.is_some(),
-            renews_grant: inner.holder.renew_grant.is_some(),
-            void_appends: inner.void_appends,
-            stale_appends: inner.stale_appends,
-            confirms_appends: true,
-            transports,
-        };
-        let ran = driver.run(configure, |engine, event| inner.observe(engine, event)).await;
-        ran.map_err(|error| thrown(&Failure::from(error)))
+        self.0.run(Fence(fence)).await.map_err(|failure| thrown(&failure))
     }
 
     /// The key that [`Client::subscribe`] returns, without subscribing.
@@ -210,7 +87,7 @@ impl Client {
             AskedFor::Subscription(spec) => (spec.key(context, stream_id).0, Command::Subscribe(spec)),
             AskedFor::Tail(scope) => {
                 let key = TailKey::derive(context, stream_id, &scope);
-                self.0.tails.borrow_mut().insert(key);
+                self.1.tails.borrow_mut().insert(key);
                 (key.0, Command::Tail(scope))
             }
         };
@@ -224,7 +101,7 @@ impl Client {
     /// Throws `misuse/argument`.
     pub fn unsubscribe(&self, key: &str) -> Result<(), JsValue> {
         let key = digest(key, "key")?;
-        let is_tail = self.0.tails.borrow_mut().remove(&TailKey(key));
+        let is_tail = self.1.tails.borrow_mut().remove(&TailKey(key));
         let command = if is_tail { Command::EndTail(TailKey(key)) } else { Command::Unsubscribe(PositionKey(key)) };
         self.0.commands.send(command);
         Ok(())
@@ -239,7 +116,7 @@ impl Client {
     pub async fn start_recording(&self, key: String, max_bytes: u32) -> Result<JsValue, JsValue> {
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
         let key = PositionKey(digest(&key, "key")?);
-        self.0.recorded(Command::StartRecording(key, max_bytes)).await
+        self.recorded(Command::StartRecording(key, max_bytes)).await
     }
 
     /// Ends the recording: `{ file, items, isComplete }`, or null when there is none.
@@ -248,7 +125,7 @@ impl Client {
     /// Never: a client that was closed answers no more.
     #[wasm_bindgen(js_name = stopRecording)]
     pub async fn stop_recording(&self) -> Result<JsValue, JsValue> {
-        self.0.recorded(Command::StopRecording).await
+        self.recorded(Command::StopRecording).await
     }
 
     /// Committed items above `after_item`, ascending; about `max_bytes` of them, at least one where there is one.
@@ -258,9 +135,8 @@ impl Client {
     pub async fn read(&self, key: String, after_item: u64, max_bytes: u32) -> Result<Array, JsValue> {
         let key = PositionKey(digest(&key, "key")?);
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
-        let items =
-            history::read(&*self.0.store, key, after_item, max_bytes).await.map_err(|error| store_error(&error))?;
-        let keyring = self.0.keyring.as_ref().map(RefCell::borrow);
+        let items = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
+        let keyring = self.0.keyring();
         Ok(items.iter().map(|(number, item)| to_js::item(*number, item, keyring.as_deref())).collect())
     }
 
@@ -282,8 +158,7 @@ impl Client {
     pub async fn enqueue(&self, record: JsValue) -> Result<JsValue, JsValue> {
         let append = options::append(&record)?;
         let message_id = append.client_message_id;
-        let request = self.0.seal(append.into_request(self.0.stream_id))?;
-        let entry = self.0.store.enqueue(self.0.outbox_key(), &request).await.map_err(|error| store_error(&error))?;
+        let entry = self.0.enqueue(append).await.map_err(|failure| thrown(&failure))?;
         Ok(Builder::new().with("entry", &entry).with("messageId", &message_id).build())
     }
 
@@ -294,8 +169,8 @@ impl Client {
     /// Throws `misuse/argument`; an `encryption/…`; `client/no-session`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = send)]
     pub async fn send_once(&self, record: JsValue) -> Result<JsValue, JsValue> {
-        let request = self.0.seal(options::append(&record)?.into_request(self.0.stream_id))?;
-        self.0.ask(RequestBody::Append(request)).await
+        let request = self.0.seal(options::append(&record)?).map_err(|failure| thrown(&failure))?;
+        self.ask(RequestBody::Append(request)).await
     }
 
     /// The id of the lane that is created with this nonce.
@@ -305,6 +180,18 @@ impl Client {
     #[wasm_bindgen(js_name = laneId)]
     pub fn lane_id(&self, lane_nonce: &str) -> Result<String, JsValue> {
         Ok(lane_id(&self.0.stream_id, &digest(lane_nonce, "laneNonce")?).to_string())
+    }
+
+    /// The id of the lane with this name. The first append that finds the lane missing creates it.
+    #[wasm_bindgen(js_name = namedLane)]
+    pub fn named_lane(&self, name: &str) -> String {
+        self.0.lane(name).to_string()
+    }
+
+    /// The id of the group with this name.
+    #[wasm_bindgen(js_name = namedGroup)]
+    pub fn named_group(&self, name: &str) -> String {
+        remuda_registry::name_digest(name).to_string()
     }
 
     /// Tells the owner that the outbox has more.
@@ -319,7 +206,7 @@ impl Client {
     pub async fn outbox(&self, after: u64, max_bytes: u32) -> Result<Array, JsValue> {
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
         let entries = self.0.store.outbox_after(self.0.outbox_key(), after, max_bytes).await;
-        let keyring = self.0.keyring.as_ref().map(RefCell::borrow);
+        let keyring = self.0.keyring();
         let entries = entries.map_err(|error| store_error(&error))?;
         Ok(entries.iter().map(|entry| to_js::outbox_entry(entry, keyring.as_deref())).collect())
     }
@@ -349,7 +236,7 @@ impl Client {
             None => Bytes32::ZERO,
         };
         let request = CreateLaneRequest { stream_id: self.0.stream_id, lane_nonce, metadata_hash };
-        self.0.ask(RequestBody::CreateLane(request)).await
+        self.ask(RequestBody::CreateLane(request)).await
     }
 
     /// Closes a lane for good.
@@ -359,7 +246,7 @@ impl Client {
     #[wasm_bindgen(js_name = closeLane)]
     pub async fn close_lane(&self, lane: String) -> Result<JsValue, JsValue> {
         let lane_id = digest(&lane, "lane")?;
-        self.0.ask(RequestBody::CloseLane(CloseLaneRequest { stream_id: self.0.stream_id, lane_id })).await
+        self.ask(RequestBody::CloseLane(CloseLaneRequest { stream_id: self.0.stream_id, lane_id })).await
     }
 
     /// One page of lanes above `after`, at most `limit`.
@@ -370,7 +257,7 @@ impl Client {
     pub async fn list_lanes(&self, after: Option<String>, limit: u32) -> Result<JsValue, JsValue> {
         let after_lane_id = after.map(|after| digest(&after, "after")).transpose()?;
         let request = ListLanesRequest { stream_id: self.0.stream_id, after_lane_id, limit };
-        self.0.ask(RequestBody::ListLanes(request)).await
+        self.ask(RequestBody::ListLanes(request)).await
     }
 
     /// Decides what becomes of a lease; resolves with the state that it led to, once the group's chain shows it.
@@ -380,7 +267,7 @@ impl Client {
     pub async fn decide(&self, key: String, lease: String, decision: JsValue) -> Result<JsValue, JsValue> {
         let (key, lease_id) = (PositionKey(digest(&key, "key")?), digest(&lease, "lease")?);
         let decision = options::decision(&decision)?;
-        self.0.settled(|id| Command::Decide(id, key, lease_id, decision)).await
+        self.settled(|id| Command::Decide(id, key, lease_id, decision)).await
     }
 
     /// Creates a group. The same configuration again is the same group; a group that was deleted is never created again.
@@ -390,7 +277,7 @@ impl Client {
     #[wasm_bindgen(js_name = createGroup)]
     pub async fn create_group(&self, config: JsValue) -> Result<JsValue, JsValue> {
         let config = group::config(&config)?;
-        self.0.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
+        self.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
     }
 
     /// Replaces what can change of a group.
@@ -402,7 +289,7 @@ impl Client {
         let GroupId { lane_id, group_id } = options::group(&config)?;
         let config = group::mutable_config(&config)?;
         let request = UpdateGroupRequest { stream_id: self.0.stream_id, lane_id, group_id, config };
-        self.0.ask(RequestBody::UpdateGroup(request)).await
+        self.ask(RequestBody::UpdateGroup(request)).await
     }
 
     /// Deletes a group for good.
@@ -413,7 +300,7 @@ impl Client {
     pub async fn delete_group(&self, named: JsValue) -> Result<JsValue, JsValue> {
         let GroupId { lane_id, group_id } = options::group(&named)?;
         let request = DeleteGroupRequest { stream_id: self.0.stream_id, lane_id, group_id };
-        self.0.ask(RequestBody::DeleteGroup(request)).await
+        self.ask(RequestBody::DeleteGroup(request)).await
     }
 
     /// Brings a record back whose cycle is over: `{ lane, group, sequence, cycle }`.
@@ -426,7 +313,7 @@ impl Client {
         let terminal_cycle_id = digest(&text(&over, "cycle")?, "cycle")?;
         let stream_id = self.0.stream_id;
         let request = RedriveRequest { stream_id, lane_id, group_id, record_id, terminal_cycle_id };
-        self.0.ask(RequestBody::Redrive(request)).await
+        self.ask(RequestBody::Redrive(request)).await
     }
 
     /// Keeps the data key of a generation: records of it that are stored already can be read from now on.
@@ -436,10 +323,7 @@ impl Client {
     /// `encryption/generation-conflict` when the generation has another key.
     #[wasm_bindgen(js_name = addDataKey)]
     pub fn add_data_key(&self, generation: u64, key: &Uint8Array) -> Result<(), JsValue> {
-        let keyring = self.0.keyring.as_ref().ok_or_else(|| bad_argument("`dataKeys` was not given on opening"))?;
-        keyring.borrow_mut().insert(generation, data_key(key)?).map_err(|failure| thrown(&failure))?;
-        self.0.commands.send(Command::Reseal);
-        Ok(())
+        self.0.add_data_key(generation, data_key(key)?).map_err(|failure| thrown(&failure))
     }
 
     /// Publishes a key batch `{ generation, recipients, dataKey, sign }` on the key stream, however long it takes, and gives its receipt: what
@@ -449,22 +333,20 @@ impl Client {
     /// Throws `misuse/argument`; `encryption/membership-unknown`, another `encryption/…`; a `provider/…`; a `verify/…` of what it answered.
     #[wasm_bindgen(js_name = publishKeyBatch)]
     pub async fn publish_key_batch(&self, batch: JsValue) -> Result<JsValue, JsValue> {
-        let members = self.0.members.clone().ok_or_else(|| bad_argument("`keyStream` was not given on opening"))?;
-        members.publish(&batch).await
+        let receipt = self.0.publish_key_batch(key_batch(&batch)?).await.map_err(|failure| thrown(&failure))?;
+        Ok(receipt.to_bytes()[..].to_js())
     }
 
     /// The browser's word on the network: `true` tries again at once.
     pub fn online(&self, is_online: bool) {
         if is_online {
-            self.0.commands.send(Command::Online);
-            self.0.members.iter().for_each(|members| members.online());
+            self.0.online();
         }
     }
 
     /// Closes for good; [`Client::run`] resolves.
     pub fn close(&self) {
-        self.0.members.iter().for_each(|members| members.close());
-        self.0.commands.send(Command::Close);
+        self.0.close();
     }
 }
 
@@ -475,37 +357,7 @@ impl Client {
 
     /// Sends a command under an id of its own, and waits until that is settled.
     pub(crate) async fn settled(&self, command: impl FnOnce(CommandId) -> Command) -> Result<JsValue, JsValue> {
-        self.0.settled(command).await
-    }
-}
-
-impl Inner {
-    /// Sends a command that begins or ends a recording, and waits until the one before it has ended.
-    async fn recorded(&self, command: Command) -> Result<JsValue, JsValue> {
-        let ended = js_sys::Promise::new(&mut |resolve, _| self.recordings.borrow_mut().push_back(resolve));
-        self.commands.send(command);
-        wasm_bindgen_futures::JsFuture::from(ended).await
-    }
-
-    pub(crate) fn outbox_key(&self) -> OutboxKey {
-        OutboxKey::derive(&self.context, &self.stream_id)
-    }
-
-    /// Seals where the stream is encrypted.
-    fn seal(&self, request: AppendRequest) -> Result<AppendRequest, JsValue> {
-        let Some(keyring) = &self.keyring else { return Ok(request) };
-        let nonce = random_bytes().map_err(|_| bad_argument("without randomness nothing is sealed"))?;
-        keyring.borrow().seal(request, Bytes24(nonce)).map_err(|failure| thrown(&failure))
-    }
-
-    /// Seals under the generation that is active now. What has no key yet is asked about again once one has come.
-    fn reseal(&self, number: u64, append: &AppendRequest) {
-        let (Some(keyring), Ok(nonce)) = (&self.keyring, random_bytes()) else { return };
-        let sealed = keyring.borrow().reseal(append, Bytes24(nonce));
-        let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();
-        if !(awaits_key && sealed.as_ref().is_err_and(Failure::is_no_key)) {
-            self.commands.send(Command::Resealed(number, Box::new(sealed)));
-        }
+        outcome(&self.0.call(command).await)
     }
 
     /// Asks the provider for one thing, and waits until that is settled.
@@ -513,129 +365,20 @@ impl Inner {
         self.settled(|id| Command::Request(id, Box::new(request))).await
     }
 
-    fn next_command(&self) -> CommandId {
-        let id = CommandId(self.next_command.get());
-        self.next_command.set(id.0 + 1);
-        id
+    /// Sends a command that begins or ends a recording, and waits until the one before it has ended.
+    async fn recorded(&self, command: Command) -> Result<JsValue, JsValue> {
+        let ended = js_sys::Promise::new(&mut |resolve, _| self.1.recordings.borrow_mut().push_back(resolve));
+        self.send(command);
+        wasm_bindgen_futures::JsFuture::from(ended).await
     }
+}
 
-    /// Gives a command, and waits until it is settled.
-    async fn settled(&self, command: impl FnOnce(CommandId) -> Command) -> Result<JsValue, JsValue> {
-        let id = self.next_command();
-        let settled = js_sys::Promise::new(&mut |resolve, reject| {
-            self.pending.borrow_mut().insert(id, (resolve, reject));
-        });
-        self.commands.send(command(id));
-        wasm_bindgen_futures::JsFuture::from(settled).await
-    }
-
-    fn settle(&self, id: CommandId, outcome: Result<JsValue, JsValue>) {
-        let Some((resolve, reject)) = self.pending.borrow_mut().remove(&id) else { return };
-        // The settling functions of a promise do not throw.
-        drop(match outcome {
-            Ok(result) => resolve.call1(&JsValue::UNDEFINED, &result),
-            Err(error) => reject.call1(&JsValue::UNDEFINED, &error),
-        });
-    }
-
-    fn observe(self: &Rc<Self>, engine: &remuda_client::Engine, event: &Event) {
-        match event {
-            Event::StatusChanged => {
-                let status = to_js::status(engine, self.store.health());
-                self.tell(&Builder::new().with("type", "status").with_value("status", &status).build());
-            }
-            Event::ChainRead => {
-                if let (Some(keyring), Some(stream)) = (&self.keyring, engine.stream()) {
-                    keyring.borrow_mut().set_active(stream.encryption_generation);
-                    Members::chain_read(self, stream);
-                }
-            }
-            Event::Settled { id, outcome } => self.settle(*id, to_js::command_outcome(outcome)),
-            Event::Hydrated { id, outcome } => {
-                if let Ok(hydrated) = outcome {
-                    self.tell_committed(hydrated.key, hydrated.last_item);
-                }
-                self.settle(*id, snapshots::hydrated(outcome));
-            }
-            Event::Drafted { id, outcome } => self.settle(*id, snapshots::drafted(outcome)),
-            Event::Group { key, news } => news.iter().for_each(|news| self.tell_group(*key, news)),
-            Event::Batch { key, last_item, .. }
-            | Event::Segment { key, last_item, .. }
-            | Event::DeadLetters { key, last_item }
-            | Event::Transition { key, last_item, .. }
-            | Event::Gap { key, last_item } => self.tell_committed(*key, *last_item),
-            Event::Archive { id, outcome } => self.settle(*id, archive::settled(outcome)),
-            Event::Followed { key, batch } => {
-                let keyring = self.keyring.as_ref().map(RefCell::borrow);
-                self.tell(&archive::followed(*key, batch, keyring.as_deref()));
-            }
-            Event::Painted { key, record } => {
-                let keyring = self.keyring.as_ref().map(RefCell::borrow);
-                self.tell(&to_js::painted(*key, record, keyring.as_deref()));
-            }
-            Event::Recorded(recording) => {
-                if let Some(resolve) = self.recordings.borrow_mut().pop_front() {
-                    let ended = recording.as_ref().map_or(JsValue::NULL, to_js::recording);
-                    // The settling functions of a promise do not throw.
-                    drop(resolve.call1(&JsValue::UNDEFINED, &ended));
-                }
-            }
-            Event::Void(entries) => {
-                let keyring = self.keyring.as_ref().map(RefCell::borrow);
-                let appends: Array = entries.iter().map(|it| to_js::outbox_entry(it, keyring.as_deref())).collect();
-                self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
-            }
-            Event::Stale(appends) => appends.iter().for_each(|(number, append)| self.reseal(*number, append)),
-            Event::Append(_)
-            | Event::Signed { .. }
-            | Event::Unconfirmed(_)
-            | Event::Failure { .. }
-            | Event::TailFailed { .. } => {}
-        }
-        if let Some(event) = to_js::event(event) {
-            self.tell(&event);
-        }
-    }
-
-    fn tell_group(&self, key: PositionKey, news: &GroupNews) {
-        match news {
-            GroupNews::Leased(record) => {
-                let Some(lease) = &record.lease else { return };
-                let keyring = self.keyring.as_ref().map(RefCell::borrow);
-                let opened = keyring.as_ref().map(|keyring| keyring.open(&record.header, &record.payload));
-                // Never acknowledged by anyone: it is decided before the application hears of it.
-                let decided = opened.as_ref().and_then(Decision::of_payload);
-                if let Some(decision) = decided {
-                    let id = self.next_command();
-                    self.commands.send(Command::Decide(id, key, lease.reference.lease_id, decision));
-                }
-                self.tell(&group::delivery(key, record, lease, decided, keyring.as_deref()));
-            }
-            GroupNews::State(state) => {
-                let object = Builder::new().with("type", "delivery-state").with("key", &key.0);
-                self.tell(&group::state_members(object, state).build());
-            }
-            GroupNews::Config(config) => {
-                let config = config.as_ref().map(|config| group::config_members(Builder::new(), config).build());
-                self.tell(&Builder::new().with("type", "group").with("key", &key.0).with("config", &config).build());
-            }
-            GroupNews::Decided { id, outcome } => self.settle(
-                *id,
-                match outcome {
-                    Ok(state) => Ok(group::state_members(Builder::new(), state).build()),
-                    Err(failure) => Err(thrown(failure)),
-                },
-            ),
-        }
-    }
-
-    fn tell_committed(&self, key: PositionKey, last_item: u64) {
-        let wake = Builder::new().with("type", "committed").with("key", &key.0).with("lastItem", &last_item);
-        self.tell(&wake.build());
-    }
-
-    pub(crate) fn tell(&self, event: &JsValue) {
-        // An observer that throws is its own fault: the engine goes on.
-        drop(self.on_event.call1(&JsValue::UNDEFINED, event));
+fn outcome(outcome: &Result<Outcome, Failure>) -> Result<JsValue, JsValue> {
+    match outcome.as_ref().map_err(thrown)? {
+        Outcome::Request(outcome) => to_js::command_outcome(outcome),
+        Outcome::Hydrated(outcome) => snapshots::hydrated(outcome),
+        Outcome::Archive(outcome) => archive::settled(outcome),
+        Outcome::Drafted(outcome) => snapshots::drafted(outcome),
+        Outcome::Decided(state) => Ok(group::state_members(Builder::new(), state.as_ref().map_err(thrown)?).build()),
     }
 }

@@ -2,11 +2,10 @@
 
 mod archive;
 mod client;
+mod config;
 mod group;
-mod holder;
-mod members;
+mod observer;
 mod options;
-mod publication;
 mod secret;
 mod snapshots;
 mod storage;

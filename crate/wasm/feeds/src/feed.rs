@@ -8,10 +8,10 @@ use remuda_client::Failure;
 use remuda_position::feed::prune::remove;
 use remuda_position::feed::SourceKey;
 use remuda_position::StoreError;
-use remuda_session::{ApiMisuse, Transport};
+use remuda_session::ApiMisuse;
 use remuda_wasm_js::object::{Builder, ToJs};
-use remuda_wasm_js::options::{function, optional_text, text};
-use remuda_wasm_js::source::{dialable, plain, store, tell};
+use remuda_wasm_js::options::{function, optional_text};
+use remuda_wasm_js::source::{store, tell};
 use remuda_wasm_js::storage::retention;
 use remuda_wasm_js::thrown::{store_error, thrown};
 use remuda_watchtower::feed::FeedConfig;
@@ -23,6 +23,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::feed_options::{choice, config, content_key};
+use crate::feed_reader::reader;
 use crate::feed_to_js;
 use crate::source::{durable, prune, read, usage};
 
@@ -46,8 +47,7 @@ impl Feed {
     pub async fn open(options: JsValue) -> Result<Feed, JsValue> {
         let (config, filter) = config(&options)?;
         let feed_options = FeedOptions {
-            endpoint: dialable(text(&options, "endpoint")?, "endpoint", Transport::LongPoll, &options)?,
-            plain: plain(&options),
+            reader: reader(&options, &config.stream_id)?,
             when_too_old: optional_text(&options, "whenTooOld")?.as_deref().map(choice).transpose()?,
         };
         let on_event = function(&options, "onEvent")?;

@@ -8,6 +8,7 @@ mod evidence;
 mod feed;
 mod feed_options;
 mod feed_publisher;
+mod feed_reader;
 mod feed_to_js;
 mod source;
 

@@ -1,7 +1,8 @@
 //! Reading what JavaScript passes in. Whatever is missing or of another kind is named.
 
 use js_sys::{Array, Function, Reflect, Uint8Array};
-use remuda_wire::{Address, Bytes32, Canonical};
+use remuda_client::Failure;
+use remuda_wire::{Address, Bytes32, Canonical, Refusal};
 use wasm_bindgen::{JsCast, JsValue};
 
 use crate::thrown::{bad_argument, thrown};
@@ -104,5 +105,6 @@ pub fn address(hexadecimal: &str, name: &str) -> Result<Address, JsValue> {
 
 /// A canonical object from bytes.
 pub fn object<T: Canonical>(bytes: &[u8]) -> Result<T, JsValue> {
-    T::from_bytes(bytes).map_err(|error| thrown(&remuda_wire::Refusal::from(error).into()))
+    T::from_bytes(bytes)
+        .map_err(|error| thrown(&Failure::from(Refusal::from(error)).with_version(bytes.first().copied())))
 }

@@ -3,7 +3,6 @@
 use js_sys::{Error, Reflect};
 use remuda_client::Failure;
 use remuda_position::StoreError;
-use remuda_wire::Remedy;
 use wasm_bindgen::JsValue;
 
 use crate::object::{time_ms, Builder, ToJs};
@@ -31,12 +30,7 @@ pub fn store_error(error: &StoreError) -> JsValue {
 
 /// The `Error` of an argument that cannot be used.
 pub fn bad_argument(meaning: &str) -> JsValue {
-    thrown(&Failure {
-        code: "misuse/argument".into(),
-        remedy: Remedy::FixRequest,
-        rule: String::new(),
-        meaning: meaning.into(),
-    })
+    thrown(&Failure::argument(meaning))
 }
 
 /// A failure as an event or a status carries it.

@@ -2,6 +2,7 @@
 //! those of the process, and so are its arguments.
 
 mod clock;
+mod disk;
 mod provider;
 mod web_socket;
 

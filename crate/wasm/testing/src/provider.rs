@@ -10,10 +10,10 @@ use axum::Router;
 use clap::Parser;
 use futures_util::future::{AbortHandle, Abortable};
 use js_sys::Function;
-use remuda_dev_provider::http::router;
+use remuda_dev_provider::http::{cors, is_loopback, router};
+use remuda_dev_provider::registry::{Options, Registry, MAX_STREAMS};
 use remuda_dev_provider::settings::Settings;
 use remuda_dev_provider::site::Site;
-use remuda_dev_provider::store::Store;
 use remuda_dev_provider::time::Clock;
 use tokio::sync::watch;
 use tower::ServiceExt;
@@ -21,6 +21,7 @@ use wasm_bindgen::prelude::{wasm_bindgen, JsError};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::clock::Page;
+use crate::disk::{Disk, Folder};
 use crate::web_socket::{self, Connection};
 
 /// Close codes of RFC 6455 §7.4: a server that goes away, and one that nobody heard of again.
@@ -29,7 +30,7 @@ const LOST: u16 = 1006;
 
 /// The arguments of `serve`.
 #[derive(Parser)]
-#[command(no_binary_name = true, disable_help_flag = true)]
+#[command(name = "remuda dev", no_binary_name = true, disable_help_flag = true)]
 struct Arguments {
     #[command(flatten)]
     settings: Settings,
@@ -38,6 +39,7 @@ struct Arguments {
 /// What lives from a start to its end.
 struct Running {
     site: Arc<Site>,
+    registry: Arc<Registry>,
     routes: Router,
     stop: watch::Sender<bool>,
     tasks: AbortHandle,
@@ -50,7 +52,7 @@ struct Running {
 pub struct Provider {
     host: String,
     settings: Settings,
-    store: Arc<Store>,
+    disk: Arc<Disk>,
     running: Option<Running>,
 }
 
@@ -84,16 +86,18 @@ fn thrown(error: impl std::fmt::Display) -> JsError {
 
 #[wasm_bindgen]
 impl Provider {
-    /// Starts one that is reached at `host`, with the arguments of `serve`.
+    /// Starts one that is reached at `host`, with the arguments of `serve`. Without a folder it stays in memory.
     ///
     /// # Errors
     /// A sentence about the argument that is wrong.
     #[wasm_bindgen(constructor)]
-    pub fn new(host: String, arguments: Vec<String>) -> Result<Provider, JsError> {
+    pub fn new(host: String, arguments: Vec<String>, folder: Option<Folder>) -> Result<Provider, JsError> {
         let arguments = ["--data", "memory"].map(str::to_owned).into_iter().chain(arguments);
         let Arguments { settings } = Arguments::try_parse_from(arguments).map_err(thrown)?;
-        let store = Arc::new(Store::in_memory().map_err(thrown)?);
-        let mut provider = Self { host, settings, store, running: None };
+        if settings.writer > 0 && settings.encrypted {
+            return Err(thrown("The writer has no key for an encrypted stream. Leave out --writer."));
+        }
+        let mut provider = Self { host, settings, disk: Arc::new(Disk::new(folder)), running: None };
         provider.start()?;
         Ok(provider)
     }
@@ -101,14 +105,28 @@ impl Provider {
     /// Begins the next epoch; nothing where it runs already.
     ///
     /// # Errors
-    /// Never, as long as there is memory.
+    /// When a database cannot be opened.
     pub fn start(&mut self) -> Result<(), JsError> {
         if self.running.is_some() {
             return Ok(());
         }
         let (stop, closing) = watch::channel(false);
         let clock = Clock::Host(Arc::new(Page));
-        let site = Site::open(&self.settings, Arc::clone(&self.store), clock, &self.host, closing).map_err(thrown)?;
+        let (store, disk) = (self.disk.open("").map_err(thrown)?, Arc::clone(&self.disk));
+        let options = Options {
+            address: self.host.clone(),
+            operator_token: None,
+            max_streams: MAX_STREAMS,
+            settings: self.settings.clone(),
+            cors: cors(),
+            open_store: Box::new(move |subfolder| disk.open(subfolder)),
+            spawn: spawn_local,
+            sockets: |_, _| Router::new(),
+            clock: clock.clone(),
+            closing: closing.clone(),
+        };
+        let registry = Registry::open(Arc::clone(&store), options).map_err(thrown)?;
+        let site = Site::open(&self.settings, store, clock, &self.host, closing).map_err(thrown)?;
         let site = Arc::new(site);
         let (tasks, registration) = AbortHandle::new_pair();
         let running = Abortable::new(Arc::clone(&site).run(self.settings.block_ms, self.settings.writer), registration);
@@ -116,8 +134,8 @@ impl Provider {
             // It ends when it is killed.
             let _ = running.await;
         });
-        let routes = router(Arc::clone(&site), Router::new(), true);
-        self.running = Some(Running { site, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
+        let routes = registry.routes(router(Arc::clone(&site), Router::new(), self.settings.control));
+        self.running = Some(Running { site, registry, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
         Ok(())
     }
 
@@ -128,6 +146,20 @@ impl Provider {
             running.tasks.abort();
             running.stop.send_replace(true);
         }
+    }
+
+    /// Ends it as SIGTERM ends a process. The promise resolves when every record is durable.
+    pub fn stop(&mut self) -> js_sys::Promise {
+        let running = self.running.take();
+        wasm_bindgen_futures::future_to_promise(async move {
+            if let Some(Running { site, registry, stop, tasks, .. }) = running {
+                let closed = site.exchange.broker.close().await.and(registry.close().await);
+                tasks.abort();
+                stop.send_replace(true);
+                closed.map_err(thrown)?;
+            }
+            Ok(wasm_bindgen::JsValue::UNDEFINED)
+        })
     }
 
     /// Answers a request; undefined while it does not run.
@@ -161,8 +193,13 @@ impl Provider {
 
     /// Opens a WebSocket: `told` is given each message, and at last the code that it closes with. Undefined while it does
     /// not run or accepts none.
-    pub fn connect(&self, told: Function) -> Option<Connection> {
+    pub fn connect(&self, told: Function, path: &str, origin: Option<String>) -> Option<Connection> {
         let running = self.running.as_ref().filter(|running| !running.site.exchange.faults.is_offline())?;
-        Some(web_socket::open(Arc::clone(&running.site), Rc::clone(&running.code), told))
+        if origin.is_some_and(|origin| !origin.parse().is_ok_and(|origin| is_loopback(&origin))) {
+            return None;
+        }
+        let site =
+            if path == "/cbqs" { Arc::clone(&running.site) } else { running.registry.site(&path.parse().ok()?)? };
+        Some(web_socket::open(site, Rc::clone(&running.code), told))
     }
 }

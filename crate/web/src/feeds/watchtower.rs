@@ -24,7 +24,7 @@ use super::{random, send, Inputs};
 use crate::clock::now_ms;
 use crate::dial::{Endpoint, PlainLoopback};
 use crate::fetch::{self, Answer, ExchangeLimits, HttpFault};
-use crate::OrderedStore;
+use crate::{Callback, OrderedStore};
 
 /// A full page of the largest messages, within a minute.
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ANSWER_BYTES, timeout_ms: 60_000 };
@@ -112,13 +112,26 @@ pub enum FeedEvent {
     Failure(Failure),
 }
 
+/// Answers one request of a feed with a status and a CBOR body.
+pub type FeedReader = Callback<Request, Result<Answer, HttpFault>>;
+
+/// The default reader: `POST {endpoint}/watchtower/{stream}/{method}`.
+pub fn http_reader(endpoint: &str, stream_id: &StreamId, plain: PlainLoopback) -> FeedReader {
+    let base = format!("{}/watchtower/{}", endpoint.trim_end_matches('/'), path_segment(stream_id));
+    Callback::new(move |request: Request| {
+        let endpoint = Endpoint::admit(&format!("{base}/{}", request.method()), Transport::LongPoll, plain);
+        async move {
+            let endpoint = endpoint.map_err(|refused| HttpFault::Other(refused.to_string()))?;
+            fetch::ask(&endpoint, MEDIA_TYPE, &request.to_bytes(), &[STATUS_REFUSED], LIMITS).await
+        }
+    })
+}
+
 /// Where a feed is, and what to do by itself.
 #[derive(Clone, Debug)]
 pub struct FeedOptions {
-    /// The base of `/watchtower/{stream}/…`.
-    pub endpoint: String,
-    /// Whether this machine may be dialled without TLS.
-    pub plain: PlainLoopback,
+    /// Fetches its pages and keys.
+    pub reader: FeedReader,
     /// What to choose whenever the position is no longer retained; `None`: the application is asked.
     pub when_too_old: Option<Choice>,
 }
@@ -306,24 +319,11 @@ impl FeedDriver {
 
     fn ask(&mut self, request: Request) {
         let sender = self.inputs.sender.clone();
-        let uri = format!(
-            "{}/watchtower/{}/{}",
-            self.options.endpoint.trim_end_matches('/'),
-            path_segment(&self.stream_id),
-            request.method()
-        );
-        let endpoint = Endpoint::admit(&uri, Transport::LongPoll, self.options.plain);
+        let asking = self.options.reader.call(request);
         let (handle, registration) = AbortHandle::new_pair();
         self.request = Some(handle);
         spawn_local(async move {
-            let answer = match endpoint {
-                Ok(endpoint) => {
-                    let body = request.to_bytes();
-                    let asking = fetch::ask(&endpoint, MEDIA_TYPE, &body, &[STATUS_REFUSED], LIMITS);
-                    Abortable::new(asking, registration).await.unwrap_or(Err(HttpFault::Aborted))
-                }
-                Err(refused) => Err(HttpFault::Other(refused.to_string())),
-            };
+            let answer = Abortable::new(asking, registration).await.unwrap_or(Err(HttpFault::Aborted));
             send(&sender, Input::Answer(answer));
         });
     }

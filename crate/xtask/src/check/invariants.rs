@@ -22,7 +22,7 @@ enum Place {
     NotInPure,
 }
 
-const BROWSER: Place = Place::Only(&["crate/web/", "crate/wasm/", "tests-wasm/"]);
+const BROWSER: Place = Place::Only(&["crate/remuda/", "crate/web/", "crate/wasm/", "tests-wasm/"]);
 
 const RULES: [Rule; 7] = [
     Rule {

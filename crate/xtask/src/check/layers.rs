@@ -15,28 +15,29 @@ use super::invariants;
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 23] = [
+const MAY_NAME: [(&str, &[&str]); 27] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("verify", &["wire"]),
     ("watchtower", &["wire", "verify"]),
     ("bps", &["wire"]),
+    ("registry", &["wire"]),
     ("session", &["wire", "streaming"]),
     ("position", &["wire", "verify", "streaming"]),
     ("client", &["wire", "verify", "position", "session", "streaming", "watchtower", "bps"]),
     ("web", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
+    ("remuda", &["wire", "verify", "registry", "position", "session", "client", "web"]),
+    ("wasm-admin", &["wire", "verify", "registry", "wasm-js"]),
+    ("wasm-example", &["remuda"]),
     ("wasm-js", &["wire", "position", "client", "web"]),
-    (
-        "wasm-client",
-        &["wire", "verify", "position", "session", "client", "web", "streaming", "watchtower", "bps", "wasm-js"],
-    ),
+    ("wasm-client", &["wire", "verify", "position", "session", "client", "web", "registry", "remuda", "wasm-js"]),
     ("wasm-recovery", &["watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
     ("wasm-testing", &["dev-provider", "web"]),
     ("wasm-streaming", &["wire", "position", "session", "client", "web", "streaming", "wasm-js"]),
     ("wasm-verifier", &["wire", "verify", "streaming", "watchtower", "bps"]),
-    ("dev-provider", &["wire", "verify", "streaming", "watchtower", "bps"]),
+    ("dev-provider", &["wire", "verify", "registry", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
     ("codegen", &[]),
@@ -65,7 +66,7 @@ fn violations_of(package: &Package) -> Vec<String> {
     let Some((_, allowed)) = MAY_NAME.iter().find(|(layer_name, _)| *layer_name == layer) else {
         return vec![format!("{}: has no layer; give it one in crate/xtask/src/check/layers.rs", package.name)];
     };
-    let ours = package.dependencies.iter().filter(|dependency| dependency.name.starts_with("remuda-"));
+    let ours = package.dependencies.iter().filter(|dependency| dependency.name.starts_with("remuda"));
     ours.filter(|dependency| {
         let other = short(&dependency.name);
         let for_tests = dependency.dev

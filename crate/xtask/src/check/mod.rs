@@ -94,5 +94,6 @@ fn docs(workspace: &Workspace, setup: &Setup) -> Result<()> {
 /// Type-checks the sources against the declarations that wasm-bindgen generated.
 fn types(workspace: &Workspace, setup: &Setup) -> Result<()> {
     let node = pages::build_package(workspace, setup, Modules::Release)?;
-    process::run(node.npm().args(["run", "check", "-w", "pkg", "-w", "www"]))
+    process::run(node.npm().args(["run", "check", "-w", "pkg", "-w", "www"]))?;
+    process::run(node.npm().args(["exec", "--", "tsc", "-p", "examples"]))
 }

@@ -136,7 +136,7 @@ fn mini_browser() -> Option<PathBuf> {
     libraries.flat_map(inside).filter(named).map(|dir| dir.join("MiniBrowser")).find(|file| is_program(file))
 }
 
-fn apt_install(packages: &[&str]) -> Result<()> {
+pub(super) fn apt_install(packages: &[&str]) -> Result<()> {
     if on_path("apt-get").is_none() {
         bail!("there is no apt-get to install {} with", packages.join(" "));
     }
@@ -158,7 +158,7 @@ fn apt_get() -> Result<Command> {
 }
 
 /// The program that the variable names, else the first of `names` on `PATH`.
-fn locate(variable: &str, names: &[&str]) -> Result<Option<PathBuf>> {
+pub(super) fn locate(variable: &str, names: &[&str]) -> Result<Option<PathBuf>> {
     if let Some(path) = env::var_os(variable).filter(|path| !path.is_empty()) {
         let path = PathBuf::from(path);
         ensure!(path.is_file(), "{variable} names {}, which is not a file", path.display());

@@ -6,6 +6,7 @@
 mod bindgen;
 mod browser;
 mod cache;
+mod nginx;
 mod node;
 mod wasm_target;
 
@@ -82,6 +83,11 @@ impl<'a> Setup<'a> {
     /// The path of a Chrome-family browser.
     pub fn chromium(&self) -> Result<PathBuf> {
         ready(&browser::Chromium)
+    }
+
+    /// The path of nginx.
+    pub fn nginx(&self) -> Result<PathBuf> {
+        ready(&nginx::Nginx)
     }
 
     /// Firefox and its driver.

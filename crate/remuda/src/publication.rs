@@ -4,24 +4,33 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use futures_channel::oneshot;
-use js_sys::{Array, Uint8Array};
 use remuda_client::member_keys::{KeyBatchDraft, MemberKeys, UploadStep};
 use remuda_client::{CommandId, CommandOutcome, Connection, Failure};
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, random_bytes, sleep_until};
 use remuda_web::driver::{Command, Commands};
 use remuda_wire::key::HpkePublicKey;
-use remuda_wire::{Bytes32, Canonical, Remedy, Signature};
-use wasm_bindgen::{JsCast, JsValue};
+use remuda_wire::key_batch::KeyBatchReceipt;
+use remuda_wire::Remedy;
 
-use crate::object::ToJs;
-use crate::options::{data_key, fixed, function, member, unsigned};
-use crate::secret::promised;
-use crate::thrown::{bad_argument, thrown};
-use crate::to_js;
+use crate::config::Signer;
 
-/// How long an upload waits for a session, and after an answer that asks for the same again.
+/// A data key to distribute to members (§9.3).
+pub struct KeyBatch {
+    /// The active generation to add members, or the next one to replace them.
+    pub generation: u64,
+    /// The members' public keys.
+    pub recipients: Vec<HpkePublicKey>,
+    /// The data key of the generation.
+    pub data_key: SecretBytes,
+    /// The stream's rotation key.
+    pub sign: Signer,
+}
+
+/// How long an upload waits after an answer that asks for the same again.
 const PAUSE_MS: u64 = 500;
+/// How often an upload looks whether the session has opened.
+const SESSION_POLL_MS: u64 = 20;
 
 /// The requests of uploads that are not settled.
 #[derive(Default)]
@@ -56,40 +65,28 @@ impl Uploads {
         settled.await.unwrap_or(CommandOutcome::Unknown)
     }
 
-    /// Publishes `{ generation, recipients, dataKey, sign }` and gives the canonical `KeyBatchReceiptV1`.
+    /// Publishes a batch and returns its receipt.
     ///
     /// # Errors
-    /// Throws `misuse/argument`, `encryption/membership-unknown`, those of [`KeyBatchDraft`], what the provider refused it with, and
+    /// `misuse/argument`, `encryption/membership-unknown`, those of [`KeyBatchDraft`], what the provider refused it with, and
     /// `command/outcome-unknown` when the client was closed meanwhile.
     pub async fn publish(
         &self,
         keys: &RefCell<MemberKeys>,
         commands: &Commands,
-        options: &JsValue,
-    ) -> Result<JsValue, JsValue> {
-        let generation = unsigned(options, "generation")?;
-        let wrong = || bad_argument("`recipients` is a list of 32-byte public keys");
-        let recipients: Array = member(options, "recipients").dyn_into().map_err(|_| wrong())?;
-        let recipients: Result<Vec<_>, JsValue> = recipients
-            .iter()
-            .map(|key| {
-                let key: Uint8Array = key.dyn_into().map_err(|_| wrong())?;
-                Ok(HpkePublicKey(Bytes32(fixed(&key.to_vec(), "recipients")?)))
-            })
-            .collect();
-        let key: Uint8Array = member(options, "dataKey").dyn_into().map_err(|_| bad_argument("`dataKey` is bytes"))?;
-        let draft = compose(&keys.borrow(), generation, &recipients?, &data_key(&key)?)?;
-        let signature = promised(&function(options, "sign")?, &draft.digest().0[..].to_js()).await;
-        let signature = signature.and_then(|signature| signature.to_vec().try_into().ok());
-        let signature = signature.map(Signature).ok_or_else(|| bad_argument("`sign` gives 64 bytes"))?;
+        KeyBatch { generation, recipients, data_key, sign }: KeyBatch,
+    ) -> Result<KeyBatchReceipt, Failure> {
+        let draft = compose(&keys.borrow(), generation, &recipients, &data_key)?;
+        let refused = || Failure::argument("`rotationKey` did not sign. Pass an Ed25519 private key.");
+        let signature = sign.call(draft.digest()).await.ok_or_else(refused)?;
         let mut upload = {
             let keys = keys.borrow();
-            let position = keys.position(generation).ok_or_else(|| thrown(&membership_unknown()))?;
-            draft.sign(signature, &position).map_err(|failure| thrown(&failure))?
+            let position = keys.position(generation).ok_or_else(membership_unknown)?;
+            draft.sign(signature, &position)?
         };
         loop {
             if self.is_closed.get() {
-                return to_js::command_outcome(&CommandOutcome::Unknown);
+                return Err(Failure::outcome_unknown());
             }
             if self.is_open.get() {
                 let outcome = self.ask(commands, upload.request()).await;
@@ -97,11 +94,11 @@ impl Uploads {
                 match upload.handle(&outcome) {
                     UploadStep::Send if is_accepted => continue,
                     UploadStep::Send => {}
-                    UploadStep::Durable(receipt) => return Ok(receipt.to_bytes()[..].to_js()),
-                    UploadStep::Failed(failure) => return Err(thrown(&failure)),
+                    UploadStep::Durable(receipt) => return Ok(KeyBatchReceipt::clone(&receipt)),
+                    UploadStep::Failed(failure) => return Err(failure),
                 }
             }
-            sleep_until(now_ms().saturating_add(PAUSE_MS)).await;
+            sleep_until(now_ms().saturating_add(if self.is_open.get() { PAUSE_MS } else { SESSION_POLL_MS })).await;
         }
     }
 }
@@ -111,8 +108,8 @@ fn compose(
     generation: u64,
     recipients: &[HpkePublicKey],
     data_key: &SecretBytes,
-) -> Result<KeyBatchDraft, JsValue> {
-    let position = keys.position(generation).ok_or_else(|| thrown(&membership_unknown()))?;
+) -> Result<KeyBatchDraft, Failure> {
+    let position = keys.position(generation).ok_or_else(membership_unknown)?;
     let mut has_randomness = true;
     let fresh = || {
         SecretBytes::filled(|bytes| match random_bytes() {
@@ -121,8 +118,7 @@ fn compose(
         })
     };
     let draft = KeyBatchDraft::compose(&position, generation, recipients, data_key, now_ms(), fresh);
-    let draft = draft.map_err(|failure| thrown(&failure))?;
-    has_randomness.then_some(draft).ok_or_else(|| bad_argument("without randomness nothing is sealed"))
+    has_randomness.then_some(draft?).ok_or_else(|| Failure::argument("without randomness nothing is sealed"))
 }
 
 fn membership_unknown() -> Failure {

@@ -3,29 +3,25 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use js_sys::{Function, Promise};
 use remuda_client::member_keys::{MemberKeyConfig, MemberKeyOutput, MemberKeys, StreamKeyFacts};
-use remuda_client::{Engine, EngineConfig, Event, Keyring, StalePolicy, SubscriptionSpec, VoidPolicy};
+use remuda_client::{Engine, EngineConfig, Event, Failure, Keyring, StalePolicy, SubscriptionSpec, VoidPolicy};
 use remuda_position::{AdmissionBudget, Fence, PositionKey, Store, StoreError, StoredRow};
+use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::driver::{channel, Command, Commands, Driver, Inputs};
+use remuda_web::Callback;
 use remuda_wire::chain::StreamRecord;
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::key::HpkePublicKey;
+use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::preimage::key_stream_id;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical};
-use wasm_bindgen::JsValue;
-use wasm_bindgen_futures::{spawn_local, JsFuture};
+use wasm_bindgen_futures::spawn_local;
+use zeroize::Zeroizing;
 
-use crate::client::{Inner, CREDIT};
-use crate::holder::JsHolder;
-use crate::object::ToJs;
-use crate::options::{bytes, fixed, function, object, optional_function};
-use crate::publication::Uploads;
-use crate::secret::{promised_secret, promised_secrets};
-use crate::thrown::store_error;
-use crate::to_js;
+use crate::client::{Client, Notice, CREDIT};
+use crate::config::{Credentials, KeyStream};
+use crate::publication::{KeyBatch, Uploads};
 
 /// What is read of the key stream's rows at a time.
 const PAGE_BYTES: usize = 1024 * 1024;
@@ -39,14 +35,10 @@ pub struct Members {
     config: MemberKeyConfig,
     keys: RefCell<MemberKeys>,
     position: PositionKey,
-    grant: StreamGrant,
-    holder: Rc<JsHolder>,
-    /// `(publicKey: Uint8Array) => Promise<Uint8Array>`: X25519 with the member's key.
-    agree: Function,
-    /// `() => Promise<Uint8Array | null>`: what was kept.
-    load: Function,
-    /// `(kept: Uint8Array) => Promise<void>`.
-    keep: Function,
+    holder: Rc<Credentials>,
+    agree: Callback<Bytes32, Option<SecretBytes>>,
+    load: Callback<(), Option<Zeroizing<Vec<u8>>>>,
+    keep: Callback<Zeroizing<Vec<u8>>, ()>,
     commands: Commands,
     inputs: RefCell<Option<Inputs>>,
     uploads: Uploads,
@@ -56,38 +48,33 @@ pub struct Members {
 }
 
 impl Members {
-    /// `{ publicKey, agree, load, keep, grant, renewGrant }`; `main` is the grant of the main stream, and `sign` its holder's.
-    ///
-    /// # Errors
-    /// Throws `misuse/argument`, a `decode/…` of the grant.
-    pub fn open(options: &JsValue, main: &StreamGrant, sign: Function) -> Result<Self, JsValue> {
-        let member = HpkePublicKey(Bytes32(fixed(&bytes(options, "publicKey")?, "publicKey")?));
+    /// `main` is the grant of the main stream.
+    pub fn open(KeyStream { credentials, member, agree, load, keep }: KeyStream, main: &StreamGrant) -> Self {
         let config = MemberKeyConfig { context: main.context.clone(), main_stream_id: main.stream_id, member };
         let (commands, inputs) = channel();
-        Ok(Self {
+        Self {
             keys: RefCell::new(MemberKeys::new(config.clone())),
             position: EVERYTHING.key(&config.context, &key_stream_id(&config.main_stream_id)),
             config,
-            grant: object(&bytes(options, "grant")?)?,
-            holder: Rc::new(JsHolder { sign, renew_grant: optional_function(options, "renewGrant")? }),
-            agree: function(options, "agree")?,
-            load: function(options, "load")?,
-            keep: function(options, "keep")?,
+            holder: Rc::new(credentials),
+            agree,
+            load,
+            keep,
             commands,
             inputs: RefCell::new(Some(inputs)),
             uploads: Uploads::default(),
             is_following: Cell::new(false),
             has_changed: Cell::new(false),
-        })
+        }
     }
 
     /// Takes what was kept, by this database's owner or by another life of this tab. The owner itself is ahead of it.
     ///
     /// # Errors
-    /// Throws a `store/…`.
-    pub async fn restore(&self, inner: &Inner, keyring: &RefCell<Keyring>) -> Result<(), JsValue> {
-        let kept = promised_secrets(&self.load).await.unwrap_or_default();
-        let stored = inner.store.load(self.position).await.map_err(|error| store_error(&error))?;
+    /// A `store/…`.
+    pub async fn restore(&self, inner: &Client, keyring: &RefCell<Keyring>) -> Result<(), Failure> {
+        let kept = self.load.call(()).await.unwrap_or_default();
+        let stored = inner.store.load(self.position).await?;
         let last_item = stored.map_or(0, |stored| stored.last_item());
         if self.inputs.borrow().is_some() {
             let restored = MemberKeys::restore(self.config.clone(), &kept, last_item, &mut keyring.borrow_mut());
@@ -97,7 +84,7 @@ impl Members {
     }
 
     /// Drives the engine of the key stream beside that of the main stream, for the owner of the database, until it is closed.
-    pub fn run(inner: &Rc<Inner>, fence: Fence) {
+    pub fn run(inner: &Rc<Client>, fence: Fence) {
         let Some(members) = &inner.members else { return };
         let Some(inputs) = members.inputs.borrow_mut().take() else { return };
         let driver = Driver::new(
@@ -115,7 +102,7 @@ impl Members {
             let configure = |transports| EngineConfig {
                 context: members.config.context.clone(),
                 stream_id: key_stream_id(&members.config.main_stream_id),
-                grant: members.grant.clone(),
+                grant: members.holder.grant.clone(),
                 fence,
                 budget: AdmissionBudget::default(),
                 credit: CREDIT,
@@ -129,13 +116,13 @@ impl Members {
             };
             let observe = |engine: &Engine, event: &Event| members.observe(&inner, engine, event);
             if let Err(error) = driver.run(configure, observe).await {
-                inner.tell(&to_js::failure(Some(members.position), &error.into()));
+                inner.notify(Notice::KeyFailure(Some(members.position), &error.into()));
             }
         });
     }
 
     /// An event of the key stream's engine. Its status is none of the page's: what matters of it are its failures and its rows.
-    fn observe(&self, inner: &Rc<Inner>, engine: &Engine, event: &Event) {
+    fn observe(&self, inner: &Rc<Client>, engine: &Engine, event: &Event) {
         match event {
             Event::StatusChanged => self.uploads.connected(engine.connection()),
             Event::Settled { id, outcome } => self.uploads.settled(*id, outcome.clone()),
@@ -147,7 +134,7 @@ impl Members {
                 self.commands.send(Command::AcceptGap(*key));
             }
             Event::Failure { key, failure } => {
-                inner.tell(&to_js::failure(*key, failure));
+                inner.notify(Notice::KeyFailure(*key, failure));
                 if failure.code.starts_with("store/") {
                     self.subscribe_later();
                 }
@@ -166,7 +153,7 @@ impl Members {
     }
 
     /// The main stream's record was read.
-    pub fn chain_read(inner: &Rc<Inner>, stream: &StreamRecord) {
+    pub fn chain_read(inner: &Rc<Client>, stream: &StreamRecord) {
         let (Some(members), Some(keyring)) = (&inner.members, &inner.keyring) else { return };
         let Some(facts) = StreamKeyFacts::of(stream) else { return };
         members.keys.borrow_mut().handle_chain(facts, &mut keyring.borrow_mut());
@@ -177,8 +164,8 @@ impl Members {
     ///
     /// # Errors
     /// Its own.
-    pub async fn publish(&self, options: &JsValue) -> Result<JsValue, JsValue> {
-        self.uploads.publish(&self.keys, &self.commands, options).await
+    pub async fn publish(&self, batch: KeyBatch) -> Result<KeyBatchReceipt, Failure> {
+        self.uploads.publish(&self.keys, &self.commands, batch).await
     }
 
     /// Closes the engine of the key stream.
@@ -192,7 +179,7 @@ impl Members {
     }
 
     /// Takes the rows that there are; one after the other, however often it is called.
-    fn follow(inner: &Rc<Inner>) {
+    fn follow(inner: &Rc<Client>) {
         let Some(members) = &inner.members else { return };
         members.has_changed.set(true);
         if members.is_following.replace(true) {
@@ -202,14 +189,14 @@ impl Members {
         spawn_local(async move {
             while members.has_changed.replace(false) {
                 if let Err(error) = members.follow_rows(&inner).await {
-                    inner.tell(&to_js::failure(Some(members.position), &(&error).into()));
+                    inner.notify(Notice::KeyFailure(Some(members.position), &(&error).into()));
                 }
             }
             members.is_following.set(false);
         });
     }
 
-    async fn follow_rows(&self, inner: &Inner) -> Result<(), StoreError> {
+    async fn follow_rows(&self, inner: &Client) -> Result<(), StoreError> {
         let Some(keyring) = &inner.keyring else { return Ok(()) };
         loop {
             self.do_outputs(inner, keyring).await;
@@ -238,24 +225,19 @@ impl Members {
         Ok(has_taken)
     }
 
-    async fn do_outputs(&self, inner: &Inner, keyring: &RefCell<Keyring>) {
+    async fn do_outputs(&self, inner: &Client, keyring: &RefCell<Keyring>) {
         loop {
             let output = self.keys.borrow_mut().poll_output();
             match output {
                 None => return,
                 Some(MemberKeyOutput::Agree { public_key }) => {
-                    let agreed = promised_secret(&self.agree, &public_key.0[..].to_js()).await;
+                    let agreed = self.agree.call(public_key).await;
                     self.keys.borrow_mut().handle_agreed(agreed, &mut keyring.borrow_mut());
                 }
                 Some(MemberKeyOutput::ReadChain) => inner.commands.send(Command::ReadChain),
-                Some(MemberKeyOutput::Keep(kept)) => {
-                    // What cannot be kept is followed again from the rows: whoever keeps tells why.
-                    if let Ok(promise) = self.keep.call1(&JsValue::UNDEFINED, &kept[..].to_js()) {
-                        drop(JsFuture::from(Promise::resolve(&promise)).await);
-                    }
-                }
+                Some(MemberKeyOutput::Keep(kept)) => self.keep.call(Zeroizing::new(kept.to_vec())).await,
                 Some(MemberKeyOutput::Event(event)) => {
-                    inner.tell(&to_js::member_key(&event));
+                    inner.notify(Notice::Key(&event));
                     inner.commands.send(Command::Reseal);
                 }
             }

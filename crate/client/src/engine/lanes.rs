@@ -1,0 +1,44 @@
+//! Lanes that are created when a request first needs them, so that an append to a new lane can be queued offline.
+
+use remuda_session::{ErrorKind, ProviderError};
+use remuda_wire::preimage::lane_id;
+use remuda_wire::request::{CreateLaneRequest, RequestBody};
+use remuda_wire::Bytes32;
+
+use super::Engine;
+use crate::command::{Asker, PendingRequest};
+use crate::failure::Failure;
+
+impl Engine {
+    /// Creates the lane of this nonce if the provider reports it missing.
+    pub fn create_on_demand(&mut self, lane_nonce: Bytes32) {
+        self.lane_nonces.insert(lane_id(&self.config.stream_id, &lane_nonce), lane_nonce);
+    }
+
+    /// Asks for the lane that `refused` lacked. Returns whether it did.
+    pub(super) fn create_missing_lane(&mut self, refused: &PendingRequest, error: &ProviderError, now_ms: u64) -> bool {
+        let lane = match &refused.request {
+            RequestBody::Append(append) => append.lane_id,
+            RequestBody::CreateGroup(group) => group.config.lane_id,
+            _ => return false,
+        };
+        let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.sent_again;
+        let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
+        // The metadata hash repeats the nonce, so that a migration can recreate the lane under the same name.
+        let create = CreateLaneRequest { stream_id: self.config.stream_id, lane_nonce, metadata_hash: lane_nonce };
+        let request = RequestBody::CreateLane(create);
+        self.send_request(PendingRequest { asker: Asker::Lane(lane), request, sent_again: false }, now_ms);
+        true
+    }
+
+    /// After a lasting refusal, the appends that wait for the lane fail with `provider/lane-not-found`.
+    pub(super) fn lane_refused(&mut self, lane: &Bytes32, error: &ProviderError, now_ms: u64) {
+        if self.refused_grant(error, now_ms) || error.kind().invalidates_session() {
+            return;
+        }
+        if !error.kind().may_pass() {
+            self.lane_nonces.remove(lane);
+        }
+        self.fail(None, Failure::from(error));
+    }
+}

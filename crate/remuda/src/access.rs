@@ -1,0 +1,183 @@
+//! Connecting through an access endpoint, which answers a holder key with the stream's details and a grant.
+
+use std::cell::RefCell;
+use std::future::ready;
+use std::rc::{Rc, Weak};
+
+use ed25519_dalek::{Signer, SigningKey};
+use gloo_net::http::Request;
+use remuda_verify::hpke;
+use remuda_verify::secret::SecretBytes;
+use remuda_web::clock::{now_ms, sleep_until};
+use remuda_web::dial::{Endpoint, Transport};
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::{Bytes32, Canonical, Refusal, Remedy, Signature};
+use serde_json::{json, Value};
+use web_sys::{AbortSignal, Url};
+
+use crate::{
+    closed, random, Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback,
+    Remuda, StalePolicy, Storage, VoidPolicy,
+};
+
+const TIMEOUT_MS: u32 = 20_000;
+const RETRY_MS: u64 = 5_000;
+
+/// Connects with the default [`Access`] settings.
+///
+/// # Errors
+/// Those of [`Access::connect`].
+pub async fn connect(url: &str) -> Result<Remuda, Failure> {
+    Access::default().connect(url).await
+}
+
+/// Settings for connecting through an access endpoint. The page's own cookies are always sent to its own origin.
+#[derive(Clone, Debug, Default)]
+pub struct Access {
+    /// Returns the bearer token for each request.
+    pub token: Option<Callback<(), String>>,
+    /// Defaults to the database `remuda-rust`, and the user that the endpoint names.
+    pub storage: Option<Storage>,
+    /// Defaults to the key that the endpoint names.
+    pub provider_key: Option<Bytes32>,
+}
+
+impl Access {
+    /// Makes a holder key, fetches a grant and connects. A bare origin means its `/access`. The endpoint must be reachable.
+    ///
+    /// # Errors
+    /// `client/access-denied`, `client/access-unreachable`, `client/access-invalid`, `misuse/argument` or a `store/…`.
+    pub async fn connect(self, url: &str) -> Result<Remuda, Failure> {
+        let url = access_url(url)?;
+        let plain = if url.starts_with("http:") { PlainLoopback::Allow } else { PlainLoopback::Refuse };
+        Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|refused| Failure::argument(&refused.to_string()))?;
+        let holder = SigningKey::from_bytes(&random()?);
+        // Data keys come with each answer, so the member key is never used to open an envelope.
+        let member = hpke::public_key(&SecretBytes::new(random()?));
+        let keys = json!({ "holderKey": hex::encode(holder.verifying_key()), "memberKey": member.to_string() });
+        let source = Rc::new(Source { url, token: self.token, body: keys.to_string(), client: RefCell::default() });
+        let answer = source.fetch().await?;
+        let grant: StreamGrant = decode(&answer, "grant")?;
+        let provider_key = self.provider_key.map_or_else(|| decode(&answer, "providerKey"), Ok)?;
+        let (renewing, user) = (Rc::clone(&source), answer["user"].as_str().unwrap_or("default").to_owned());
+        let durable = Storage::Durable { database: "remuda-rust".into(), user: user.clone(), may_adopt: false };
+        let config = Config {
+            context: grant.context,
+            stream_id: grant.stream_id,
+            addresses: source.addresses(&answer, plain)?.pinned(Some(provider_key)),
+            credentials: Credentials {
+                grant,
+                sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),
+                renew_grant: Some(Callback::new(move |()| Rc::clone(&renewing).renew(user.clone()))),
+            },
+            storage: self.storage.unwrap_or(durable),
+            keyring: answer["dataKeys"].is_array().then(Keyring::default),
+            key_stream: None,
+            void_appends: VoidPolicy::Resend,
+            stale_appends: StalePolicy::Reseal,
+        };
+        let class = if answer["class"] == "fast" { DeliveryClass::Fast } else { DeliveryClass::Standard };
+        let remuda = Remuda::open(config, class).await?;
+        source.client.replace(Rc::downgrade(remuda.client()));
+        source.add_data_keys(&answer)?;
+        Ok(remuda)
+    }
+}
+
+struct Source {
+    url: String,
+    token: Option<Callback<(), String>>,
+    body: String,
+    client: RefCell<Weak<Client>>,
+}
+
+impl Source {
+    async fn fetch(&self) -> Result<Value, Failure> {
+        let mut request = Request::post(&self.url).header("content-type", "application/json");
+        if let Some(token) = &self.token {
+            let token = token.call(()).await;
+            if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+                return Err(Failure::argument("`token` must be printable ASCII without spaces."));
+            }
+            request = request.header("authorization", &format!("Bearer {token}"));
+        }
+        let request = request.abort_signal(Some(&AbortSignal::timeout_with_u32(TIMEOUT_MS)));
+        let response = request.body(&self.body).map_err(unreachable)?.send().await.map_err(unreachable)?;
+        match response.status() {
+            200 => serde_json::from_str(&response.text().await.map_err(unreachable)?).map_err(unreachable),
+            401 | 403 => Err(Failure::new(
+                "client/access-denied",
+                Remedy::Surface,
+                "The access endpoint refused this user. Sign in, or ask for access.",
+            )),
+            status => Err(unreachable(format!("HTTP {status}"))),
+        }
+    }
+
+    /// Outlasts an outage. After repeated refusals the engine ends with `client/grant-not-renewed`.
+    async fn renew(self: Rc<Self>, user: String) -> Option<StreamGrant> {
+        while self.client.borrow().strong_count() > 0 {
+            match self.fetch().await {
+                Err(failure) if failure.remedy == Remedy::Retry => sleep_until(now_ms() + RETRY_MS).await,
+                Ok(answer) if answer["user"].as_str().unwrap_or("default") == user => {
+                    return self.add_data_keys(&answer).and_then(|()| decode(&answer, "grant")).ok();
+                }
+                _ => break,
+            }
+        }
+        None
+    }
+
+    fn add_data_keys(&self, answer: &Value) -> Result<(), Failure> {
+        let client = self.client.borrow().upgrade().ok_or_else(closed)?;
+        answer["dataKeys"].as_array().into_iter().flatten().try_for_each(|entry| {
+            let generation = text(entry, "generation")?.parse().map_err(|_| invalid("generation"))?;
+            client.add_data_key(generation, SecretBytes::new(decode::<Bytes32>(entry, "key")?.0))
+        })
+    }
+
+    fn addresses(&self, answer: &Value, plain: PlainLoopback) -> Result<Addresses, Failure> {
+        let resolve = |name: &str| -> Result<String, Failure> {
+            let url = Url::new_with_base(text(answer, name)?, &self.url).map_err(|_| invalid(name))?.href();
+            Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|_| invalid(name))?;
+            Ok(url)
+        };
+        let nodes = ChainNodes::new(vec![resolve("node")?], None).ok_or_else(|| invalid("node"))?;
+        let mut endpoints = Vec::new();
+        if plain == PlainLoopback::Allow && answer["endpoint"].is_string() {
+            let endpoint = resolve("endpoint")?;
+            endpoints = vec![endpoint.replacen("http", "ws", 1), endpoint];
+        }
+        Addresses::new(nodes, endpoints, plain).map_err(|_| invalid("endpoint"))
+    }
+}
+
+fn access_url(given: &str) -> Result<String, Failure> {
+    // A request resolves a relative URL against the page.
+    let url = web_sys::Request::new_with_str(given).and_then(|request| Url::new(&request.url()));
+    let url = url.map_err(|_| Failure::argument("`url` must be the URL of an access endpoint."))?;
+    if url.pathname() == "/" {
+        url.set_pathname("/access");
+    }
+    Ok(url.href())
+}
+
+fn text<'a>(answer: &'a Value, name: &str) -> Result<&'a str, Failure> {
+    answer[name].as_str().ok_or_else(|| invalid(name))
+}
+
+fn decode<T: Canonical>(answer: &Value, name: &str) -> Result<T, Failure> {
+    let bytes = hex::decode(text(answer, name)?).map_err(|_| invalid(name))?;
+    T::from_bytes(&bytes).map_err(|error| Failure::from(Refusal::from(error)).with_version(bytes.first().copied()))
+}
+
+fn invalid(name: &str) -> Failure {
+    let meaning = format!("The access endpoint's answer has no valid `{name}`. Check its URL.");
+    Failure::new("client/access-invalid", Remedy::FixRequest, &meaning)
+}
+
+fn unreachable(cause: impl std::fmt::Display) -> Failure {
+    let meaning = format!("The access endpoint did not answer ({cause}). Check its URL and the network.");
+    Failure::new("client/access-unreachable", Remedy::Retry, &meaning)
+}

@@ -1,0 +1,298 @@
+//! One stream with its store, its keys and its network loop.
+
+use std::cell::{Cell, Ref, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use futures_channel::oneshot;
+use remuda_client::member_keys::MemberKeyEvent;
+use remuda_client::{
+    Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, GroupNews, Hydrated, Keyring,
+    SnapshotDraft, StalePolicy, VoidPolicy,
+};
+use remuda_position::outbox::OutboxKey;
+use remuda_position::{history, AdmissionBudget, Fence, PositionKey, Store, StoredItem};
+use remuda_registry::name_digest;
+use remuda_session::{ApiMisuse, CreditTarget};
+use remuda_verify::secret::SecretBytes;
+use remuda_web::driver::{channel, Addresses, Command, Commands, Driver, Inputs};
+use remuda_web::store::AnyStore;
+use remuda_web::IdbStore;
+use remuda_wire::context::SigningContext;
+use remuda_wire::group::DeliveryResultState;
+use remuda_wire::key_batch::KeyBatchReceipt;
+use remuda_wire::preimage::lane_id;
+use remuda_wire::request::AppendRequest;
+use remuda_wire::{Bytes24, Bytes32};
+
+use crate::config::{Config, Credentials, Storage};
+use crate::members::Members;
+use crate::publication::KeyBatch;
+use crate::{closed, random};
+
+/// How far a subscription may be sent ahead: some batches of the default size.
+pub(crate) const CREDIT: CreditTarget = CreditTarget { records: 4_096, bytes: 8 * 1024 * 1024 };
+
+/// An event for the observer of a [`Client`].
+#[derive(Clone, Copy)]
+pub enum Notice<'a> {
+    /// An event of the main stream, with the engine in a consistent state.
+    Stream(&'a Engine, &'a Event),
+    /// A data key arrived or was withheld.
+    Key(&'a MemberKeyEvent),
+    /// Following the key stream failed.
+    KeyFailure(Option<PositionKey>, &'a Failure),
+}
+
+/// The result of a [`Command`] that carries an id.
+#[allow(clippy::large_enum_variant, reason = "each is consumed at once")]
+pub enum Outcome {
+    /// Of [`Command::Request`].
+    Request(CommandOutcome),
+    /// Of [`Command::Hydrate`].
+    Hydrated(Result<Hydrated, Failure>),
+    /// Of [`Command::DraftSnapshots`].
+    Drafted(Result<SnapshotDraft, Failure>),
+    /// Of [`Command::Archive`].
+    Archive(Result<Box<Archive>, Failure>),
+    /// Of [`Command::Decide`].
+    Decided(Result<DeliveryResultState, Failure>),
+}
+
+type Observer = Box<dyn Fn(&Client, Notice<'_>)>;
+
+/// One stream. Every tab may read and enqueue, and one tab at a time runs the network.
+pub struct Client {
+    /// The store.
+    pub store: Rc<AnyStore>,
+    /// The chain.
+    pub context: SigningContext,
+    /// The stream.
+    pub stream_id: Bytes32,
+    /// Sends commands to the network loop, also before it runs.
+    pub commands: Commands,
+    pub(crate) addresses: Addresses,
+    pub(crate) keyring: Option<RefCell<Keyring>>,
+    pub(crate) members: Option<Rc<Members>>,
+    credentials: Rc<Credentials>,
+    observer: Observer,
+    void_appends: VoidPolicy,
+    stale_appends: StalePolicy,
+    inputs: RefCell<Option<Inputs>>,
+    /// `None` once the network loop has ended.
+    pending: RefCell<Option<BTreeMap<CommandId, oneshot::Sender<Outcome>>>>,
+    next_command: Cell<u64>,
+}
+
+impl Client {
+    /// Opens the store without touching the network.
+    ///
+    /// # Errors
+    /// A `store/…`.
+    pub async fn open(config: Config, observer: impl Fn(&Self, Notice<'_>) + 'static) -> Result<Rc<Self>, Failure> {
+        let Config { context, stream_id, addresses, void_appends, stale_appends, .. } = config;
+        let store = match config.storage {
+            Storage::Durable { database, user, may_adopt } => {
+                AnyStore::durable(IdbStore::open_stream(&database, &user, &context, stream_id, may_adopt).await?)
+            }
+            Storage::Memory => AnyStore::in_memory(),
+        };
+        let members = config.key_stream.map(|keys| Rc::new(Members::open(keys, &config.credentials.grant)));
+        let (commands, inputs) = channel();
+        Ok(Rc::new(Self {
+            store: Rc::new(store),
+            context,
+            stream_id,
+            commands,
+            addresses,
+            keyring: config.keyring.or_else(|| members.as_ref().map(|_| Keyring::default())).map(RefCell::new),
+            members,
+            credentials: Rc::new(config.credentials),
+            observer: Box::new(observer),
+            void_appends,
+            stale_appends,
+            inputs: RefCell::new(Some(inputs)),
+            pending: RefCell::new(Some(BTreeMap::new())),
+            next_command: Cell::new(0),
+        }))
+    }
+
+    /// Loads the data keys that this or another tab stored.
+    ///
+    /// # Errors
+    /// A `store/…`.
+    pub async fn restore_keys(&self) -> Result<(), Failure> {
+        match (&self.members, &self.keyring) {
+            (Some(members), Some(keyring)) => members.restore(self, keyring).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs the network until [`Self::close`]. `fence` comes from [`Store::take_fence`].
+    ///
+    /// # Errors
+    /// `misuse/already-started`, or a `misuse/…` for a grant of another stream. Later failures go to the observer.
+    pub async fn run(self: &Rc<Self>, fence: Fence) -> Result<(), Failure> {
+        let inputs = self.inputs.borrow_mut().take().ok_or(ApiMisuse::AlreadyStarted)?;
+        let (store, holder) = (Rc::clone(&self.store), Rc::clone(&self.credentials));
+        let driver = Driver::new(store, holder, self.addresses.clone(), self.commands.clone(), inputs);
+        Members::run(self, fence);
+        let configure = |transports| EngineConfig {
+            context: self.context,
+            stream_id: self.stream_id,
+            grant: self.credentials.grant.clone(),
+            fence,
+            budget: AdmissionBudget::default(),
+            credit: CREDIT,
+            encrypted: self.keyring.is_some(),
+            renews_grant: self.credentials.renew_grant.is_some(),
+            void_appends: self.void_appends,
+            stale_appends: self.stale_appends,
+            confirms_appends: true,
+            transports,
+        };
+        let ran = driver.run(configure, |engine, event| self.observe(engine, event)).await;
+        self.pending.take();
+        Ok(ran?)
+    }
+
+    /// The id of the lane with this name. The first append that finds the lane missing creates it.
+    pub fn lane(&self, name: &str) -> Bytes32 {
+        let nonce = name_digest(name);
+        self.commands.send(Command::CreateOnDemand(nonce));
+        lane_id(&self.stream_id, &nonce)
+    }
+
+    /// About `max_bytes` of stored items after item number `after`, in order.
+    ///
+    /// # Errors
+    /// A `store/…`.
+    pub async fn read(
+        &self,
+        key: PositionKey,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<Vec<(u64, StoredItem)>, Failure> {
+        Ok(history::read(&*self.store, key, after, max_bytes).await?)
+    }
+
+    /// Stores a record in the outbox and returns its entry number. Then send [`Command::Enqueued`] in the leading tab.
+    ///
+    /// # Errors
+    /// An `encryption/…` or a `store/…`.
+    pub async fn enqueue(&self, append: Append) -> Result<u64, Failure> {
+        Ok(self.store.enqueue(self.outbox_key(), &self.seal(append)?).await?)
+    }
+
+    /// The key of this stream's outbox in the store.
+    pub fn outbox_key(&self) -> OutboxKey {
+        OutboxKey::derive(&self.context, &self.stream_id)
+    }
+
+    /// The request for a record, encrypted if the stream is.
+    ///
+    /// # Errors
+    /// An `encryption/…`.
+    pub fn seal(&self, append: Append) -> Result<AppendRequest, Failure> {
+        let request = append.into_request(self.stream_id);
+        let Some(keyring) = self.keyring() else { return Ok(request) };
+        keyring.seal(request, Bytes24(random()?))
+    }
+
+    /// The data keys of an encrypted stream. Drop the guard before awaiting anything.
+    pub fn keyring(&self) -> Option<Ref<'_, Keyring>> {
+        self.keyring.as_ref().map(RefCell::borrow)
+    }
+
+    /// Adds the data key of a generation.
+    ///
+    /// # Errors
+    /// `misuse/argument` for an unencrypted stream, or `encryption/generation-conflict`.
+    pub fn add_data_key(&self, generation: u64, key: SecretBytes) -> Result<(), Failure> {
+        let unencrypted = || Failure::argument("Pass `dataKeys` when connecting to an encrypted stream.");
+        self.keyring.as_ref().ok_or_else(unencrypted)?.borrow_mut().insert(generation, key)?;
+        self.commands.send(Command::Reseal);
+        Ok(())
+    }
+
+    /// Publishes a key batch and returns its receipt.
+    ///
+    /// # Errors
+    /// `misuse/argument`, an `encryption/…`, a `provider/…` or a `verify/…`.
+    pub async fn publish_key_batch(&self, batch: KeyBatch) -> Result<KeyBatchReceipt, Failure> {
+        let missing = || Failure::argument("Pass `keyStream` when connecting to publish key batches.");
+        self.members.as_ref().ok_or_else(missing)?.publish(batch).await
+    }
+
+    /// An id for one command.
+    pub fn command_id(&self) -> CommandId {
+        CommandId(self.next_command.replace(self.next_command.get() + 1))
+    }
+
+    /// Sends a command and waits for its result.
+    ///
+    /// # Errors
+    /// `client/closed`.
+    pub async fn call(&self, command: impl FnOnce(CommandId) -> Command) -> Result<Outcome, Failure> {
+        let (id, (sender, outcome)) = (self.command_id(), oneshot::channel());
+        self.pending.borrow_mut().as_mut().ok_or_else(closed)?.insert(id, sender);
+        self.commands.send(command(id));
+        outcome.await.map_err(|_| closed())
+    }
+
+    /// Retries now instead of after the current backoff.
+    pub fn online(&self) {
+        self.commands.send(Command::Online);
+        self.members.iter().for_each(|members| members.online());
+    }
+
+    /// Ends [`Self::run`].
+    pub fn close(&self) {
+        self.members.iter().for_each(|members| members.close());
+        self.commands.send(Command::Close);
+    }
+
+    pub(crate) fn notify(&self, notice: Notice<'_>) {
+        (self.observer)(self, notice);
+    }
+
+    fn observe(self: &Rc<Self>, engine: &Engine, event: &Event) {
+        match event {
+            Event::ChainRead => {
+                if let (Some(keyring), Some(stream)) = (&self.keyring, engine.stream()) {
+                    keyring.borrow_mut().set_active(stream.encryption_generation);
+                    Members::chain_read(self, stream);
+                }
+            }
+            Event::Settled { id, outcome } => self.settle(id, Outcome::Request(outcome.clone())),
+            Event::Hydrated { id, outcome } => self.settle(id, Outcome::Hydrated(outcome.clone())),
+            Event::Archive { id, outcome } => self.settle(id, Outcome::Archive(outcome.clone())),
+            Event::Drafted { id, outcome } => self.settle(id, Outcome::Drafted(outcome.clone())),
+            Event::Group { news, .. } => news.iter().for_each(|news| {
+                if let GroupNews::Decided { id, outcome } = news {
+                    self.settle(id, Outcome::Decided(outcome.clone()));
+                }
+            }),
+            Event::Stale(appends) => appends.iter().for_each(|(number, append)| self.reseal(*number, append)),
+            _ => {}
+        }
+        self.notify(Notice::Stream(engine, event));
+    }
+
+    fn settle(&self, id: &CommandId, outcome: Outcome) {
+        if let Some(sender) = self.pending.borrow_mut().as_mut().and_then(|pending| pending.remove(id)) {
+            // The caller may have stopped waiting.
+            drop(sender.send(outcome));
+        }
+    }
+
+    /// Encrypts under the active generation. An append whose key is still to come is retried when it arrives.
+    fn reseal(&self, number: u64, append: &AppendRequest) {
+        let Some(keyring) = self.keyring() else { return };
+        let sealed = random().and_then(|nonce| keyring.reseal(append, Bytes24(nonce)));
+        let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();
+        if !(awaits_key && sealed.as_ref().is_err_and(Failure::is_no_key)) {
+            self.commands.send(Command::Resealed(number, Box::new(sealed)));
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Subscriptions as streams and appends as futures.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use futures_channel::oneshot;
+use futures_util::stream::{self, LocalBoxStream};
+use futures_util::{StreamExt, TryStreamExt};
+use remuda_client::{Append, Engine, Event, Failure, SubscriptionSpec, SubscriptionState};
+use remuda_position::outbox::{DurableAppend, OutboxState};
+use remuda_position::{PositionKey, Store};
+use remuda_web::clock::now_ms;
+use remuda_web::driver::Command;
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::scope::{LaneScope, LaneSet};
+use remuda_wire::{Bytes, Bytes32, Refusal, Remedy};
+use wasm_bindgen_futures::spawn_local;
+
+use crate::{closed, random, Client, Config, Item, Notice};
+
+const PAGE_BYTES: usize = 1 << 20;
+
+/// The state that the client's events update.
+#[derive(Default)]
+struct Progress {
+    /// Dropping a sender wakes its reader.
+    waiters: Vec<oneshot::Sender<()>>,
+    readers: BTreeMap<PositionKey, usize>,
+    failed: BTreeMap<PositionKey, Failure>,
+    /// By message id.
+    tickets: BTreeMap<Bytes32, oneshot::Sender<Result<DurableAppend, Failure>>>,
+    ended: Option<Failure>,
+    clock_offset_ms: i64,
+}
+
+impl Progress {
+    fn observe(&mut self, engine: &Engine, event: &Event) {
+        self.clock_offset_ms = engine.clock().offset_ms();
+        self.waiters.clear();
+        match event {
+            Event::Failure { key: Some(key), failure }
+                if engine
+                    .subscriptions()
+                    .get(key)
+                    .is_some_and(|it| matches!(it.state(), SubscriptionState::Failed)) =>
+            {
+                self.failed.insert(*key, failure.clone());
+            }
+            Event::Append(update) => match &update.state {
+                OutboxState::Durable(durable) => self.settle(&update.client_message_id, Ok(*durable)),
+                OutboxState::Failed(why) => {
+                    self.settle(&update.client_message_id, Err(Failure::new(&why.code, Remedy::Surface, &why.meaning)));
+                }
+                _ => {}
+            },
+            Event::Unconfirmed(update) => self.settle(&update.client_message_id, Err(Failure::unverified_append())),
+            _ => {}
+        }
+        if let Some(failure) = engine.halted_by() {
+            self.end(failure.clone());
+        }
+    }
+
+    fn settle(&mut self, message_id: &Bytes32, outcome: Result<DurableAppend, Failure>) {
+        if let Some(ticket) = self.tickets.remove(message_id) {
+            // The ticket may have been dropped. A failed append stays in the outbox.
+            drop(ticket.send(outcome));
+        }
+    }
+
+    fn end(&mut self, failure: Failure) {
+        self.ended.get_or_insert(failure);
+        self.waiters.clear();
+        self.tickets.clear();
+    }
+}
+
+struct Shared {
+    client: Rc<Client>,
+    class: DeliveryClass,
+    progress: Rc<RefCell<Progress>>,
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        self.client.close();
+    }
+}
+
+/// A connection to one stream. It closes when its last clone, subscription and ticket are dropped.
+///
+/// With durable storage, a second tab of the same user takes over, and the first ends with `store/fenced`.
+#[derive(Clone)]
+pub struct Remuda(Rc<Shared>);
+
+impl Remuda {
+    /// Opens the store and starts the network without waiting for it.
+    ///
+    /// # Errors
+    /// A `store/…`.
+    pub async fn open(config: Config, class: DeliveryClass) -> Result<Self, Failure> {
+        let progress = Rc::<RefCell<Progress>>::default();
+        let (observed, ending) = (Rc::clone(&progress), Rc::clone(&progress));
+        let observe = move |_: &Client, notice: Notice<'_>| {
+            // A missing data key shows in `Record::payload` and in the result of `append`.
+            if let Notice::Stream(engine, event) = notice {
+                observed.borrow_mut().observe(engine, event);
+            }
+        };
+        let client = Client::open(config, observe).await?;
+        client.restore_keys().await?;
+        let (fence, running) = (client.store.take_fence().await?, Rc::clone(&client));
+        spawn_local(async move {
+            let failure = running.run(fence).await.err().unwrap_or_else(closed);
+            ending.borrow_mut().end(failure);
+        });
+        Ok(Self(Rc::new(Shared { client, class, progress })))
+    }
+
+    /// The lower-level client, for lanes, groups, snapshots and keys.
+    pub fn client(&self) -> &Rc<Client> {
+        &self.0.client
+    }
+
+    /// The id of the lane with this name. The first append creates the lane.
+    pub fn lane(&self, name: &str) -> Bytes32 {
+        self.client().lane(name)
+    }
+
+    /// The stored items of these lanes, then new ones as they are verified. An error ends the stream.
+    pub fn subscribe(&self, lanes: &[Bytes32]) -> LocalBoxStream<'static, Result<Item, Failure>> {
+        match self.spec(lanes) {
+            Ok(spec) => self.subscribe_after(spec, 0),
+            Err(failure) => stream::iter([Err(failure)]).boxed_local(),
+        }
+    }
+
+    /// As [`Self::subscribe`], with a chosen verification mode, after the item numbered `after`.
+    pub fn subscribe_after(
+        &self,
+        spec: SubscriptionSpec,
+        after: u64,
+    ) -> LocalBoxStream<'static, Result<Item, Failure>> {
+        let key = spec.key(&self.client().context, &self.client().stream_id);
+        let mut progress = self.0.progress.borrow_mut();
+        *progress.readers.entry(key).or_default() += 1;
+        progress.failed.remove(&key);
+        self.client().commands.send(Command::Subscribe(spec));
+        let pages = stream::try_unfold(Reader { remuda: self.clone(), key, after }, async |mut reader| {
+            let page = reader.next_page().await?;
+            Ok::<_, Failure>(Some((stream::iter(page).map(Ok), reader)))
+        });
+        pages.try_flatten().boxed_local()
+    }
+
+    /// Stores a record in the outbox. It is sent, also after a reload, until its outcome is known.
+    ///
+    /// # Errors
+    /// `misuse/argument` for a payload above 1 MiB, an `encryption/…`, a `store/…`, or the failure that ended the client.
+    pub async fn append(&self, lane_id: Bytes32, payload: impl Into<Vec<u8>>) -> Result<Ticket, Failure> {
+        let progress = &self.0.progress;
+        progress.borrow().ended.clone().map_or(Ok(()), Err)?;
+        let payload =
+            Bytes::new(payload.into()).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
+        let client_message_id = Bytes32(random()?);
+        let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
+        let (sender, outcome) = oneshot::channel();
+        progress.borrow_mut().tickets.insert(client_message_id, sender);
+        let append = Append { lane_id, client_message_id, client_created_at_ms, expires_at_ms: 0, payload };
+        let stored = self.client().enqueue(append).await;
+        stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
+        self.client().commands.send(Command::Enqueued);
+        Ok(Ticket { remuda: self.clone(), outcome })
+    }
+
+    fn spec(&self, lanes: &[Bytes32]) -> Result<SubscriptionSpec, Failure> {
+        let scope = match LaneSet::new(lanes.to_vec()) {
+            Ok(Some(set)) if set.len() == 1 => LaneScope::Exact(set[0]),
+            Ok(Some(set)) => LaneScope::Set(set),
+            _ => return Err(Failure::argument("Pass from 1 to 16,384 lanes.")),
+        };
+        Ok(match self.0.class {
+            DeliveryClass::Fast => SubscriptionSpec::scoped(scope).map_err(Refusal::from)?,
+            DeliveryClass::Standard => SubscriptionSpec::StandardReplay(scope),
+        })
+    }
+}
+
+/// A record in the outbox.
+pub struct Ticket {
+    remuda: Remuda,
+    outcome: oneshot::Receiver<Result<DurableAppend, Failure>>,
+}
+
+impl Ticket {
+    /// Waits for the provider's signed proof that the record is durable.
+    ///
+    /// # Errors
+    /// The provider's refusal, or the failure that ended the client.
+    pub async fn durable(self) -> Result<DurableAppend, Failure> {
+        self.outcome.await.map_err(|_| self.remuda.0.progress.borrow().ended.clone().unwrap_or_else(closed))?
+    }
+}
+
+/// Holds a subscription open and reads it from the store.
+struct Reader {
+    remuda: Remuda,
+    key: PositionKey,
+    after: u64,
+}
+
+impl Reader {
+    async fn next_page(&mut self) -> Result<Vec<Item>, Failure> {
+        let Shared { client, progress, .. } = &*self.remuda.0;
+        loop {
+            // Both are taken before the read, so that no commit falls between the read and the wait.
+            let (waiter, changed) = oneshot::channel();
+            let failure = {
+                let mut progress = progress.borrow_mut();
+                progress.waiters.push(waiter);
+                progress.failed.get(&self.key).or(progress.ended.as_ref()).cloned()
+            };
+            let page = client.read(self.key, self.after, PAGE_BYTES).await?;
+            if let Some((last, _)) = page.last() {
+                self.after = *last;
+                let keyring = client.keyring();
+                return Ok(page
+                    .into_iter()
+                    .map(|(number, item)| Item::new(number, item, keyring.as_deref()))
+                    .collect());
+            }
+            failure.map_or(Ok(()), Err)?;
+            let (Ok(()) | Err(oneshot::Canceled)) = changed.await;
+        }
+    }
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        let readers = &mut self.remuda.0.progress.borrow_mut().readers;
+        match readers.remove(&self.key) {
+            Some(count) if count > 1 => drop(readers.insert(self.key, count - 1)),
+            _ => self.remuda.client().commands.send(Command::Unsubscribe(self.key)),
+        }
+    }
+}

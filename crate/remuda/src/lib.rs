@@ -1,0 +1,35 @@
+//! A typed async CBQS client for Rust applications in the browser, such as Leptos or Yew pages.
+//!
+//! [`Remuda`] connects, subscribes and appends. `examples/rust-page` is a complete program.
+//! [`Client`] is the layer below it, with every command and event. The npm package's exports call [`Client`] too.
+
+#[cfg(feature = "access")]
+mod access;
+mod client;
+mod config;
+mod connection;
+mod item;
+mod members;
+mod publication;
+
+#[cfg(feature = "access")]
+pub use access::{connect, Access};
+pub use client::{Client, Notice, Outcome};
+pub use config::{Config, Credentials, KeyStream, Signer, Storage};
+pub use connection::{Remuda, Ticket};
+pub use item::{Item, Record};
+pub use publication::KeyBatch;
+pub use remuda_client::{Failure, Keyring, StalePolicy, SubscriptionSpec, VoidPolicy};
+pub use remuda_web::chain_nodes::ChainNodes;
+pub use remuda_web::dial::PlainLoopback;
+pub use remuda_web::driver::{Addresses, Command};
+pub use remuda_web::Callback;
+pub use remuda_wire as wire;
+
+fn random<const N: usize>() -> Result<[u8; N], Failure> {
+    remuda_web::clock::random_bytes().map_err(|error| remuda_web::driver::StartError::NoRandomness(error).into())
+}
+
+fn closed() -> Failure {
+    Failure::new("client/closed", wire::Remedy::FixRequest, "The client is closed. Connect again.")
+}

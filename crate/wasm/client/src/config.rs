@@ -1,0 +1,125 @@
+//! Converts JavaScript options and functions to the typed client's settings.
+
+use std::future::Future;
+
+use js_sys::{Array, Function, Uint8Array};
+use remuda::{Addresses, Callback, ChainNodes, Config, Credentials, KeyBatch, KeyStream, Signer, Storage};
+use remuda_client::{ChainAnswer, ChainReadError, StalePolicy, VoidPolicy};
+use remuda_session::{Transport, TransportError};
+use remuda_wasm_js::source::{dialable, plain};
+use remuda_wire::context::FinalizedView;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::key::HpkePublicKey;
+use remuda_wire::{Bytes32, Canonical, Signature};
+use wasm_bindgen::{JsCast, JsValue};
+use zeroize::Zeroizing;
+
+use crate::object::{Builder, ToJs};
+use crate::options::{
+    bytes, data_key, digest, fixed, flag, function, keyring, member, object, optional, optional_count,
+    optional_function, optional_text, text, texts, unprefixed, unsigned,
+};
+use crate::secret::{promised, promised_secret, promised_secrets};
+use crate::thrown::bad_argument;
+
+pub fn config(options: &JsValue) -> Result<Config, JsValue> {
+    let context = hex::decode(unprefixed(&text(options, "context")?));
+    let sign = signer(options)?;
+    Ok(Config {
+        context: object(&context.map_err(|_| bad_argument("`context` must be hexadecimal"))?)?,
+        stream_id: digest(&text(options, "streamId")?, "streamId")?,
+        credentials: credentials(options, sign.clone())?,
+        addresses: addresses(options)?,
+        storage: match text(options, "storage")?.as_str() {
+            "durable" => Storage::Durable {
+                database: text(options, "database")?,
+                user: text(options, "user")?,
+                may_adopt: flag(options, "mayAdopt"),
+            },
+            "memory" => Storage::Memory,
+            _ => return Err(bad_argument("`storage` must be \"durable\" or \"memory\"")),
+        },
+        key_stream: optional(options, "members").map(|members| key_stream(&members, sign)).transpose()?,
+        keyring: keyring(&member(options, "dataKeys"))?,
+        stale_appends: if flag(options, "reseals") { StalePolicy::Reseal } else { StalePolicy::Fail },
+        void_appends: if flag(options, "returnsVoid") { VoidPolicy::Return } else { VoidPolicy::Resend },
+    })
+}
+
+/// `{ generation, recipients, dataKey, sign }`.
+pub fn key_batch(options: &JsValue) -> Result<KeyBatch, JsValue> {
+    let wrong = |_| bad_argument("`recipients` must be a list of 32-byte public keys");
+    let recipient = |key: JsValue| member_key(&key.dyn_into::<Uint8Array>().map_err(wrong)?.to_vec(), "recipients");
+    let recipients: Array = member(options, "recipients").dyn_into().map_err(wrong)?;
+    let key = member(options, "dataKey").dyn_into().map_err(|_| bad_argument("`dataKey` must be a Uint8Array"))?;
+    Ok(KeyBatch {
+        generation: unsigned(options, "generation")?,
+        recipients: recipients.iter().map(recipient).collect::<Result<_, _>>()?,
+        data_key: data_key(&key)?,
+        sign: signer(options)?,
+    })
+}
+
+fn member_key(key: &[u8], name: &str) -> Result<HpkePublicKey, JsValue> {
+    Ok(HpkePublicKey(Bytes32(fixed(key, name)?)))
+}
+
+fn callback<A, F: Future + 'static>(
+    function: Function,
+    call: impl Fn(Function, A) -> F + 'static,
+) -> Callback<A, F::Output> {
+    Callback::new(move |argument| call(function.clone(), argument))
+}
+
+fn signer(options: &JsValue) -> Result<Signer, JsValue> {
+    Ok(callback(function(options, "sign")?, async |sign, digest: Bytes32| {
+        promised(&sign, &digest.0[..].to_js()).await?.to_vec().try_into().ok().map(Signature)
+    }))
+}
+
+fn credentials(options: &JsValue, sign: Signer) -> Result<Credentials, JsValue> {
+    let renew_grant = optional_function(options, "renewGrant")?.map(|renew| {
+        callback(renew, async |renew, ()| {
+            StreamGrant::from_bytes(&promised(&renew, &JsValue::UNDEFINED).await?.to_vec()).ok()
+        })
+    });
+    Ok(Credentials { grant: object(&bytes(options, "grant")?)?, sign, renew_grant })
+}
+
+fn key_stream(options: &JsValue, sign: Signer) -> Result<KeyStream, JsValue> {
+    Ok(KeyStream {
+        member: member_key(&bytes(options, "publicKey")?, "publicKey")?,
+        credentials: credentials(options, sign)?,
+        agree: callback(function(options, "agree")?, async |agree, key: Bytes32| {
+            promised_secret(&agree, &key.0[..].to_js()).await
+        }),
+        load: callback(function(options, "load")?, async |load, ()| promised_secrets(&load).await),
+        keep: callback(function(options, "keep")?, async |keep, state: Zeroizing<Vec<u8>>| {
+            promised(&keep, &state[..].to_js()).await;
+        }),
+    })
+}
+
+fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
+    let nodes = texts(options, "nodes")?.into_iter().map(|node| dialable(node, "node", Transport::LongPoll, options));
+    let nodes = nodes.collect::<Result<_, _>>()?;
+    let nodes = match optional_function(options, "readChain")? {
+        Some(read) => ChainNodes::custom(callback(read, read_chain)),
+        None => ChainNodes::new(nodes, optional_count(options, "quorum")?).ok_or_else(|| {
+            bad_argument("Pass at least one `node`. `quorum` must be more than half of the nodes, and at most all.")
+        })?,
+    };
+    let addresses = Addresses::new(nodes, texts(options, "endpoints")?, plain(options))
+        .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?;
+    Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
+}
+
+/// The package bounds the answer, reports what the function throws, and passes no bytes for a pruned block.
+async fn read_chain(read: Function, (stream_id, view): (Bytes32, Option<FinalizedView>)) -> ChainAnswer {
+    let block = view.map(|view| Builder::new().with("height", &view.height).with("hash", &view.block_hash).build());
+    match promised(&read, &Builder::new().with("streamId", &stream_id).with("block", &block).build()).await {
+        Some(bytes) if bytes.length() == 0 => Err(ChainReadError::Gone),
+        Some(bytes) => Ok(bytes.to_vec()),
+        None => Err(ChainReadError::Transport(TransportError::Other)),
+    }
+}

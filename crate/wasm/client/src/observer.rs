@@ -1,0 +1,107 @@
+//! Passes a client's events to JavaScript.
+
+use std::cell::RefCell;
+use std::collections::{BTreeSet, VecDeque};
+
+use js_sys::{Array, Function};
+use remuda::{Client, Command, Notice};
+use remuda_client::{Decision, Engine, Event, GroupNews, TailKey};
+use remuda_position::PositionKey;
+use wasm_bindgen::JsValue;
+
+use crate::object::Builder;
+use crate::{archive, group, to_js};
+
+pub struct Observer {
+    on_event: Function,
+    pub tails: RefCell<BTreeSet<TailKey>>,
+    /// Who waits for the end of a recording, or for the beginning of the next one.
+    pub recordings: RefCell<VecDeque<Function>>,
+}
+
+impl Observer {
+    pub fn new(on_event: Function) -> Self {
+        Self { on_event, tails: RefCell::default(), recordings: RefCell::default() }
+    }
+
+    pub fn notify(&self, client: &Client, notice: Notice<'_>) {
+        match notice {
+            Notice::Stream(engine, event) => self.observe(client, engine, event),
+            Notice::Key(event) => self.tell(&to_js::member_key(event)),
+            Notice::KeyFailure(key, failure) => self.tell(&to_js::failure(key, failure)),
+        }
+    }
+
+    fn observe(&self, client: &Client, engine: &Engine, event: &Event) {
+        match event {
+            Event::StatusChanged => {
+                let status = to_js::status(engine, client.store.health());
+                self.tell(&Builder::new().with("type", "status").with_value("status", &status).build());
+            }
+            Event::Hydrated { outcome: Ok(hydrated), .. } => self.tell_committed(hydrated.key, hydrated.last_item),
+            Event::Group { key, news } => news.iter().for_each(|news| self.tell_group(client, *key, news)),
+            Event::Batch { key, last_item, .. }
+            | Event::Segment { key, last_item, .. }
+            | Event::DeadLetters { key, last_item }
+            | Event::Transition { key, last_item, .. }
+            | Event::Gap { key, last_item } => self.tell_committed(*key, *last_item),
+            Event::Followed { key, batch } => self.tell(&archive::followed(*key, batch, client.keyring().as_deref())),
+            Event::Painted { key, record } => {
+                let keyring = client.keyring();
+                self.tell(&to_js::painted(*key, record, keyring.as_deref()));
+            }
+            Event::Recorded(recording) => {
+                if let Some(resolve) = self.recordings.borrow_mut().pop_front() {
+                    let ended = recording.as_ref().map_or(JsValue::NULL, to_js::recording);
+                    // The settling functions of a promise do not throw.
+                    drop(resolve.call1(&JsValue::UNDEFINED, &ended));
+                }
+            }
+            Event::Void(entries) => {
+                let keyring = client.keyring();
+                let appends: Array = entries.iter().map(|it| to_js::outbox_entry(it, keyring.as_deref())).collect();
+                self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
+            }
+            _ => {}
+        }
+        if let Some(event) = to_js::event(event) {
+            self.tell(&event);
+        }
+    }
+
+    fn tell_group(&self, client: &Client, key: PositionKey, news: &GroupNews) {
+        match news {
+            GroupNews::Leased(record) => {
+                let Some(lease) = &record.lease else { return };
+                let keyring = client.keyring();
+                let opened = keyring.as_ref().map(|keyring| keyring.open(&record.header, &record.payload));
+                // Never acknowledged by anyone: it is decided before the application hears of it.
+                let decided = opened.as_ref().and_then(Decision::of_payload);
+                if let Some(decision) = decided {
+                    let id = client.command_id();
+                    client.commands.send(Command::Decide(id, key, lease.reference.lease_id, decision));
+                }
+                self.tell(&group::delivery(key, record, lease, decided, keyring.as_deref()));
+            }
+            GroupNews::State(state) => {
+                let object = Builder::new().with("type", "delivery-state").with("key", &key.0);
+                self.tell(&group::state_members(object, state).build());
+            }
+            GroupNews::Config(config) => {
+                let config = config.as_ref().map(|config| group::config_members(Builder::new(), config).build());
+                self.tell(&Builder::new().with("type", "group").with("key", &key.0).with("config", &config).build());
+            }
+            GroupNews::Decided { .. } => {}
+        }
+    }
+
+    fn tell_committed(&self, key: PositionKey, last_item: u64) {
+        let wake = Builder::new().with("type", "committed").with("key", &key.0).with("lastItem", &last_item);
+        self.tell(&wake.build());
+    }
+
+    fn tell(&self, event: &JsValue) {
+        // An observer that throws is its own fault: the engine goes on.
+        drop(self.on_event.call1(&JsValue::UNDEFINED, event));
+    }
+}
