@@ -1,23 +1,29 @@
 #!/usr/bin/env node
-// Each command is NAME.mjs, which exports `USAGE` and `run(args)`. `run` resolves to the exit code.
+// Each command's module exports `USAGE` and `run(args)`, which resolves to the exit code.
 import { readFileSync } from "node:fs";
 
-const COMMANDS = ["audit", "verify", "inspect", "tail", "watch"];
 const FAILED = 3;
+const COMMANDS = {
+  dev: ["../dist/cli/dev.js", "start a provider for development"],
+  keygen: ["../dist/cli/keygen.js", "write the secrets of a stream owner"],
+  stream: ["../dist/cli/stream.js", "create and manage a stream and its members"],
+  grant: ["../dist/cli/grant.js", "issue, decode or verify a grant"],
+  tail: ["./tail.mjs", "print the verified records of a stream"],
+  watch: ["./watch.mjs", "monitor and record a provider"],
+  audit: ["./audit.mjs", "verify recordings or evidence"],
+  verify: ["./verify.mjs", "verify one receipt, lane proof or snapshot anchor"],
+  inspect: ["./inspect.mjs", "show the contents of a recording"],
+};
+const USAGE = `remuda COMMAND [--help]\n\n${Object.entries(COMMANDS).map(([name, [, summary]]) => `  remuda ${name.padEnd(9)}${summary}`).join("\n")}`;
 
-async function usage() {
-  const commands = await Promise.all(COMMANDS.map((name) => import(`./${name}.mjs`)));
-  return commands.map(({ USAGE }) => USAGE.split("\n")[0]).join("\n       ");
-}
-
-const [name, ...args] = process.argv.slice(2);
+const [name = "", ...args] = process.argv.slice(2);
 const has = (flag) => name === flag || args.includes(flag);
 try {
-  const command = COMMANDS.includes(name) ? await import(`./${name}.mjs`) : null;
+  const command = Object.hasOwn(COMMANDS, name) ? await import(COMMANDS[name][0]) : null;
   if (has("--version")) console.log(JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")).version);
-  else if (has("--help") || has("-h")) console.log(`usage: ${command?.USAGE ?? (await usage())}`);
+  else if (has("--help") || has("-h")) console.log(`usage: ${command?.USAGE ?? USAGE}`);
   else if (command) process.exitCode = await command.run(args);
-  else throw new TypeError(`usage: ${await usage()}`);
+  else throw new TypeError(`usage: ${USAGE}`);
 } catch (error) {
   console.error(`remuda: ${error.message}`);
   process.exitCode = FAILED;

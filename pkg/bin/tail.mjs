@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { parseArgs } from "node:util";
 
 import { openStream } from "../dist/monitor/access.js";
-import { connectInMemory as connect } from "../dist/node.js";
+import { connect } from "../dist/node.js";
 import { withVerifier } from "../dist/verify/load-node.js";
 import { positive } from "./audit-input.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";

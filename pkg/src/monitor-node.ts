@@ -1,7 +1,7 @@
 /** `remuda/monitor` in Node.js. */
 
 import { monitorApi } from "./monitor/api.js";
-import { connectInMemory as connect } from "./node.js";
+import { connect } from "./node.js";
 import { withVerifier } from "./verify/load-node.js";
 
 export type {

@@ -10,3 +10,4 @@ export type { FeedPublisher } from "./watchtower/api.js";
 export type * from "./watchtower/types.js";
 
 export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(load);
+export type { CustomFeedOptions, FeedQuery, FeedReader } from "./watchtower/reader.js";

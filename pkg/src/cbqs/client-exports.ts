@@ -30,3 +30,5 @@ export type * from "./types.js";
 export type { VoidHandler } from "./void.js";
 export type { WasmSource } from "../common/wasm.js";
 export type { PruneOptions } from "../runtime/retention.js";
+export type { AccessAnswer, AccessOptions } from "../access/types.js";
+export type { ChainQuery, ChainReader } from "./chain-reader.js";

@@ -1,4 +1,6 @@
 /** What the entries of the client have in common; they differ in what they bring along. */
+import { connectThrough } from "../access/connect.js";
+import type { AccessOptions } from "../access/types.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
@@ -24,6 +26,14 @@ export interface ClientApi {
    * or the reason of `signal`.
    */
   init(source?: WasmSource | Promise<WasmSource>, options?: Abortable): Promise<void>;
+
+  /**
+   * Connects through an access endpoint: `npx remuda dev`, or `accessHandler` of `remuda/admin`. A bare origin means its `/access`.
+   * It makes the keys, fetches and renews grants, and caches them for an offline start.
+   *
+   * Throws `client/access-denied`. Without a cached answer it throws `client/access-unreachable` or `client/access-invalid`.
+   */
+  connect(url: string | URL, options?: AccessOptions): Promise<Remuda>;
 
   /**
    * Starts the worker and opens the database. The network is not waited for: what is stored can be read at once, offline too.
@@ -58,33 +68,43 @@ export interface ClientApi {
 }
 
 /** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. */
-export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker): ClientApi {
+export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false): ClientApi {
   const shared = new SharedModule(wasm);
   const software = async () => {
     const client = await import("../../generated/client/remuda_client.js");
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
-  return {
+  const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
-    connect: (options) => connect(options, start, shared),
+    async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
+      if (typeof target !== "string" && !(target instanceof URL)) return connect(isNode ? inMemory(target) : target, start, shared, isNode);
+      if (!isNode) requireBrowser();
+      return connectThrough(api, target, isNode ? inMemory(options) : options);
+    },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
       abortable({ signal }, () =>
-        signOut(user, database, async () => (await software()).Client.removeUser(database, user)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
+        signOut(user, database, async (name) => (await software()).Client.removeUser(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
       ),
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
+  return api;
 }
 
-async function connect(options: ConnectOptions, start: () => Worker, shared: SharedModule): Promise<Remuda> {
-  if (!options) throw invalid("options", "an object", options);
+function inMemory<Options extends Pick<ConnectOptions, "storage">>(options: Options): Options {
+  if (options?.storage === "durable") throw invalid("storage", '"memory" in Node, which has no IndexedDB', "durable");
+  return options && { ...options, storage: "memory" };
+}
+
+async function connect(options: ConnectOptions, start: () => Worker | WorkerLike, shared: SharedModule, isNode: boolean): Promise<Remuda> {
+  if (!options) throw invalid("options", "a URL or an object", options);
   options.signal?.throwIfAborted();
   toId(options.streamId, "streamId");
   if ([options.endpoint ?? []].flat().length > 0 && !options.allowLoopback) {
     throw RemudaError.client("client/invalid-argument", "endpoint needs allowLoopback");
   }
-  requireBrowser();
+  if (!isNode) requireBrowser();
   let loading: Promise<WebAssembly.Module>;
   const spawn = (): WorkerLike => {
     // The WebAssembly loads while the worker starts. The worker asks for it, and so receives any failure.

@@ -86,6 +86,7 @@ export type TabMessage =
   | { type: "subscribe"; spec: AnySpec }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  | { type: "lane-named"; lane: string }
   | { type: "data-key"; generation: bigint; wrapped: Wrapped }
   /** The leader has put more data keys into the vault. */
   | { type: "keys-stored" };

@@ -1,7 +1,7 @@
 import type { PushSource } from "../runtime/pushed.js";
 import { PushIterator } from "../runtime/pushed.js";
 import { RemudaError } from "../common/error.js";
-import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord } from "./group-types.js";
+import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord, GroupSettings } from "./group-types.js";
 
 /** The reason by which what does not open under its key is rejected: `keccak256("remuda/reject/undecryptable/v1")`. */
 export const UNDECRYPTABLE = "3e32af291e2542d406bdf4104c4fc8ddb8b99b9a8de8e3a92756c7d532065a07";
@@ -169,3 +169,15 @@ export class Groups {
   }
 }
 
+
+/** The settings that `createGroup` uses unless it is given others. They fit a stream's default configuration. */
+export const DEFAULT_GROUP: GroupSettings = {
+  mode: "concurrent",
+  visibilityTimeoutMs: 30_000n,
+  maxVisibilityMs: 900_000n,
+  maxInFlight: 64,
+  maxAttempts: 10,
+  recordDeadlineMs: 86_400_000n,
+  deadLetterTtlMs: 86_400_000n,
+  retentionPinUntilMs: 0n,
+};

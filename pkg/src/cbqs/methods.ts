@@ -5,20 +5,24 @@ import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
 import { snapshotMethods } from "../snapshots/methods.js";
 import type { Enqueued } from "./events.js";
+import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
-import type { AppendRecord, DataKey, Item, KeyBatch } from "./types.js";
+import type { AppendRecord, DataKey, Item, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {
-  const { client, context, subscriptions, appends, dataKeys } = service;
+  const { client, context, subscriptions, appends, dataKeys, names } = service;
   return {
     idempotent: {
-      ...bind(client, "key", "boundary", "outbox", "laneId", "prune", "usage"),
+      ...bind(client, "boundary", "outbox", "laneId", "prune", "usage"),
+      ...bind(names, "lane"),
+      ...bind(context, "halt"),
+      key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe"),
       ...bind(appends, "watch"),
       subscribe(spec: AnySpec): string {
-        const key = subscriptions.subscribe(spec);
+        const key = subscriptions.subscribe(names.resolve(spec));
         // A late subscriber learns what has already failed.
         setTimeout(() => service.emitStatus());
         return key;
@@ -40,7 +44,8 @@ export function streamMethods(service: StreamService) {
       wait: (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms)),
     },
     once: {
-      append: (record: AppendRecord): Promise<Enqueued> => appends.append(service.dated(record)),
+      append: (record: AppendRecord): Promise<Enqueued> =>
+        names.afterStoring(record.lane, () => appends.append(service.dated(names.resolve(record)))),
       async publishKeyBatch(batch: KeyBatch): Promise<Uint8Array> {
         const dataKey = context.isLeader ? batch.dataKey : await dataKeys.wrap(batch.dataKey);
         return context.callLeader("uploadKeyBatch", { ...batch, dataKey });
@@ -48,13 +53,18 @@ export function streamMethods(service: StreamService) {
     },
     leader: {
       ...snapshotMethods(client, service.storeAccess),
-      ...bind(client, "createLane", "closeLane", "listLanes", "resend"),
+      ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
-      ...bind(client, "decide", "createGroup", "updateGroup", "deleteGroup", "redrive"),
+      ...bind(client, "decide"),
+      closeLane: (lane: string): Promise<LaneMutation> => client.closeLane(names.lane(lane)),
+      createGroup: (group: GroupName): Promise<GroupMutation> => client.createGroup(names.resolve(group)),
+      updateGroup: (group: GroupName): Promise<GroupMutation> => client.updateGroup(names.resolve(group)),
+      deleteGroup: (group: GroupName): Promise<GroupMutation> => client.deleteGroup(names.resolve(group)),
+      redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
-        subscriptions.hydrate(spec, generation),
-      send: (record: AppendRecord): Promise<Place> => client.send(service.dated(record)),
+        subscriptions.hydrate(names.resolve(spec), generation),
+      send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),
       dismissEntry: (entry: bigint): void => client.dismiss(entry),
       uploadKeyBatch: (batch: Omit<KeyBatch, "dataKey"> & { dataKey: Uint8Array | Wrapped }): Promise<Uint8Array> =>
         dataKeys.publish(batch),

@@ -17,6 +17,10 @@ export interface WorkerOptions {
   quorum: number | null;
   endpoints: string[];
   allowLoopback: boolean;
+  providerKey: string | null;
+  /** Whether the page reads the chain. */
+  readsChain: boolean;
+  laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;
   /** The key stream, and the member who follows it. */

@@ -10,7 +10,7 @@ import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
-import { Delivery, GroupIterator, Groups } from "./group.js";
+import { DEFAULT_GROUP, Delivery, GroupIterator, Groups } from "./group.js";
 import type {
   DeadLetterRecord,
   DeliveryStateEvent,
@@ -55,6 +55,7 @@ import type {
   Status,
   StorageUsage,
   SubscriptionSpec,
+  TextRecord,
   TransitionEvent,
   GapEvent,
   Item,
@@ -201,8 +202,9 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * - `client/invalid-argument` when the lanes or the verification are not possible;
    * - the reason of `signal`, when that is aborted.
    */
-  subscribe(spec: SubscriptionSpec & SubscribeOptions): Subscription {
-    const { after = 0n, signal, ...rest } = spec;
+  subscribe(spec: (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) & SubscribeOptions): Subscription {
+    const { after = 0n, signal, ...given } = spec;
+    const rest = this.setup.spec(given as Partial<SubscriptionSpec>);
     return new Subscription(
       this.#items(rest),
       {
@@ -296,8 +298,8 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * Creates a group. The same configuration again is the same group, and the name of a group that was deleted is never used again:
    * choose it at random. Throws as {@link createLane}.
    */
-  async createGroup(group: NewGroup, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
-    return this.#worker.call("createGroup", [group], options.signal);
+  async createGroup(group: NewGroup | (GroupName & Partial<NewGroup>), options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
+    return this.#worker.call("createGroup", [{ ...DEFAULT_GROUP, ...group }], options.signal);
   }
 
   /** Changes a group; records that have entered it keep their terms. Throws as {@link createLane}. */
@@ -330,9 +332,8 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * Throws `RemudaError`, with nothing queued: `store/outbox-full`, another `store/…`, an `encryption/…`, `client/invalid-argument`,
    * `client/closed`. `client/trap` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
-  async append(record: AppendRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
-    toId(record?.lane, "lane");
-    const { entry, messageId } = await this.#worker.call("append", [record], options.signal);
+  async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
+    const { entry, messageId } = await this.#worker.call("append", [this.setup.record(record)], options.signal);
     const ticket = new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
@@ -345,9 +346,8 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    *
    * Throws as {@link createLane}, an `encryption/…`, and `client/no-session` while there is no connection: it was not sent.
    */
-  async send(record: AppendRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
-    toId(record?.lane, "lane");
-    return this.#worker.call("send", [record], options.signal);
+  async send(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
+    return this.#worker.call("send", [this.setup.record(record)], options.signal);
   }
 
   /** What waits to be appended, then the newest of what has ended, ascending. Throws a `store/…`, `client/closed`, the reason of `signal`. */
@@ -392,10 +392,14 @@ export class Remuda extends EventTarget implements AsyncDisposable {
     return this.#worker.call("laneId", [laneNonce], options.signal);
   }
 
+  /** The id of a named lane, as items show it. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
+  async lane(name: string, options: { signal?: AbortSignal } = {}): Promise<string> {
+    return this.#worker.call("lane", [this.setup.lane(name)], options.signal);
+  }
+
   /** Closes a lane for good. Throws as {@link createLane}. */
   async closeLane(lane: string, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
-    toId(lane, "lane");
-    return this.#worker.call("closeLane", [lane], options.signal);
+    return this.#worker.call("closeLane", [this.setup.lane(lane)], options.signal);
   }
 
   /** Every lane, ascending by id, one page after the other. Throws as {@link createLane}. */
@@ -446,6 +450,16 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   /** `true` reports a network change: the client retries now and reopens connections that stay silent. Pages get it from `connect` already. Throws nothing. */
   online(isOnline: boolean): void {
     if (isOnline) this.#worker.online(true);
+  }
+
+  /** @internal Emits a `failure`. */
+  report(thrown: unknown): void {
+    this.#fail(null, thrown);
+  }
+
+  /** @internal Ends networking. Stored data stays readable. */
+  halt(thrown: unknown): Promise<void> {
+    return this.#worker.call("halt", [RemudaError.from(thrown).toFailure()]);
   }
 
   /** @internal The page is put to rest: it lets go of connection, database and lock. */

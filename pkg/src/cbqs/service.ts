@@ -3,10 +3,12 @@ import type { Client } from "../../generated/client/remuda_client.js";
 import { RemudaError } from "../common/error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
+import { pageReader } from "../runtime/service.js";
 import type { StoreAccess } from "../snapshots/http.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { streamMethods } from "./methods.js";
+import { Names } from "./names.js";
 import type { WorkerOptions } from "./options.js";
 import { UNKNOWN } from "./options.js";
 import { OwnAppends } from "./own-appends.js";
@@ -28,6 +30,7 @@ export function streamService(environment: Environment): OpenService {
       ...options,
       sign: (digest: Uint8Array) => (key ? environment.sign(key, digest) : context.callPage("sign", digest)),
       renewGrant: renewal(options.renewsGrant, "renewGrant"),
+      readChain: options.readsChain ? pageReader(context, "readChain") : null,
       members: keyStream && {
         publicKey: keyStream.memberKey.publicKey,
         grant: keyStream.grant,
@@ -53,6 +56,7 @@ export class StreamService implements Service {
   readonly key: string;
   readonly methods: MethodTable;
   readonly subscriptions: SharedSubscriptions;
+  readonly names: Names;
   readonly appends: OwnAppends;
   readonly dataKeys: SharedKeys;
   readonly storeAccess: Omit<StoreAccess, "grant">;
@@ -70,6 +74,7 @@ export class StreamService implements Service {
     this.#environment = environment;
     this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
+    this.names = new Names(client, context, options);
     this.appends = new OwnAppends(client, context);
     this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
     this.storeAccess = {
@@ -84,6 +89,7 @@ export class StreamService implements Service {
   async lead(): Promise<void> {
     this.#setStatus({ ...UNKNOWN, storage: this.#status.storage });
     this.subscriptions.announce();
+    await this.names.restore();
     while (this.context.isLeader) {
       const fence = await this.client.claim().catch((thrown: unknown) => this.#awaitSpace(thrown));
       if (fence === undefined) continue;
@@ -111,6 +117,8 @@ export class StreamService implements Service {
       case "enqueued":
         if (isLeader) this.client.enqueued();
         return;
+      case "lane-named":
+        return void this.names.lane(message.lane);
       case "keys-stored":
         return this.client.restoreKeys();
       case "committed":

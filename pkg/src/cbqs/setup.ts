@@ -1,53 +1,89 @@
-import { invalid, toHex, toId, toUrl } from "../common/arguments.js";
+import { invalid, isName, toHex, toId, toUrl } from "../common/arguments.js";
 import { holderOrigin } from "../keys/holder-key.js";
 import type { Methods } from "../runtime/rpc.js";
+import type { ChainQuery } from "./chain-reader.js";
+import { readBrokerState } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
-import type { ConnectOptions, DataKey } from "./types.js";
+import type { AppendRecord, ConnectOptions, DataKey, SubscriptionSpec, TextRecord } from "./types.js";
 
 /** What each worker of a client opens with, and what only the page can do for it. Renewed grants and added keys pass to the next worker. */
 export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
+  readonly #class: ConnectOptions["class"];
   /** Signs a digest as the holder of the grant. */
   readonly sign: (digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>;
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
-    const { signer, renewGrant, keyStream } = given;
+    const { signer, renewGrant, keyStream, readChain } = given;
+    this.#class = given.class;
     const key = typeof signer === "function" ? null : signer;
     if (typeof signer !== "function" && key?.type !== "private") {
       // The value may be a secret, so only its type is shown.
       throw invalid("signer", "the `privateKey` of `holderKey()` or a signing function", typeof signer);
     }
-    if (keyStream && !keyStream.memberKey?.publicKey) throw invalid("keyStream.memberKey", "the result of `await memberKey()`", typeof keyStream.memberKey);
+    if (keyStream && !keyStream.memberKey?.publicKey)
+      throw invalid("keyStream.memberKey", "the result of `await memberKey()`", typeof keyStream.memberKey);
     const origin = key && holderOrigin(key);
     const options: WorkerOptions = {
       database: given.database ?? "remuda",
       storage: given.storage ?? "durable",
       user: given.user ?? origin?.name ?? "default",
- mayAdopt: given.user !== undefined || !origin || origin.isLegacy || origin.name === "default",
+      mayAdopt: given.user !== undefined || !origin || origin.isLegacy || origin.name === "default",
       context: toHex(given.context),
       streamId: toId(given.streamId, "streamId"),
-      nodes: [given.node].flat().map((node) => toUrl(node, "node")),
+      nodes: [given.node ?? (readChain ? [] : given.node)].flat().map((node) => toUrl(node, "node")),
       quorum: given.quorum ?? null,
       endpoints: [given.endpoint ?? []].flat().map((endpoint) => toUrl(endpoint, "endpoint")),
       allowLoopback: given.allowLoopback ?? false,
+      providerKey: given.providerKey === undefined ? null : toId(given.providerKey, "providerKey"),
+      readsChain: Boolean(readChain),
+      laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,
       key,
       renewsGrant: Boolean(renewGrant),
       returnsVoid: Boolean(given.onVoid),
       reseals: given.staleAppends === "reseal",
-      keyStream: keyStream ? { memberKey: keyStream.memberKey, grant: keyStream.grant, renewsGrant: Boolean(keyStream.renewGrant) } : null,
+      keyStream: keyStream
+        ? { memberKey: keyStream.memberKey, grant: keyStream.grant, renewsGrant: Boolean(keyStream.renewGrant) }
+        : null,
     };
-    const renewal = (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> => (target.grant = await renew());
+    const renewal =
+      (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> =>
+        (target.grant = await renew());
     this.options = options;
-    this.sign = typeof signer === "function" ? signer : async (digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", signer, digest));
+    this.sign =
+      typeof signer === "function"
+        ? signer
+        : async (digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", signer, digest));
     this.methods = {
       wasm,
+      ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),
       ...(typeof signer === "function" && { sign: signer }),
       ...(renewGrant && { renewGrant: renewal(options, renewGrant) }),
-      ...(keyStream?.renewGrant && options.keyStream && { renewKeyGrant: renewal(options.keyStream, keyStream.renewGrant) }),
+      ...(keyStream?.renewGrant &&
+        options.keyStream && { renewKeyGrant: renewal(options.keyStream, keyStream.renewGrant) }),
     };
+  }
+
+  /** Returns a lane's id or name unchanged, or throws. */
+  lane(lane: string): string {
+    if (!(this.options.laneNames && isName(lane))) toId(lane, "lane");
+    return lane;
+  }
+
+  record(record: AppendRecord | TextRecord): AppendRecord {
+    this.lane(record?.lane);
+    const { payload } = record;
+    return { ...record, payload: typeof payload === "string" ? new TextEncoder().encode(payload) : payload };
+  }
+
+  /** Chooses the verification from the stream's class when the caller did not. */
+  spec(spec: Partial<SubscriptionSpec>): SubscriptionSpec {
+    if (spec.verification || !this.#class) return spec as SubscriptionSpec;
+    const proofs = spec.lanes === "all" ? "full-stream" : "scoped-proofs";
+    return { ...spec, verification: this.#class === "standard" ? "receipts" : proofs } as SubscriptionSpec;
   }
 
   addDataKey(dataKey: DataKey): void {

@@ -1,4 +1,5 @@
 /** Removing one user's data and keys from this browser. */
+import { lastUser } from "../access/cache.js";
 import { invalid } from "../common/arguments.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
@@ -11,15 +12,22 @@ import { deleteDocuments } from "./document-database.js";
 const GRACE_MS = 3_000;
 
 /** `removeRows` returns the streams that the user had adopted from database version 2. */
-export async function signOut(user: string, database: string, removeRows: () => Promise<string[]>): Promise<void> {
+export async function signOut(
+  user: string,
+  database: string,
+  removeRows: (user: string) => Promise<string[]>,
+): Promise<void> {
   if (typeof user !== "string") throw invalid("user", "a string", user);
   requireBrowser();
+  // `connect(url)` stores data under the name that the access endpoint gave.
+  const named = await lastUser(database, user);
+  if (named !== user) await signOut(named, database, removeRows);
   const { session, presence } = userLocks(database, user);
   const remove = async (): Promise<void> => {
     await Promise.allSettled([
       navigator.locks.request(presence, { signal: AbortSignal.timeout(GRACE_MS) }, () => undefined),
     ]);
-    await deleteVaults(database, user, await removeRows());
+    await deleteVaults(database, user, await removeRows(user));
     await deleteDocuments(database, user);
     await deleteMemberKey(user);
     await deleteHolderKey(user);

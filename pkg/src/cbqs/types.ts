@@ -1,6 +1,7 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
 import type { MemberKey } from "../keys/agreement.js";
 
+import type { ChainReader } from "./chain-reader.js";
 import type { Place } from "./snapshots.js";
 import type { VoidHandler } from "./void.js";
 
@@ -143,6 +144,9 @@ export interface AppendRecord {
   messageId?: string;
   expiresAtMs?: bigint;
 }
+
+/** A record whose payload is sent as UTF-8. */
+export type TextRecord = Omit<AppendRecord, "payload"> & { payload: string };
 
 /** An acknowledgement of a fast stream: the provider has the record, and may still lose it (CIP-39 §12). */
 export interface ProvisionalAppend {
@@ -415,6 +419,14 @@ export interface ConnectOptions {
   node: string | URL | readonly (string | URL)[];
   /** How many of the nodes must give the same bytes: more than half, which is the default. */
   quorum?: number;
+  /** Reads the chain instead of `node`, which may then be `[]`. */
+  readChain?: ChainReader;
+  /** The provider's public key. If the stream names another, the client halts with `client/provider-key-mismatch`. */
+  providerKey?: string;
+  /** The stream's class. With it, `subscribe` needs no `verification`. */
+  class?: "fast" | "standard";
+  /** Accepts names wherever a lane or group id is expected. `connect(url)` switches it on. */
+  laneNames?: boolean;
   /** `CbqsSigningContextV1` in hex: which chain this is about. */
   context: string;
   streamId: string;

@@ -44,3 +44,10 @@ export function plain<T>(value: T, depth = 8): T {
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item, depth - 1)])) as T;
 }
+
+/** Whether a string names a lane or group. A long run of hex digits is an id, so a mistyped id is still refused. */
+export function isName(value: unknown): value is string {
+  return (
+    typeof value === "string" && value.length > 0 && value.length <= 256 && !/^\s*(0x)?[0-9a-f]{48,}\s*$/i.test(value)
+  );
+}

@@ -7,6 +7,12 @@ export type { ErrorCode, ErrorData, KnownError, RemedyOf } from "./common-error.
 
 /** What the client alone can fail with by itself. */
 const CLIENT_CODES = {
+  "client/access-denied": ["surface", "The access endpoint refused this user. Sign in, or ask for access."],
+  "client/access-invalid": ["fix-request", "The URL did not answer as an access endpoint. Check its path."],
+  "client/access-unreachable": ["retry", "The access endpoint did not answer. Check that it is running and allows this page's origin."],
+  "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],
+  "client/stream-changed": ["surface", "The access endpoint now names another stream. Connect again; `offline: 'previous'` opens the old stream's unsent appends."],
+  "client/user-changed": ["surface", "The access endpoint now names another user. Connect again; the first user's unsent appends stay stored."],
   "client/closed": ["fix-request", "The client is closed."],
   "client/no-ed25519": ["surface", "This browser has no Ed25519 in WebCrypto."],
   "client/no-webcrypto": ["surface", "This browser has no WebCrypto here: it needs a secure context."],

@@ -2,18 +2,19 @@
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
 import { publisherMethods, subscriberMethods } from "../bps/methods.js";
 import type { OpenService } from "../runtime/service.js";
+import { pageReader } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { feedMethods } from "../watchtower/methods.js";
 
 export function feedsService(load: () => Promise<typeof Wasm>): OpenService {
-  return async (options: { kind: "Feed" | "Subscriber" | "Publisher" }, context) => {
+  return async (options: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean }, context) => {
     const { Feed, Subscriber, Publisher, networkChanged } = await load();
     const bps = { networkChanged, isFailureFinal: true };
     switch (options.kind) {
       case "Feed":
         return openSource(
           { open: Feed.open, methods: feedMethods, networkChanged, isFailureFinal: false },
-          options,
+          { ...options, read: options.hasReader ? pageReader(context, "read") : null },
           context,
         );
       case "Subscriber":

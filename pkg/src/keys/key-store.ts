@@ -8,6 +8,8 @@ export interface KeyStore {
   add(name: string, value: unknown): Promise<void>;
   put(name: string, value: unknown): Promise<void>;
   delete(names: string | IDBKeyRange): Promise<void>;
+  /** The names that start with `prefix`, without it. */
+  names(prefix: string): Promise<string[]>;
   close(): void;
 }
 
@@ -36,13 +38,18 @@ export async function openKeyStore(databaseName: string): Promise<KeyStore> {
         if (request.error?.name === "ConstraintError") event.preventDefault();
       };
     });
+  const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>) =>
+    new Promise<T>((resolve, reject) => {
+      const request = operation(database.transaction(STORE).objectStore(STORE));
+      request.onsuccess = () => resolve(request.result);
+      request.onerror = () => reject(refused(request.error));
+    });
   return {
-    get: (name) =>
-      new Promise((resolve, reject) => {
-        const request = database.transaction(STORE).objectStore(STORE).get(name);
-        request.onsuccess = () => resolve(request.result);
-        request.onerror = () => reject(refused(request.error));
-      }),
+    get: (name) => read((store) => store.get(name)),
+    names: async (prefix) => {
+      const names = await read((store) => store.getAllKeys(IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
+      return names.map((name) => String(name).slice(prefix.length));
+    },
     add: (name, value) => write((store) => store.add(value, name)),
     put: (name, value) => write((store) => store.put(value, name)),
     delete: (names) => write((store) => store.delete(names)),

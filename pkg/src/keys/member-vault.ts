@@ -39,15 +39,24 @@ export function vaultName({ database, user, context, streamId }: Record<"databas
   return isAdopted ? `${database}:${streamId}` : `${JSON.stringify([database, user])}${context}:${streamId}`;
 }
 
+/** Signing out deletes every entry that starts with this. */
+export function userPrefix(database: string, user: string): string {
+  return `stream:${JSON.stringify([database, user])}`;
+}
+
+export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>): Promise<T> {
+  const store = await openKeyStore(DATABASE);
+  return task(store).finally(store.close);
+}
+
 export function deleteVaults(database: string, user: string, adopted: string[]): Promise<void> {
-  const prefix = `stream:${JSON.stringify([database, user])}`;
+  const prefix = userPrefix(database, user);
   return deleteKeys(DATABASE, IDBKeyRange.bound(prefix, `${prefix}\uffff`), ...adopted.map((streamId) => `stream:${database}:${streamId}`));
 }
 
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
 export async function transferKey(): Promise<CryptoKey> {
-  const store = await openKeyStore(DATABASE);
-  const key = await wrappingKey(store, "wrapping").finally(store.close);
+  const key = await withVaultStore((store) => wrappingKey(store, "wrapping"));
   if (!key) throw RemudaError.client("client/key-not-kept");
   return key;
 }

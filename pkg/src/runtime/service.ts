@@ -75,3 +75,12 @@ export type FromWorker =
   | { type: "event"; event: object }
   /** A `broken` worker must be replaced. A `halted` one still reads. */
   | { type: "failure" | "broken" | "halted"; error: ErrorData };
+
+/** A reader in the page. WebAssembly sees only that it failed, so the cause is reported here. */
+export function pageReader(context: ServiceContext, name: string): (request: unknown) => Promise<unknown> {
+  return (request) =>
+    context.callPage(name, request).catch((thrown: unknown) => {
+      context.report(thrown);
+      throw thrown;
+    });
+}

@@ -18,7 +18,7 @@ const wasm = new SharedModule(() => new URL("../../generated/testing/remuda_test
 export async function memoryProvider(options: ProviderOptions = {}): Promise<MemoryProvider> {
   await init({ module_or_path: await wasm.load() });
   const host = newHost();
-  const network = new Network(host, new (Broker as MemoryBrokerFactory)(host, argumentsOf(options)));
+  const network = new Network(host, new (Broker as MemoryBrokerFactory)(host, ["--control", ...argumentsOf(options)]));
   const worker = () => new Worker(new URL("./worker.js", import.meta.url), { type: "module" });
   return new MemoryProvider(network, await meet((method, path, body) => network.ask(method, path, body), { node: `https://${host}`, worker }));
 }
@@ -95,7 +95,7 @@ class Network {
         if (typeof what !== "number") return this.#say({ id, type: "frame", frame: what });
         this.#connections.delete(id);
         this.#say({ id, type: "closed", code: what });
-      });
+      }, "/cbqs");
       if (connection) this.#connections.set(id, connection);
       this.#say(connection ? { id, type: "connected" } : { id, type: "closed", code: 1006 });
     } else if (message.type === "frame") {

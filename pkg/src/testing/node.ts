@@ -2,10 +2,12 @@
 /** Providers for tests that run in Node.js, with or without a browser. Never for production. */
 import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
+import { packagePath } from "../node/files.js";
 import { meetAt } from "./attach.js";
 import type { Met } from "./provider.js";
 import { argumentsOf, Provider } from "./provider.js";
@@ -17,10 +19,10 @@ export type { Lie } from "./lies.js";
 export { Provider } from "./provider.js";
 export type * from "./types.js";
 
-const LISTENING = "remuda-dev-provider listening on ";
+const LISTENING = " listening on ";
 
 export interface StartOptions extends ProviderOptions {
-  /** The program. Default what `REMUDA_DEV_PROVIDER` says, else `remuda-dev-provider` where programs are looked for. */
+  /** The native program. Defaults to `REMUDA_DEV_PROVIDER`, then `remuda-dev-provider` on PATH. Without one, `remuda dev` runs. */
   program?: string;
   /** A directory of pages to serve. */
   pages?: string;
@@ -33,7 +35,7 @@ export interface StartOptions extends ProviderOptions {
  */
 export async function startProvider({ program, ...options }: StartOptions = {}): Promise<ProviderProcess> {
   const data = await mkdtemp(join(tmpdir(), "remuda-testing-"));
-  const runs = new Run(program ?? process.env["REMUDA_DEV_PROVIDER"] ?? "remuda-dev-provider", data, argumentsOf(options));
+  const runs = new Run(program ?? (process.env["REMUDA_DEV_PROVIDER"] || onPath("remuda-dev-provider")), data, argumentsOf(options));
   try {
     const url = await runs.start();
     return new ProviderProcess(url, runs, await meetAt(url));
@@ -41,6 +43,10 @@ export async function startProvider({ program, ...options }: StartOptions = {}):
     await runs.dispose();
     throw thrown;
   }
+}
+
+function onPath(name: string): string | undefined {
+  return process.env["PATH"]?.split(delimiter).flatMap((folder) => [join(folder, name), join(folder, `${name}.exe`)]).find(existsSync);
 }
 
 export class ProviderProcess extends Provider {
@@ -96,20 +102,22 @@ class Run {
   #address = "127.0.0.1:0";
 
   constructor(
-    private readonly program: string,
+    private readonly program: string | undefined,
     private readonly data: string,
     private readonly options: string[],
   ) {}
 
   async start(): Promise<string> {
-    const args = ["serve", "--control", "--data", this.data, "--listen", this.#address, ...this.options];
-    const child = spawn(this.program, args, { stdio: ["ignore", "pipe", "pipe"] });
+    const args = ["--control", "--data", this.data, "--listen", this.#address, ...this.options];
+    const child = this.program
+      ? spawn(this.program, ["serve", ...args])
+      : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...args]);
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => this.log.push(line));
     const url = await new Promise<string>((resolve, reject) => {
       child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`${this.program} ended with ${code}:\n${this.log.join("\n")}`)));
-      createInterface(child.stdout).on("line", (line) => line.startsWith(LISTENING) && resolve(line.slice(LISTENING.length)));
+      child.once("close", (code) => reject(new Error(`${this.program ?? "remuda dev"} ended with ${code}:\n${this.log.join("\n")}`)));
+      createInterface(child.stdout).on("line", (line) => line.includes(LISTENING) && resolve(line.split(LISTENING)[1]!));
     });
     this.#address = new URL(url).host;
     return url;

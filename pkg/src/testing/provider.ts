@@ -12,6 +12,7 @@ export type Ask = (method: string, path: string, body?: object) => Promise<Respo
 interface Info {
   context: string;
   streamId: string;
+  class: "fast" | "standard";
   keyStreamId: string | null;
   rotationSeed: string | null;
   lanes: Lane[];
@@ -140,6 +141,8 @@ async function member(ask: Ask, info: Info, connect: Partial<ConnectOptions>, al
     ...connect,
     context: info.context,
     streamId: info.streamId,
+    class: info.class,
+    laneNames: true,
     signer: holder.privateKey,
     grant: await renewGrant(),
     renewGrant,

@@ -4,6 +4,7 @@ import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { Use } from "../common/lazy.js";
 import { lazily } from "../common/lazy.js";
+import type { CustomFeedOptions } from "./reader.js";
 import { Feed } from "./feed.js";
 import type { FeedsModule, WasmFeedPublisher } from "../feeds/glue.js";
 import type {
@@ -73,7 +74,7 @@ export interface WatchtowerApi {
    * Throws `RemudaError`: `client/no-worker`, `client/no-locks`; `misuse/argument` when an option is malformed; `watchtower/filter` for a
    * filter that is none; a `store/…` code when the database cannot be opened.
    */
-  openFeed(options: FeedOptions): Promise<Feed>;
+  openFeed(options: FeedOptions | CustomFeedOptions): Promise<Feed>;
 
   /** Begins to publish behind `headSequence`. Throws `misuse/argument`, `watchtower/key-schedule` for what is no key. */
   feedPublisher(of: FeedPublisherOptions, options?: Abortable): Promise<FeedPublisher>;

@@ -7,6 +7,8 @@ import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Spawn, Supervisor } from "../runtime/supervisor.js";
 import { spawnWorker } from "../feeds/spawn.js";
+import type { CustomFeedOptions, FeedQuery } from "./reader.js";
+import { readFeed } from "./reader.js";
 import type { FeedMethods } from "./methods.js";
 import type { ItemsOptions } from "../runtime/source-types.js";
 import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, TooOldChoice } from "./types.js";
@@ -32,12 +34,14 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   #keys: { keyEpoch: bigint; key: Uint8Array }[] = [];
 
   /** @internal Use `openFeed`. */
-  static async open(options: FeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
+  static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
     const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = options;
+    const read = "read" in options ? options.read : undefined;
     const keys = [options.keys ?? []].flat();
     const feed = new Feed(spawn, {
       kind: "Feed",
-      ...commonOptions(options),
+      ...commonOptions({ endpoint: "custom:", ...options }),
+      hasReader: Boolean(read),
       stream,
       start,
       schedule,
@@ -46,7 +50,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       ...(filter && { filter: JSON.stringify(filter) }),
       ...(cadence && { cadence: { leastMs: BigInt(Math.round(cadence.leastMs)), mostMs: BigInt(Math.round(cadence.mostMs)) } }),
       ...(whenTooOld && { whenTooOld }),
-    });
+    }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : {});
     feed.#keys = keys;
     return feed.start(options);
   }

@@ -1,0 +1,50 @@
+/** The last answer of an access endpoint, for an offline start. It is stored wrapped, because it can hold data keys. */
+import { RemudaError } from "../common/error.js";
+import { jsonObject } from "../common/http.js";
+import { transferKey, userPrefix, withVaultStore } from "../keys/member-vault.js";
+import type { Wrapped } from "../keys/wrapping.js";
+import { unwrap, wrap } from "../keys/wrapping.js";
+import type { AccessAnswer } from "./types.js";
+
+/** `previous` is the last answer that named another stream. */
+type Slot = "current" | "previous";
+
+/** The user whom an endpoint last named for the keys called `keyName`. */
+export async function lastUser(database: string, keyName: string): Promise<string> {
+  const row = await withVaultStore((store) => store.get(`${userPrefix(database, keyName)}user`));
+  return (row as { user: string } | undefined)?.user ?? keyName;
+}
+
+export function setLastUser(database: string, keyName: string, user: string): Promise<void> {
+  return withVaultStore((store) => store.put(`${userPrefix(database, keyName)}user`, { version: 1, user }));
+}
+
+/** The answers of one endpoint to one user. Signing out deletes them. */
+export class AccessCache {
+  readonly #prefix: string;
+
+  constructor(database: string, user: string, url: URL) {
+    this.#prefix = `${userPrefix(database, user)}access:${url.href}:`;
+  }
+
+  async get(slot: Slot): Promise<AccessAnswer | null> {
+    const entry = this.#prefix + slot;
+    const row = (await withVaultStore((store) => store.get(entry))) as Wrapped | undefined;
+    if (!row) return null;
+    const bytes = await unwrap(await transferKey(), row, entry).catch(async (thrown: unknown) => {
+      await this.delete(slot);
+      throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
+    });
+    return jsonObject(bytes) as AccessAnswer | null;
+  }
+
+  async put(slot: Slot, answer: AccessAnswer): Promise<void> {
+    const entry = this.#prefix + slot;
+    const wrapped = await wrap(await transferKey(), new TextEncoder().encode(JSON.stringify(answer)), entry);
+    await withVaultStore((store) => store.put(entry, { version: 1, ...wrapped }));
+  }
+
+  delete(slot: Slot): Promise<void> {
+    return withVaultStore((store) => store.delete(this.#prefix + slot));
+  }
+}

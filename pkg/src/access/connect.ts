@@ -1,0 +1,110 @@
+/** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
+import type { ClientApi } from "../cbqs/entry.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { ConnectOptions } from "../cbqs/types.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { isLoopback, secureUrl } from "../common/http.js";
+import { generateHolderKey, holderKey } from "../keys/holder-key.js";
+import { AccessCache, lastUser, setLastUser } from "./cache.js";
+import { requestAccess } from "./endpoint.js";
+import { dataKeysOf, Renewal } from "./renewal.js";
+import type { AccessAnswer, AccessOptions } from "./types.js";
+
+const TIMEOUT_MS = 30_000;
+/** How long a start waits for the endpoint before it uses the cached answer. */
+const CACHED_TIMEOUT_MS = 3_000;
+
+export async function connectThrough(api: ClientApi, given: string | URL, options: AccessOptions): Promise<Remuda> {
+  const url = secureUrl(given, "url");
+  if (url.pathname === "/") url.pathname = "/access";
+  const { database = "remuda", user: keyName = "default" } = options;
+  const isDurable = options.storage !== "memory";
+  const [holder, memberKey] = await Promise.all(
+    isDurable ? [holderKey(keyName), api.memberKey(keyName)] : [generateHolderKey(), api.generateMemberKey()],
+  );
+  const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
+  const request = (timeoutMs = TIMEOUT_MS): Promise<AccessAnswer> => requestAccess(url, keys, options, timeoutMs);
+  const open = (answer: AccessAnswer, more: Partial<ConnectOptions>): Promise<Remuda> =>
+    api.connect({ ...streamOptions(url, answer, options), signer: holder.privateKey, ...more });
+  const openOffline = (answer: AccessAnswer): Promise<Remuda> =>
+    open(answer, { readChain: () => Promise.reject(new Error("This client was opened with `offline`.")) });
+
+  const lastCache = isDurable ? new AccessCache(database, await lastUser(database, keyName), url) : null;
+  if (options.offline) {
+    const stored = await lastCache?.get(options.offline === "previous" ? "previous" : "current");
+    if (stored) return openOffline(stored);
+    throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
+  }
+  const cached = await lastCache?.get("current");
+  const answer = await abortable(options, () =>
+    request(cached ? CACHED_TIMEOUT_MS : TIMEOUT_MS).catch((error: RemudaError) => {
+      if (cached && error.code !== "client/access-denied" && error.code !== "client/invalid-argument") return cached;
+      throw error;
+    }),
+  );
+
+  const user = options.user ?? answer.user ?? keyName;
+  const cache = isDurable ? new AccessCache(database, user, url) : null;
+  const renewal = new Renewal(answer, request, cache);
+  const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
+    hexToBytes((await renewal.renew(await opening))[name] ?? "");
+  const opening: Promise<Remuda> = open(answer, {
+    renewGrant: renewed("grant"),
+    ...(answer.keyGrant && {
+      keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
+    }),
+  });
+  const remuda = await opening;
+  // The caller adds its listeners before this runs.
+  const report = (thrown: unknown): void =>
+    void setTimeout(() => remuda.status.connection === "closed" || remuda.report(thrown));
+  if (answer === cached) renewal.renew(remuda).catch(report);
+  else if (cache)
+    await setLastUser(database, keyName, user)
+      .then(() => remember(cache, answer, openOffline))
+      .catch(report);
+  return remuda;
+}
+
+function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): Omit<ConnectOptions, "signer"> {
+  const allowLoopback = isLoopback(url.hostname);
+  const endpoint = allowLoopback && answer.endpoint && new URL(answer.endpoint, url).href;
+  return {
+    ...options,
+    context: answer.context,
+    streamId: answer.streamId,
+    class: answer.class,
+    node: new URL(answer.node, url).href.replace(/\/$/, ""),
+    grant: hexToBytes(answer.grant),
+    providerKey: options.providerKey ?? answer.providerKey,
+    user: options.user ?? answer.user ?? "default",
+    staleAppends: options.staleAppends ?? "reseal",
+    laneNames: true,
+    allowLoopback,
+    ...(endpoint && { endpoint: [endpoint.replace("http", "ws"), endpoint] }),
+    ...(answer.dataKeys && { dataKeys: dataKeysOf(answer) }),
+  };
+}
+
+/** Caches an answer. Throws `client/stream-changed` while the stream before it has unsent appends. */
+async function remember(
+  cache: AccessCache,
+  answer: AccessAnswer,
+  open: (answer: AccessAnswer) => Promise<Remuda>,
+): Promise<void> {
+  const current = await cache.get("current");
+  if (current && current.streamId !== answer.streamId) await cache.put("previous", current);
+  await cache.put("current", answer);
+  const previous = await cache.get("previous");
+  if (!previous) return;
+  const remuda = await open(previous);
+  try {
+    for await (const { state } of remuda.outbox())
+      if (state !== "durable") throw RemudaError.client("client/stream-changed");
+  } finally {
+    await remuda.close();
+  }
+  await cache.delete("previous");
+}

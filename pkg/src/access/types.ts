@@ -1,0 +1,39 @@
+import type { ConnectOptions } from "../cbqs/types.js";
+
+type Shared = "database" | "storage" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
+
+/** The options of `connect(url)`. */
+export interface AccessOptions extends Pick<ConnectOptions, Shared> {
+  /** Sent as `Authorization: Bearer`. A function is called before each request. */
+  token?: string | (() => string | null | undefined | Promise<string | null | undefined>);
+  /** As in `fetch`. The default sends cookies to the page's own origin only. */
+  credentials?: "omit" | "same-origin" | "include";
+  /** Whose keys and stored data to use. Defaults to the user that the endpoint names. */
+  user?: string;
+  /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
+  staleAppends?: "fail" | "reseal";
+  /**
+   * Opens stored data without any network, for instance to export it after access was denied.
+   * `"previous"` opens the stream that the endpoint named before it changed.
+   */
+  offline?: boolean | "previous";
+}
+
+/** The JSON that an access endpoint answers. Bytes are hexadecimal, and URLs may be relative to the endpoint. */
+export interface AccessAnswer {
+  version: 1;
+  context: string;
+  streamId: string;
+  class: "fast" | "standard";
+  providerKey: string;
+  /** The base URL of chain reads and the snapshot store. */
+  node: string;
+  /** The provider's transport URL without TLS. Used on loopback only. */
+  endpoint?: string | undefined;
+  grant: string;
+  /** A grant of the key stream, which the client then follows. */
+  keyGrant?: string;
+  /** Present for an encrypted stream. `generation` is decimal. */
+  dataKeys?: { generation: string; key: string }[];
+  user?: string;
+}

@@ -1,0 +1,36 @@
+/** Creates streams, admits members and issues grants. */
+import * as wasm from "../generated/admin/remuda_admin.js";
+import { adminApi } from "./admin/api.js";
+import { browserStore } from "./admin/browser-store.js";
+import { RemudaError } from "./common/error.js";
+import { lazily } from "./common/lazy.js";
+import { compile } from "./common/wasm.js";
+import * as client from "./index.js";
+
+export * from "./admin/exports.js";
+
+const use = lazily(async () => {
+  await wasm.default({
+    module_or_path: await compile(new URL("../generated/admin/remuda_admin_bg.wasm", import.meta.url)),
+  });
+  return wasm;
+}, RemudaError.from);
+
+export const {
+  createStream,
+  openStream,
+  readStream,
+  issueGrant,
+  decodeGrant,
+  verifyGrant,
+  deriveStreamId,
+  deriveKeyStreamId,
+  deriveDataKey,
+  deriveRotationKey,
+  derivePublicKey,
+  encodeInstruction,
+  decodeInstruction,
+  basePrice,
+  accruedRent,
+  verifyPriceQuote,
+} = adminApi({ use, client, store: browserStore });

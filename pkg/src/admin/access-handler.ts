@@ -1,0 +1,85 @@
+/** The server side of `connect(url)`. */
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { jsonObject, readBounded } from "../common/http.js";
+import { publicKeyHex } from "./keys.js";
+import type { Admission, StreamAdmin } from "./stream.js";
+
+const MAX_BODY_BYTES = 4_096;
+
+type Decision = Admission | null | undefined | false;
+
+export interface AccessHandlerOptions {
+  /** The stream, or a function that picks it once the user is admitted. */
+  stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
+  /** Identifies the caller by cookie or token, or returns null. It runs again at every renewal. */
+  authorize(request: Request): Decision | Promise<Decision>;
+  /** Other origins whose pages may call the endpoint, with cookies. */
+  origins?: readonly string[];
+  /** Receives failures of the server. The caller sees only their code. Defaults to `console.error`. */
+  onError?(error: unknown): void;
+}
+
+type Reply = [status: number, body: object];
+
+/** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
+export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
+  const { origins = [], onError = console.error } = options;
+  if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
+  if (!Array.isArray(origins) || !origins.every((it) => URL.canParse(it)))
+    throw invalid("origins", "a list of URLs", origins);
+  const allowed = origins.map((it) => new URL(it).origin);
+  return async (request) => {
+    const origin = request.headers.get("origin") ?? "";
+    const headers = {
+      "cache-control": "no-store",
+      vary: "origin",
+      ...(allowed.includes(origin) && {
+        "access-control-allow-origin": origin,
+        "access-control-allow-credentials": "true",
+        "access-control-allow-headers": "authorization, content-type",
+      }),
+    };
+    if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
+    const [status, body] = await reply(options, request).catch((thrown: unknown): Reply => {
+      const { code, remedy } = RemudaError.from(thrown);
+      if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
+      if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
+      onError(thrown);
+      return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
+    });
+    return Response.json(body, { status, headers });
+  };
+}
+
+function refusal(status: number, code: string, message: string): Reply {
+  return [status, { code, message }];
+}
+
+async function reply({ stream, authorize }: AccessHandlerOptions, request: Request): Promise<Reply> {
+  if (request.method !== "POST") return refusal(405, "method", "Pass this URL to connect(), which uses POST.");
+  // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
+  if (!request.headers.get("content-type")?.startsWith("application/json"))
+    return refusal(415, "content-type", "Send application/json.");
+  const bytes = await readBounded(request, MAX_BODY_BYTES);
+  if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
+  const admission = await authorize(request);
+  if (!admission) return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+  const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
+  const body = jsonObject(bytes);
+  let keys: { holderKey: string; memberKey: string };
+  try {
+    keys = {
+      holderKey: publicKeyHex(body?.holderKey as string, "holderKey"),
+      memberKey: publicKeyHex(body?.memberKey as string, "memberKey"),
+    };
+    await admin.owner.chain.platform.use((wasm) => [
+      wasm.checkHolderKey(keys.holderKey),
+      wasm.checkMemberKey(keys.memberKey),
+    ]);
+  } catch (thrown) {
+    const { details, meaning } = RemudaError.from(thrown);
+    return refusal(400, "invalid-key", details ?? meaning);
+  }
+  return [200, await admin.access({ ...admission, ...keys })];
+}

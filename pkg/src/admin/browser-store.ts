@@ -1,0 +1,15 @@
+/** Stream state in IndexedDB, shared safely by the owner's tabs. */
+import type { KeyStore } from "../keys/key-store.js";
+import { openKeyStore } from "../keys/key-store.js";
+import type { StateStore } from "./state.js";
+
+export function browserStore(name: string): StateStore {
+  const database = `remuda-admin:${name}`;
+  const withStore = <T>(task: (store: KeyStore) => Promise<T>): Promise<T> =>
+    openKeyStore(database).then((store) => task(store).finally(store.close));
+  return {
+    get: (key) => withStore((store) => store.get(key) as Promise<string | undefined>),
+    set: (key, value) => withStore((store) => store.put(key, value)),
+    lock: async (key, task) => await navigator.locks.request(`${database}:${key}`, task),
+  };
+}

@@ -1,0 +1,140 @@
+/** Reading the chain and submitting instructions: through our provider's registry, or the caller's own functions. */
+import type { ChainReader } from "../cbqs/chain-reader.js";
+import { MAX_BROKER_STATE_BYTES, readBrokerState } from "../cbqs/chain-reader.js";
+import { toHex, toId } from "../common/arguments.js";
+import { describe } from "../common/common-error.js";
+import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
+import { adminError } from "./error.js";
+import type { Platform } from "./platform.js";
+import type { BrokerState, Instruction } from "./types.js";
+
+export const TIMEOUT_MS = 30_000;
+
+/** Puts an instruction into a transaction of `sender`. It must resolve only once that is finalized. */
+export type Submit = (
+  payload: Uint8Array<ArrayBuffer>,
+  details: { instruction: Instruction; sender: string },
+) => Promise<unknown>;
+
+export interface ChainOptions {
+  /** The public base URL of the provider or chain node. Clients are sent to it too. */
+  node: string | URL;
+  /** The operator token of a self-hosted provider. */
+  token?: string | undefined;
+  /** The provider's public key. A stream that names another is refused. */
+  providerKey?: string | undefined;
+  /** The chain's signing context. Defaults to the registry's, which needs `token`. */
+  context?: string | undefined;
+  /** Defaults to `POST {node}/instructions`. */
+  submit?: Submit;
+  /** Defaults to `GET {node}/cbqs/broker-state`. */
+  readChain?: ChainReader;
+}
+
+interface Registry {
+  context: string;
+  provider: string;
+  providerKey: string;
+  streams: string[];
+}
+
+export class Chain {
+  readonly node: string;
+  readonly #options: ChainOptions;
+  #context: string | undefined;
+  /** Pinned by the caller, or else by the first read. */
+  #providerKey: string | undefined;
+
+  constructor(
+    readonly platform: Platform,
+    options: ChainOptions,
+  ) {
+    this.node = secureUrl(options?.node, "node").href.replace(/\/+$/, "");
+    this.#options = options;
+    this.#context = options.context && toHex(options.context);
+    this.#providerKey = options.providerKey && toId(options.providerKey, "providerKey");
+  }
+
+  get readChain(): ChainReader | undefined {
+    return this.#options.readChain;
+  }
+
+  async context(): Promise<string> {
+    this.#context ||= (await this.registry()).context;
+    return this.#context;
+  }
+
+  async registry(): Promise<Registry> {
+    const registry = jsonObject(await this.#fetch("/registry", { headers: bearer(this.#options.token) }));
+    if (typeof registry?.providerKey !== "string")
+      throw adminError("admin/unreachable", `${this.node} is not a Remuda provider`);
+    this.#pin(registry.providerKey);
+    return registry as unknown as Registry;
+  }
+
+  /** The stream at the latest finalized block, or null if it does not exist. */
+  async find(streamId: string): Promise<BrokerState | null> {
+    const context = await this.context();
+    const bytes = await (this.readChain
+      ? readBrokerState(this.readChain, { streamId, block: null })
+      : this.#fetch(`/cbqs/broker-state?stream=${streamId}`));
+    const state: BrokerState | null = bytes?.length
+      ? await this.platform.use((wasm) => wasm.decodeBrokerState(bytes, { context, streamId }))
+      : null;
+    if (!state?.stream) return null;
+    this.#pin(state.stream.providerSigningKey);
+    return state;
+  }
+
+  async read(streamId: string): Promise<BrokerState> {
+    const state = await this.find(streamId);
+    if (!state) throw adminError("admin/no-stream", streamId);
+    return state;
+  }
+
+  async submit(instruction: Instruction, sender: string): Promise<void> {
+    const { submit, token } = this.#options;
+    const body = new Uint8Array(await this.platform.use((wasm) => wasm.encodeInstruction(instruction)));
+    if (submit) return void (await submit(body, { instruction, sender }));
+    const headers = { "content-type": "application/octet-stream", ...bearer(token) };
+    await this.#fetch(`/instructions?sender=${sender}`, { method: "POST", headers, body });
+  }
+
+  /** A chain record names only TLS endpoints. A provider on plain loopback serves the same path without TLS. */
+  plainEndpoint({ provider }: BrokerState): string | undefined {
+    const registered = provider.endpoints.find(({ transport }) => transport === "long-poll");
+    return registered && this.node.startsWith("http:")
+      ? new URL(new URL(registered.uri).pathname, this.node).href
+      : undefined;
+  }
+
+  #pin(providerKey: string): void {
+    this.#providerKey ||= providerKey;
+    if (providerKey !== this.#providerKey)
+      throw adminError(
+        "admin/wrong-key",
+        `\`providerKey\` is ${this.#providerKey}, but the provider has ${providerKey}`,
+      );
+  }
+
+  /** Returns null when a GET finds nothing. */
+  async #fetch(path: string, init: RequestInit = {}): Promise<Uint8Array | null> {
+    const unreachable = (thrown: unknown): never => {
+      throw adminError("admin/unreachable", `${this.node}: ${describe((thrown as Error).cause ?? thrown)}`, thrown);
+    };
+    const response = await fetch(this.node + path, {
+      ...init,
+      redirect: "error",
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    }).catch(unreachable);
+    const body =
+      (await readBounded(response, MAX_BROKER_STATE_BYTES).catch(unreachable)) ??
+      unreachable("the answer is too large");
+    if (response.ok) return body;
+    const { status } = response;
+    if (status === 404 && !init.method) return null;
+    const message = jsonObject(body)?.message;
+    if (typeof message !== "string" || status === 429 || status >= 500) return unreachable(message ?? `HTTP ${status}`);
+    throw adminError(status === 401 ? "admin/operator-token" : "admin/refused", message);
+  }
+}

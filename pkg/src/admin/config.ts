@@ -1,0 +1,31 @@
+import { invalid } from "../common/arguments.js";
+import type { Loose, StreamClass, StreamConfig } from "./types.js";
+
+export type ConfigChanges = Partial<Loose<StreamConfig>>;
+
+const DAY_MS = 86_400_000n;
+
+/** The configuration of a new stream. */
+export function defaultConfig(streamClass: StreamClass): StreamConfig {
+  const isFast = streamClass === "fast";
+  return {
+    retentionMs: isFast ? DAY_MS : 7n * DAY_MS,
+    retainedBytesLimit: 1n << 30n,
+    maxMessageBytes: 262_144,
+    maxAppendBytesPerSec: 16n << 20n,
+    maxDeliveredBytesPerSec: 64n << 20n,
+    maxLanes: 16_384,
+    idempotencyHorizonMs: isFast ? 0n : DAY_MS,
+    defaultVisibilityMs: isFast ? 0n : 30_000n,
+    maxVisibilityMs: isFast ? 0n : 900_000n,
+    defaultMaxAttempts: isFast ? 1 : 10,
+    fastBatchMaxMs: isFast ? 100 : 0,
+    fastBatchMaxRecords: isFast ? 1_024 : 0,
+  };
+}
+
+export function changeConfig(config: StreamConfig, changes: ConfigChanges = {}): Loose<StreamConfig> {
+  const unknown = Object.keys(changes).find((name) => !(name in config));
+  if (unknown) throw invalid("config", `made of ${Object.keys(config).join(", ")}`, unknown);
+  return { ...config, ...changes };
+}

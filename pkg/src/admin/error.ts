@@ -1,0 +1,30 @@
+import { RemudaError } from "../common/error.js";
+
+const CODES = {
+  "admin/member-removed": ["surface", "This member was removed. Call `addMember` to admit them again."],
+  "admin/migrating": [
+    "retry",
+    "The stream is being migrated. Run `migrateStream` to its end, then use the new stream.",
+  ],
+  "admin/migration-mismatch": [
+    "surface",
+    "The new stream's records differ from the old stream's, which stays open. Migrate to an empty stream.",
+  ],
+  "admin/no-stream": ["fix-request", "The provider has no such stream. Check the name, keys and URL, or create it."],
+  "admin/not-finalized": [
+    "retry",
+    "The instruction has not taken effect. `submit` must resolve only once it is finalized.",
+  ],
+  "admin/operator-token": ["fix-request", "The provider refused the operator token. Pass it as `token`."],
+  "admin/refused": ["fix-request", "The provider refused the request, and changed nothing."],
+  "admin/state": ["surface", "The stream's state could not be read or written. Check `state`."],
+  "admin/stream-closed": ["surface", "The stream is closed. Create one under another name."],
+  "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
+  "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
+  "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],
+} as const;
+
+export function adminError(code: keyof typeof CODES, details = "", cause?: unknown): RemudaError {
+  const [remedy, meaning] = CODES[code];
+  return new RemudaError({ code, remedy, meaning, details }, cause === undefined ? undefined : { cause });
+}

@@ -1,0 +1,94 @@
+/** Issuing grants (§7). */
+import { invalid, isName, toId } from "../common/arguments.js";
+import { laneNonce } from "../yjs/lanes.js";
+import { publicKeyHex, randomHex } from "./keys.js";
+import type { Platform } from "./platform.js";
+import type { StreamRecord, Verb, Whole } from "./types.js";
+
+const HOUR_MS = 3_600_000;
+const DEFAULT_VERBS: readonly Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN"];
+
+/** The rights that a grant gives. */
+export interface Permissions {
+  /** Defaults to all but `GROUP_ADMIN` and `REDRIVE`. A reader needs `CONSUME` and `REPLAY`. */
+  verbs?: readonly Verb[];
+  /** Names or ids. Without `lanes` and `documents`, the grant covers every lane. */
+  lanes?: readonly string[] | "all";
+  /** Names of Yjs documents, whose lanes are added to `lanes`. */
+  documents?: readonly string[];
+  /** A name or id. Defaults to every group. */
+  group?: string;
+  /** Defaults to one hour. At most one day. */
+  ttlMs?: number;
+  /** Defaults to the stream's limit. */
+  maxMessageBytes?: number;
+  /** Defaults to the stream's limit. */
+  maxAppendBytesPerSec?: Whole;
+  /** Leases held at once. Defaults to 64. */
+  maxInFlight?: number;
+  /** Defaults to 256, the maximum. */
+  maxLaneCreatesPerMin?: number;
+}
+
+export interface GrantRequest extends Permissions {
+  /** The client's Ed25519 public key. */
+  holderKey: string | Uint8Array;
+  /** The client's X25519 public key. Required for an encrypted stream. */
+  memberKey?: string | Uint8Array;
+}
+
+export interface Issuer {
+  context: string;
+  /** The stream's current record. */
+  stream: StreamRecord;
+  adminSeed: string;
+}
+
+export function issueGrant(
+  { use }: Platform,
+  { context, stream, adminSeed }: Issuer,
+  request: GrantRequest,
+): Promise<Uint8Array> {
+  return use(async (wasm) => {
+    const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
+    const { streamId, config } = stream;
+    if (!Number.isInteger(ttlMs) || ttlMs <= 0 || ttlMs > 24 * HOUR_MS)
+      throw invalid("ttlMs", "from 1 to 86,400,000", ttlMs);
+    if (lanes !== "all" && !Array.isArray(lanes)) throw invalid("lanes", 'a list or "all"', lanes);
+    if (documents !== undefined && !Array.isArray(documents)) throw invalid("documents", "a list", documents);
+    if (stream.encrypted && !memberKey) throw invalid("memberKey", "a public key for an encrypted stream", memberKey);
+    const laneOf = (nonce: string | undefined): string => wasm.laneId({ streamId, laneNonce: nonce });
+    const digest = (name: string): string => wasm.nameDigest(name.normalize());
+    const nonces = await Promise.all(
+      (documents ?? []).flatMap((name) => [laneNonce(name, "document"), laneNonce(name, "awareness")]),
+    );
+    const nowMs = Date.now();
+    const fields = {
+      context,
+      streamId,
+      authorizationGeneration: stream.authorizationGeneration,
+      grantNonce: randomHex(32),
+      holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
+      holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
+      verbs: request.verbs ?? DEFAULT_VERBS,
+      laneScope:
+        lanes === "all"
+          ? lanes
+          : [
+              ...lanes.map((lane) => (isName(lane) ? laneOf(digest(lane)) : toId(lane, "lanes"))),
+              ...nonces.map(laneOf),
+            ],
+      groupScope: isName(group) ? digest(group) : (group ?? "all"),
+      notBeforeMs: nowMs,
+      expiresAtMs: nowMs + ttlMs,
+      maxMessageBytes: request.maxMessageBytes ?? config.maxMessageBytes,
+      maxAppendBytesPerSec: request.maxAppendBytesPerSec ?? config.maxAppendBytesPerSec,
+      maxInFlight: request.maxInFlight ?? 64,
+      maxLaneCreatesPerMin: request.maxLaneCreatesPerMin ?? 256,
+    };
+    const grant = wasm.signGrant(fields, adminSeed);
+    // A wrong admin key or an excessive limit fails here, not later in a user's browser.
+    wasm.verifyGrant(grant, { context, stream, nowMs });
+    return grant;
+  });
+}

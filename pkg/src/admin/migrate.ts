@@ -1,0 +1,99 @@
+/** Moving an application to another stream or provider (§16.1). */
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Abortable } from "../common/abort.js";
+import { abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
+import { copyRecords } from "./copy-records.js";
+import { memberOf, revoke } from "./members.js";
+import type { MigrationResult, StreamState } from "./state.js";
+import type { StreamAdmin } from "./stream.js";
+
+export interface MigrateOptions extends Abortable {
+  from: StreamAdmin;
+  /** A new stream that nobody uses yet. */
+  to: StreamAdmin;
+  /** Makes the access endpoint serve `to` from now on, also after a restart. It may run more than once. */
+  redirect(to: StreamAdmin): unknown;
+  /**
+   * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
+   * A fast stream cannot be replayed, so it needs this. Between standard streams the default copies every record.
+   */
+  copy?(source: Remuda, target: Remuda): Promise<unknown>;
+}
+
+type Progress = NonNullable<StreamState["migration"]>;
+
+/**
+ * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
+ * Progress is saved in the state of `from`. After any failure, call it again.
+ */
+export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
+  const { from, to, redirect } = options;
+  await checkOptions(options);
+  const progress = await from.state.update(async (state, save): Promise<Progress> => {
+    // Until clients are redirected, the target can still be exchanged.
+    if (!state.migration || state.migration.step === "copy") {
+      state.migration = { target: to.streamId, step: "copy" };
+      await revoke(from.owner, state, save);
+    }
+    if (state.migration.target !== to.streamId)
+      throw invalid("to", `the stream ${state.migration.target}`, to.streamId);
+    return state.migration;
+  });
+  const advance = (step: Progress["step"]): Promise<void> =>
+    from.state.update((state, save) => {
+      state.migration = Object.assign(progress, { step });
+      return save();
+    });
+  if (!progress.result) {
+    progress.result = await copyData(options);
+    await advance("redirect");
+  }
+  if (progress.step === "redirect") {
+    const members = await from.members();
+    await to.state.update((state, save) => {
+      // Each device gets its grant and key envelope when it next asks the access endpoint.
+      for (const { user, isRemoved } of members) memberOf(state, user).isRemoved ||= isRemoved;
+      return save();
+    });
+    await abortable(options, () => redirect(to));
+    await advance("close");
+  }
+  if (progress.step === "close") {
+    if ((await from.read()).stream.status !== "closed") await from.closeStream();
+    await advance("done");
+  }
+  return progress.result;
+}
+
+/** Lets clients back into a stream whose migration failed while copying. */
+export function cancelMigration(from: StreamAdmin): Promise<void> {
+  return from.state.update((state, save) => {
+    if (state.migration && state.migration.step !== "copy")
+      throw invalid("from", "still copying", `at the step ${state.migration.step}`);
+    delete state.migration;
+    return save();
+  });
+}
+
+async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions): Promise<void> {
+  signal?.throwIfAborted();
+  if (typeof redirect !== "function") throw invalid("redirect", "a function", redirect);
+  if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
+  for (const admin of [from, to]) {
+    if (!admin.state.isDurable)
+      throw invalid("state", "set for both streams, so that the migration can resume", undefined);
+    if (!copy && (await admin.read()).stream.deliveryClass === "fast")
+      throw invalid("copy", "a function for a fast stream", copy);
+  }
+}
+
+async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<MigrationResult> {
+  await using source = await from.connect();
+  await using target = await to.connect();
+  return await abortable({ signal }, async () => {
+    if (!copy) return copyRecords(source, target);
+    await copy(source, target);
+    return { records: 0, hasGap: false, lanes: {} };
+  });
+}

@@ -1,0 +1,101 @@
+/** Creating and opening a stream as its owner. */
+import { invalid, toId } from "../common/arguments.js";
+import type { ChainOptions } from "./chain.js";
+import { Chain } from "./chain.js";
+import type { ConfigChanges } from "./config.js";
+import { changeConfig, defaultConfig } from "./config.js";
+import { adminError } from "./error.js";
+import type { OwnerKeys } from "./keys.js";
+import { checkOwnerKeys } from "./keys.js";
+import { Owner } from "./owner.js";
+import type { Platform } from "./platform.js";
+import type { StateStore } from "./state.js";
+import { StateFile } from "./state.js";
+import { StreamAdmin } from "./stream.js";
+import type { StreamClass, StreamRecord, Whole } from "./types.js";
+
+export interface OwnerOptions extends ChainOptions {
+  keys: OwnerKeys;
+  /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal and migration need it. */
+  state?: StateStore | string;
+}
+
+export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
+
+export interface CreateStreamOptions extends OwnerOptions {
+  /** The owner nonce derives from it, so the same owner and name always give the same stream. */
+  name: string;
+  /** Defaults to `fast`. */
+  class?: StreamClass;
+  /** Defaults to false. */
+  encrypted?: boolean;
+  /** Applies to a new stream only. Use `configure` afterwards. */
+  config?: ConfigChanges;
+  /** The provider's account address. Defaults to the registry's. */
+  provider?: string;
+  initialEscrow?: Whole;
+  priceQuote?: Uint8Array;
+}
+
+export async function ownerNonce({ use }: Platform, name: string): Promise<bigint> {
+  if (typeof name !== "string" || !name) throw invalid("name", "a string that is not empty", name);
+  return use((wasm) => BigInt(`0x${wasm.nameDigest(name.normalize()).slice(0, 16)}`));
+}
+
+async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
+  const chain = new Chain(platform, options);
+  const keys = checkOwnerKeys(options.keys);
+  if ("streamId" in options) return new Owner(chain, toId(options.streamId, "streamId"), keys);
+  const of = {
+    owner: keys.owner,
+    ownerNonce: await ownerNonce(platform, options.name),
+    context: await chain.context(),
+  };
+  return new Owner(chain, await platform.use((wasm) => wasm.streamId(of)), keys);
+}
+
+async function manage(owner: Owner, stream: StreamRecord, { state }: OwnerOptions): Promise<StreamAdmin> {
+  const { adminKey, rotationKey } = await owner.publicKeys();
+  if (stream.adminKey !== adminKey) throw adminError("admin/wrong-key", "`keys.adminSeed`");
+  if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
+  const store = typeof state === "string" ? owner.chain.platform.store(state) : state;
+  return new StreamAdmin(owner, new StateFile(store, owner.streamId), await owner.chain.context());
+}
+
+export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
+  const owner = await findOwner(platform, options);
+  return manage(owner, (await owner.read()).stream, options);
+}
+
+export async function createStream(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
+  const owner = await findOwner(platform, options);
+  const { class: deliveryClass = "fast", encrypted = false } = options;
+  if (deliveryClass !== "fast" && deliveryClass !== "standard")
+    throw invalid("class", '"fast" or "standard"', deliveryClass);
+  const config = changeConfig(defaultConfig(deliveryClass), options.config);
+  if (!(await owner.chain.find(owner.streamId))) {
+    const { adminKey, rotationKey } = await owner.publicKeys();
+    const creating = owner.submit({
+      type: "CreateStream",
+      ownerNonce: await ownerNonce(platform, options.name),
+      initialEscrow: options.initialEscrow ?? 0,
+      adminKey,
+      rotationKey: encrypted ? rotationKey : null,
+      deliveryClass,
+      encrypted,
+      provider: options.provider ?? (await owner.chain.registry()).provider,
+      config,
+      priceQuote: options.priceQuote ?? null,
+    });
+    // Another process may have been first, or only the answer was lost.
+    await creating.catch(async (thrown: unknown) => (await owner.chain.find(owner.streamId)) ?? Promise.reject(thrown));
+  }
+  const { stream } = await owner.read();
+  if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
+    throw adminError(
+      "admin/stream-exists",
+      `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
+    );
+  }
+  return manage(owner, stream, options);
+}

@@ -1,0 +1,146 @@
+/** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
+import type { Remuda } from "../cbqs/remuda.js";
+import type { DataKey } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
+import type { MemberKey } from "../keys/agreement.js";
+import { generateHolderKey } from "../keys/holder-key.js";
+import type { Chain } from "./chain.js";
+import { TIMEOUT_MS } from "./chain.js";
+import { adminError } from "./error.js";
+import type { GrantRequest } from "./grants.js";
+import { issueGrant } from "./grants.js";
+import type { OwnerKeys } from "./keys.js";
+import { signingKey } from "./keys.js";
+import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
+
+const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
+/** A new client meets these until it has read the key stream to its end, which the protocol does not announce. */
+const BEHIND = ["encryption/membership-unknown", "provider/invalid-key-batch", "verify/key-batch-predecessor"];
+
+export class Owner {
+  readonly #keys: OwnerKeys;
+
+  constructor(
+    readonly chain: Chain,
+    readonly streamId: string,
+    keys: OwnerKeys,
+  ) {
+    this.#keys = keys;
+  }
+
+  read(): Promise<BrokerState> {
+    return this.chain.read(this.streamId);
+  }
+
+  submit(instruction: Instruction): Promise<void> {
+    return this.chain.submit(instruction, this.#keys.owner);
+  }
+
+  publicKeys(): Promise<{ adminKey: string; rotationKey: string }> {
+    return this.chain.platform.use(async (wasm) => ({
+      adminKey: wasm.publicKey(this.#keys.adminSeed),
+      rotationKey: wasm.publicKey(await this.#rotationSeed()),
+    }));
+  }
+
+  async grant(stream: StreamRecord, request: GrantRequest): Promise<Uint8Array> {
+    if (stream.status === "closed" || stream.status === "data-expired")
+      throw adminError("admin/stream-closed", this.streamId);
+    return issueGrant(
+      this.chain.platform,
+      { context: await this.chain.context(), stream, adminSeed: this.#keys.adminSeed },
+      request,
+    );
+  }
+
+  /** A grant of the key stream. */
+  async keyGrant(request: GrantRequest): Promise<Uint8Array> {
+    const id = await this.chain.platform.use((wasm) => wasm.keyStreamId(this.streamId));
+    return this.grant((await this.chain.read(id)).stream, request);
+  }
+
+  /** The data keys from generation `first` to the active one. */
+  async dataKeys({ encryptionGeneration }: StreamRecord, first = 0n): Promise<DataKey[]> {
+    const keys: DataKey[] = [];
+    for (let generation = first; generation <= encryptionGeneration; generation++)
+      keys.push({ generation, key: await this.#dataKey(generation) });
+    return keys;
+  }
+
+  /** A client in memory, with every verb and every data key. With `follower` it also follows the key stream. */
+  async connect(follower?: MemberKey): Promise<Remuda> {
+    const { chain, streamId } = this;
+    const { client } = chain.platform;
+    const [state, holder, member] = await Promise.all([
+      this.read(),
+      generateHolderKey(),
+      follower ?? client.generateMemberKey(),
+    ]);
+    const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
+    const endpoint = chain.plainEndpoint(state);
+    const connecting: Promise<Remuda> = client.connect({
+      node: chain.node,
+      context: await chain.context(),
+      streamId,
+      class: state.stream.deliveryClass,
+      providerKey: state.stream.providerSigningKey,
+      signer: holder.privateKey,
+      grant: await this.grant(state.stream, request),
+      renewGrant: async () => {
+        const { stream } = await this.read();
+        if (stream.encrypted) for (const key of await this.dataKeys(stream)) await (await connecting).addDataKey(key);
+        return this.grant(stream, request);
+      },
+      storage: "memory",
+      laneNames: true,
+      staleAppends: "reseal",
+      ...(chain.readChain && { readChain: chain.readChain }),
+      ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
+      ...(state.stream.encrypted && { dataKeys: await this.dataKeys(state.stream) }),
+      ...(follower && { keyStream: { memberKey: follower, grant: await this.keyGrant(request) } }),
+    });
+    return connecting;
+  }
+
+  /** Encrypts a generation's data key to `memberKeys` on the key stream, and returns the provider's receipt. */
+  async publishKeys(generation: bigint, memberKeys: string[]): Promise<Uint8Array> {
+    const own = await this.chain.platform.client.generateMemberKey();
+    const batch = {
+      generation,
+      // A batch cannot be empty (§9.4), so without members it goes to a key that is thrown away.
+      recipients: memberKeys.length > 0 ? memberKeys.map(hexToBytes) : [own.publicKey],
+      dataKey: await this.#dataKey(generation),
+      rotationKey: await signingKey(await this.#rotationSeed()),
+    };
+    const remuda = await this.connect(own);
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    let obstacle = "no answer";
+    remuda.addEventListener("failure", ({ detail }) => {
+      obstacle = detail.failure.meaning;
+    });
+    try {
+      for (let delayMs = 20; ; delayMs = Math.min(delayMs * 2, 500)) {
+        await remuda.wait(delayMs);
+        try {
+          return await remuda.publishKeyBatch(batch, { signal });
+        } catch (thrown) {
+          if (signal.aborted) throw adminError("admin/unreachable", `the key batch was not published: ${obstacle}`);
+          if (!BEHIND.includes(RemudaError.from(thrown).code)) throw thrown;
+        }
+      }
+    } finally {
+      await remuda.close();
+    }
+  }
+
+  #dataKey(generation: bigint): Promise<Uint8Array> {
+    return this.chain.platform.use((wasm) =>
+      wasm.dataKey({ root: this.#keys.root, streamId: this.streamId, generation }),
+    );
+  }
+
+  #rotationSeed(): Promise<string> {
+    return this.chain.platform.use((wasm) => wasm.rotationSeed({ root: this.#keys.root, streamId: this.streamId }));
+  }
+}

@@ -1,0 +1,140 @@
+/** One stream, as its owner manages it. */
+import type { AccessAnswer } from "../access/types.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { invalid } from "../common/arguments.js";
+import { bytesToHex } from "../common/hex.js";
+import type { ConfigChanges } from "./config.js";
+import { changeConfig } from "./config.js";
+import { adminError } from "./error.js";
+import type { GrantRequest, Permissions } from "./grants.js";
+import { publicKeyHex } from "./keys.js";
+import { addDevice, memberOf, revoke, settle } from "./members.js";
+import type { Owner } from "./owner.js";
+import type { Member, StateFile } from "./state.js";
+import type { BrokerState, Instruction } from "./types.js";
+
+/** A user whom the application admits. */
+export interface Admission extends Permissions {
+  /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
+  user: string;
+  /** Whether the user gets the data keys from before the last rotation. Defaults to true. */
+  history?: boolean;
+}
+
+/** Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`. */
+export class StreamAdmin {
+  readonly streamId: string;
+
+  /** @internal */
+  constructor(
+    /** @internal */
+    readonly owner: Owner,
+    /** @internal */
+    readonly state: StateFile,
+    /** The chain's signing context. */
+    readonly context: string,
+  ) {
+    this.streamId = owner.streamId;
+  }
+
+  /** The stream's configuration and status, and its provider. */
+  read(): Promise<BrokerState> {
+    return this.owner.read();
+  }
+
+  /** Signs a grant, without regard to the member list. */
+  async issueGrant(request: GrantRequest): Promise<Uint8Array> {
+    if ((await this.state.load()).migration) throw adminError("admin/migrating");
+    return this.owner.grant((await this.read()).stream, request);
+  }
+
+  /** The answer of an access endpoint. It adds a new user or device, and refuses a removed member. */
+  access(request: Admission & GrantRequest): Promise<AccessAnswer> {
+    const { owner, context, streamId } = this;
+    return this.state.update(async (state, save) => {
+      const count = state.members.length;
+      const member = memberOf(state, request.user);
+      if (member.isRemoved) throw adminError("admin/member-removed");
+      if (state.migration) throw adminError("admin/migrating");
+      const current = await settle(owner, state, save);
+      const { stream } = current;
+      const { holderKey, memberKey, user, history = true } = request;
+      const answer: AccessAnswer = {
+        version: 1,
+        context,
+        streamId,
+        class: stream.deliveryClass,
+        providerKey: stream.providerSigningKey,
+        node: owner.chain.node,
+        endpoint: owner.chain.plainEndpoint(current),
+        grant: bytesToHex(await owner.grant(stream, request)),
+        user,
+      };
+      const isNewDevice = memberKey && (await addDevice(owner, stream, member, publicKeyHex(memberKey, "memberKey")));
+      if (isNewDevice || state.members.length > count) await save();
+      if (!stream.encrypted) return answer;
+      const dataKeys = await owner.dataKeys(stream, history ? 0n : stream.encryptionGeneration);
+      return {
+        ...answer,
+        keyGrant: bytesToHex(await owner.keyGrant({ holderKey, verbs: ["REPLAY"] })),
+        dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
+      };
+    });
+  }
+
+  /** Every user who was ever admitted or removed. */
+  async members(): Promise<Member[]> {
+    return (await this.state.load()).members;
+  }
+
+  /** Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream. */
+  addMember({ user, memberKey }: { user: string; memberKey?: string | Uint8Array }): Promise<void> {
+    return this.state.update(async (state, save) => {
+      const { stream } = await settle(this.owner, state, save);
+      const member = memberOf(state, user);
+      if (memberKey) await addDevice(this.owner, stream, member, publicKeyHex(memberKey, "memberKey"));
+      member.isRemoved = false;
+      await save();
+    });
+  }
+
+  /**
+   * Voids every grant and rotates the data key. The other members renew by themselves.
+   * The removed user keeps what they have already received. If this throws, call it again.
+   */
+  removeMember(user: string): Promise<void> {
+    return this.state.update(async (state, save) => {
+      if (!this.state.isDurable) throw invalid("state", "set, so that a removal outlasts this process", undefined);
+      // A mistyped name must not look like a removal.
+      if (!state.members.some((member) => member.user === user)) throw invalid("user", "one of `members()`", user);
+      Object.assign(memberOf(state, user), { isRemoved: true, memberKeys: [] });
+      await revoke(this.owner, state, save);
+    });
+  }
+
+  /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
+  revokeGrants(): Promise<void> {
+    return this.state.update((state, save) => revoke(this.owner, state, save));
+  }
+
+  /** Changes fields of the configuration. */
+  async configure(changes: ConfigChanges): Promise<void> {
+    const config = changeConfig((await this.read()).stream.config, changes);
+    await this.submit({ type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false });
+  }
+
+  /** Closes the stream for good. Nobody can read or append afterwards. */
+  closeStream(): Promise<void> {
+    return this.submit({ type: "CloseStream", streamId: this.streamId });
+  }
+
+  /** Encodes any instruction and submits it as the owner. */
+  submit(instruction: Instruction): Promise<void> {
+    return this.owner.submit(instruction);
+  }
+
+  /** A client with memory storage, every verb and every data key. Close it when you are done. */
+  connect(): Promise<Remuda> {
+    return this.owner.connect();
+  }
+}

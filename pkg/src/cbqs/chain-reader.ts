@@ -1,0 +1,22 @@
+/** The application's own way to read the chain. */
+import { callReader, readerBytes } from "../common/reader.js";
+
+/** A broker state is a few kilobytes. */
+export const MAX_BROKER_STATE_BYTES = 256 * 1024;
+
+export interface ChainQuery {
+  streamId: string;
+  /** The finalized block to read at, or null for the latest. */
+  block: { height: bigint; hash: string } | null;
+}
+
+/** Returns the canonical `BrokerStateV1`, or null if the node has pruned the block. A call that throws is retried. */
+export type ChainReader = (query: ChainQuery & { signal: AbortSignal }) => Promise<Uint8Array | ArrayBuffer | null>;
+
+/** Returns no bytes for a pruned block. */
+export function readBrokerState(read: ChainReader, query: ChainQuery): Promise<Uint8Array> {
+  return callReader("readChain", async (signal) => {
+    const bytes = await read({ ...query, signal });
+    return bytes === null ? new Uint8Array() : readerBytes(bytes, MAX_BROKER_STATE_BYTES);
+  });
+}

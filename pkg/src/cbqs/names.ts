@@ -1,0 +1,63 @@
+/** Lanes and groups by name. A named lane is created by the first append that finds it missing. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import { isName } from "../common/arguments.js";
+import { userPrefix, withVaultStore } from "../keys/member-vault.js";
+import type { ServiceContext } from "../runtime/service.js";
+import type { TabMessage } from "./events.js";
+import type { WorkerOptions } from "./options.js";
+
+interface Target {
+  lane?: string;
+  lanes?: readonly string[] | "all";
+  group?: string;
+}
+
+export class Names {
+  /** Where the names of appended lanes are stored, for a leader that starts later. */
+  readonly #prefix: string | null;
+  readonly #stored = new Set<string>();
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly client: Client,
+    private readonly context: ServiceContext,
+    private readonly options: WorkerOptions,
+  ) {
+    const { laneNames, storage, database, user, streamId } = options;
+    this.#prefix = laneNames && storage !== "memory" ? `${userPrefix(database, user)}lane:${streamId}:` : null;
+  }
+
+  lane(lane: string): string {
+    return this.options.laneNames && isName(lane) ? this.client.namedLane(lane.normalize()) : lane;
+  }
+
+  /** Replaces the names in an argument by ids. */
+  resolve<T extends Target>(target: T): T {
+    if (!this.options.laneNames || !target) return target;
+    const { lane, lanes, group } = target;
+    return {
+      ...target,
+      ...(lane && { lane: this.lane(lane) }),
+      ...(Array.isArray(lanes) && { lanes: lanes.map((one: string) => this.lane(one)) }),
+      ...(isName(group) && { group: this.client.namedGroup(group.normalize()) }),
+    };
+  }
+
+  /** Runs `append` once every present and future leader can create the lane. Calls keep their order. */
+  afterStoring<T>(lane: string, append: () => Promise<T>): Promise<T> {
+    if (!this.#prefix) return append();
+    const stored = this.#turn.then(async () => {
+      if (!isName(lane) || this.#stored.has(lane)) return;
+      await withVaultStore((store) => store.put(this.#prefix + lane, { version: 1 }));
+      this.#stored.add(lane);
+      this.context.broadcast({ type: "lane-named", lane } satisfies TabMessage);
+    });
+    this.#turn = Promise.allSettled([stored]);
+    return stored.then(append);
+  }
+
+  async restore(): Promise<void> {
+    const prefix = this.#prefix;
+    if (prefix) for (const name of await withVaultStore((store) => store.names(prefix))) this.lane(name);
+  }
+}

@@ -1,0 +1,70 @@
+/// <reference types="node" />
+import { existsSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { invalid } from "../common/arguments.js";
+import { isLoopback } from "../common/http.js";
+
+export const USAGE = `remuda dev [OPTIONS]
+  Starts a provider for development. Everybody who can reach it gets full access.
+
+  --port PORT           default 8339; 0 takes a free port
+  --listen HOST:PORT    default 127.0.0.1:8339
+  --data FOLDER         default .remuda
+  --pages FOLDER        static files; default the current folder, if it has an index.html
+  --class fast|standard the class of a new data folder's stream; default fast
+  --encrypted           encrypts a new data folder's stream
+  --control             enables the fault and lie routes of remuda/testing
+
+  It also takes the stream options of remuda-dev-provider, such as --writer and --retention-ms.`;
+
+const OPTIONS = {
+  port: { type: "string" },
+  listen: { type: "string", default: "127.0.0.1:8339" },
+  data: { type: "string", default: ".remuda" },
+  pages: { type: "string" },
+  "stop-on-stdin-close": { type: "boolean" },
+} as const;
+
+export async function run(args: string[]): Promise<never> {
+  const { tokens, values: all } = parseArgs({
+    args,
+    options: { ...OPTIONS, class: { type: "string" } },
+    strict: false,
+    tokens: true,
+  });
+  const own = tokens.flatMap((token) => {
+    if (token.kind !== "option" || !(token.name in OPTIONS)) return [];
+    return token.inlineValue === false ? [token.index, token.index + 1] : [token.index];
+  });
+  const { values } = parseArgs({ args: args.filter((_, index) => own.includes(index)), options: OPTIONS });
+  const [, hostname, listenPort] = /^(.+):(\d+)$/.exec(values.listen) ?? [];
+  if (!hostname) throw invalid("--listen", "HOST:PORT", values.listen);
+  const port = values.port ?? listenPort ?? "";
+  if (!/^\d+$/.test(port) || Number(port) > 65_535) throw invalid("--port", "from 0 to 65535", port);
+  const pages = values.pages ?? (existsSync("index.html") && isLoopback(hostname) ? "." : undefined);
+  if (pages && !existsSync(pages)) throw invalid("--pages", "an existing folder", pages);
+  if (!isLoopback(hostname)) {
+    console.error(`WARNING: DEMO MODE IS LISTENING ON ${hostname}, WHICH OTHER MACHINES CAN REACH.`);
+    console.error(
+      "WARNING: Anyone who connects gets full access and every key. See docs/self-hosting.md for real data.",
+    );
+  }
+
+  const { startDevServer } = await import("../dev/server.js");
+  const forwarded = args.filter((_, index) => !own.includes(index));
+  const server = await startDevServer({ hostname, port: Number(port), data: values.data, pages, arguments: forwarded });
+  const stopped = new Promise((resolve) => {
+    process.once("SIGINT", resolve).once("SIGTERM", resolve);
+    if (values["stop-on-stdin-close"]) process.stdin.once("end", resolve).resume();
+  });
+  const stream = `${server.isEncrypted ? "an encrypted" : "an unencrypted"} ${server.class} stream`;
+  if ((all.class ?? server.class) !== server.class || (all.encrypted && !server.isEncrypted)) {
+    console.error(`remuda: ${values.data} already holds ${stream}. Pass another --data to start a different one.`);
+    await server.stop();
+    process.exit(3);
+  }
+  console.log(`remuda dev listening on ${server.url}\nIt serves ${stream} from ${values.data}. Press Ctrl-C to stop.`);
+  await stopped;
+  await server.stop();
+  process.exit(0);
+}

@@ -1,0 +1,53 @@
+/// <reference types="node" />
+/** The options that `remuda stream` and `remuda grant` share. */
+import { readFile } from "node:fs/promises";
+import type { OpenStreamOptions, OwnerKeys } from "../admin-node.js";
+import { invalid, isName } from "../common/arguments.js";
+import { jsonObject } from "../common/http.js";
+
+export const KEYS_FILE = ".remuda-keys.json";
+
+export const OWNER_USAGE = `  --node URL            the provider; default http://127.0.0.1:8339
+  --provider-key HEX    refuses a provider with another key
+  --keys FILE           default ${KEYS_FILE}
+  --state FOLDER        the member list; default .remuda-state
+
+  A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
+
+export const OWNER_OPTIONS = {
+  node: { type: "string", default: "http://127.0.0.1:8339" },
+  "provider-key": { type: "string" },
+  keys: { type: "string", default: KEYS_FILE },
+  state: { type: "string", default: ".remuda-state" },
+} as const;
+
+type OwnerValues = Record<"node" | "keys" | "state", string> & { "provider-key"?: string };
+
+/** Reads text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark. */
+export async function readText(path: string): Promise<string> {
+  const bytes = await readFile(path);
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
+  return new TextDecoder(encoding).decode(bytes);
+}
+
+/** `stream` is a name or an id. */
+export async function ownerOptions(values: OwnerValues, stream: string): Promise<OpenStreamOptions> {
+  const text = await readText(values.keys).catch(({ code }: NodeJS.ErrnoException) => {
+    throw invalid("--keys", "a readable file from `remuda keygen`", `${values.keys} (${code})`);
+  });
+  const keys = jsonObject(Buffer.from(text)) as OwnerKeys | null;
+  if (!keys) throw invalid("--keys", "a JSON file from `remuda keygen`", values.keys);
+  const { node, state, "provider-key": providerKey } = values;
+  return {
+    node,
+    state,
+    providerKey,
+    keys,
+    token: process.env.REMUDA_OPERATOR_TOKEN,
+    ...(isName(stream) ? { name: stream } : { streamId: stream }),
+  };
+}
+
+export function printJson(value: unknown): void {
+  console.log(JSON.stringify(value, (_, item: unknown) => (typeof item === "bigint" ? String(item) : item), 2));
+}

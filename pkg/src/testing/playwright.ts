@@ -1,0 +1,23 @@
+/** A Playwright fixture that gives each test its own provider. */
+import { test as base } from "@playwright/test";
+import type { ProviderProcess, StartOptions } from "./node.js";
+import { startProvider } from "./node.js";
+
+export { expect } from "@playwright/test";
+
+export interface ProviderFixtures {
+  /** Set it with `test.use({ providerOptions })`. */
+  providerOptions: StartOptions;
+  /** Pages connect to `provider.url`. A failed test gets the provider's log as an attachment. */
+  provider: ProviderProcess;
+}
+
+export const test: ReturnType<typeof base.extend<ProviderFixtures>> = base.extend<ProviderFixtures>({
+  providerOptions: [{}, { option: true }],
+  provider: async ({ providerOptions }, use, testInfo) => {
+    const provider = await startProvider(providerOptions);
+    await use(provider);
+    await provider.close();
+    if (testInfo.status !== testInfo.expectedStatus) await testInfo.attach("provider.log", { body: provider.log });
+  },
+});
