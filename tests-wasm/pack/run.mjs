@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
+import { quickstart } from "./quickstart.mjs";
 
 const run = promisify(execFile);
 const here = dirname(fileURLToPath(import.meta.url));
@@ -23,11 +24,13 @@ const PATIENCE_MS = 60_000;
 
 /** Builds what is to be built, and returns what runs it. */
 const projects = {
+  quickstart: () => quickstart(tarball),
+  git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
   types: () => tool("attw", [tarball, "--profile", "esm-only", "--exclude-entrypoints", ...wasmEntries()]),
   node: async () => {
-    const { stdout } = await run(process.execPath, ["node/main.js", SAMPLE], { cwd: folder });
-    expect(JSON.parse(stdout), ({ verdict, verified, connect }) => verdict === "consistent" && verified > 0 && connect === "client/no-worker");
+    const { stdout } = await run(process.execPath, ["node/main.js", SAMPLE, provider.url], { cwd: folder });
+    expect(JSON.parse(stdout), ({ verdict, verified, durable }) => verdict === "consistent" && verified > 0 && durable);
   },
   command: async () => {
     const remuda = (...args) => run(join(folder, "node_modules/.bin/remuda"), args, { cwd: folder, timeout: PATIENCE_MS });

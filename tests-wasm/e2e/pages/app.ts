@@ -1,5 +1,6 @@
 /** A minimal application for tests. It sets only the options that a loopback provider needs. */
 import * as remuda from "remuda";
+import * as admin from "remuda/admin";
 import * as bps from "remuda/bps";
 import * as monitor from "remuda/monitor";
 import * as watchtower from "remuda/watchtower";
@@ -118,4 +119,4 @@ function texts(items) {
   );
 }
 
-Object.assign(window, { app: { remuda, bps, monitor, watchtower, open, demo, bytes, until, outcome, sleep } });
+Object.assign(window, { app: { admin, remuda, bps, monitor, watchtower, open, demo, bytes, until, outcome, sleep } });

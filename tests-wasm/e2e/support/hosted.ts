@@ -1,0 +1,75 @@
+/** A self-hosted provider, one stream, and an application server that signs in whoever a token or cookie names. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { getRequestListener } from "@hono/node-server";
+import { connect, type Remuda } from "remuda";
+import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import sirv from "sirv";
+import { PAGES } from "./pages.js";
+import { type Programs, TOKEN } from "./programs.js";
+
+export async function startHosted(programs: Programs, kind = {}) {
+  const server = createServer().listen(0, "127.0.0.1");
+  programs.cleanups.push(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const host = await programs.host(["--origin", url]);
+  const owner = {
+    node: host.url,
+    token: TOKEN,
+    keys: generateOwnerKeys(),
+    state: join(programs.folder, "state"),
+    name: "team",
+  };
+  const team = {
+    url,
+    host,
+    owner,
+    admin: await createStream({ ...owner, ...kind }),
+    rights: {} as Record<string, object>,
+    /** The status of the web page that is served in the access endpoint's place. */
+    portal: 0,
+    requests: 0,
+    errors: [],
+    join: (user: string, options = {}) => programs.own(connect(url, { token: user, ...options })),
+  };
+  const handler = accessHandler({
+    stream: () => team.admin,
+    authorize({ headers }) {
+      const user = headers.get("authorization")?.slice(7) ?? /user=(\w+)/.exec(headers.get("cookie"))?.[1];
+      return user ? { user, ...team.rights[user] } : null;
+    },
+    onError: (error) => team.errors.push(error),
+  });
+  const [access, pages] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(PAGES)];
+  server.on("request", (request, response) => {
+    if (request.url !== "/access") return pages(request, response);
+    team.requests += 1;
+    if (team.portal)
+      response.writeHead(team.portal, { "content-type": "text/html" }).end("<h1>Sign in to this network</h1>");
+    else access(request, response);
+  });
+  return team;
+}
+
+export const put = async (remuda: Remuda, payload: string, lane = "chat") =>
+  (await remuda.append({ lane, payload })).durable;
+
+/** Iterates in the background. `ended` resolves to the code that ends it. */
+export function follow(remuda: Remuda, lane = "chat") {
+  const texts: string[] = [];
+  const run = async () => {
+    for await (const item of remuda.subscribe({ lanes: [lane] }))
+      if (item.record === "application") texts.push(item.sealed ?? new TextDecoder().decode(item.payload));
+  };
+  return { texts, ended: run().catch(({ code }) => code) };
+}
+
+/** The message of a rejection, which starts with its code. */
+export const refusal = (promise: Promise<unknown>) =>
+  promise.then(
+    () => "accepted",
+    ({ message }) => message,
+  );

@@ -1,0 +1,134 @@
+/** `connect(url)`, `remuda/admin` and custom readers in a browser. */
+import type { BrowserContext } from "@playwright/test";
+import { createStream } from "remuda/admin";
+import { follow, startHosted } from "../support/hosted.js";
+import { PAGES } from "../support/pages.js";
+import { expect, test } from "../support/programs.js";
+
+const KIND = { class: "standard", encrypted: true };
+
+async function tab(context: BrowserContext, url: string, user?: string) {
+  if (user) await context.addCookies([{ name: "user", value: user, url }]);
+  const page = await context.newPage();
+  await page.goto(`${url}/app.html`);
+  await page.evaluate(async () => {
+    window.client = await app.remuda.connect("/access");
+    window.failures = [];
+    client.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+  });
+  return page;
+}
+
+test("an offline start appends to new lanes, which arrive after a reload and a key rotation", async ({
+  context,
+  programs,
+}) => {
+  const team = await startHosted(programs, KIND);
+  await (await tab(context, team.url, "alice")).close();
+  await team.admin.revokeGrants();
+  await team.host.end();
+  team.portal = 200;
+  const offline = await tab(context, team.url);
+  await offline.evaluate(() =>
+    Promise.all(["one", "two"].map((payload) => client.append({ lane: "new", payload }))).then(() => {}),
+  );
+  await offline.close();
+  await team.host.start();
+  team.portal = 0;
+  await tab(context, team.url);
+  const follower = await tab(context, team.url);
+  await follower.evaluate(async () => void (await (await client.append({ lane: "other", payload: "three" })).durable));
+  const bob = await team.join("bob");
+  const [first, second] = [follow(bob, "new"), follow(bob, "other")];
+  await expect.poll(() => [...first.texts, ...second.texts]).toEqual(["one", "two", "three"]);
+});
+
+test("a changed cookie never sends one user's append as another, and signing out forgets the access", async ({
+  context,
+  programs,
+}) => {
+  const team = await startHosted(programs, KIND);
+  const alice = await tab(context, team.url, "alice");
+  team.portal = 503;
+  await team.admin.revokeGrants();
+  await alice.evaluate(async () => void (await client.append({ lane: "chat", payload: "from alice" })));
+  await context.addCookies([{ name: "user", value: "bob", url: team.url }]);
+  team.portal = 0;
+  await expect.poll(() => alice.evaluate(() => client.status.halted?.code)).toBe("client/user-changed");
+  const bob = await tab(context, team.url);
+  await bob.evaluate(async () => void (await (await client.append({ lane: "chat", payload: "from bob" })).durable));
+  await bob.evaluate(() => app.remuda.signOut());
+  await expect.poll(() => bob.evaluate(() => client.status.halted?.code)).toBe("client/signed-out");
+  team.portal = 503;
+  expect(await bob.evaluate(() => app.outcome(app.remuda.connect("/access")))).toBe("client/access-unreachable");
+  team.portal = 0;
+  await tab(context, team.url, "alice");
+  const { texts } = follow(await team.join("carol"));
+  await expect.poll(() => texts).toEqual(["from bob", "from alice"]);
+});
+
+test("unsent appends of a replaced stream are reported and stay readable", async ({ context, programs }) => {
+  const team = await startHosted(programs);
+  const before = await tab(context, team.url, "alice");
+  await team.host.end();
+  await before.evaluate(async () => void (await client.append({ lane: "chat", payload: "unsent" })));
+  await before.close();
+  await team.host.start();
+  team.admin = await createStream({ ...team.owner, name: "next" });
+  const page = await tab(context, team.url);
+  await expect.poll(() => page.evaluate(() => failures)).toContain("client/stream-changed");
+  const unsent = await page.evaluate(async () => {
+    const previous = await app.remuda.connect("/access", { offline: "previous" });
+    return (await Array.fromAsync(previous.outbox())).map(({ payload }) => new TextDecoder().decode(payload));
+  });
+  expect(unsent).toEqual(["unsent"]);
+});
+
+test("an owner manages an encrypted stream from a page, on `remuda dev`", async ({ page, programs }) => {
+  await page.goto(`${(await programs.dev("--pages", PAGES)).url}/app.html`);
+  const result = await page.evaluate(async () => {
+    const options = { node: "/", keys: app.admin.generateOwnerKeys(), name: "team", encrypted: true, state: "team" };
+    const stream = await app.admin.createStream(options);
+    await stream.addMember({ user: "bob", memberKey: (await app.remuda.memberKey()).publicKey });
+    await stream.removeMember("bob");
+    return [
+      String((await stream.read()).stream.encryptionGeneration),
+      await (await app.admin.openStream(options)).members(),
+    ];
+  });
+  expect(result).toEqual(["1", [{ user: "bob", memberKeys: [], isRemoved: true }]]);
+});
+
+test("an application supplies its own chain and Watchtower readers", async ({ page, provide }) => {
+  const provider = await provide({ writer: 0, pages: PAGES, more: ["--feed-backlog", "3"] });
+  await page.goto(`${provider.url}/app.html`);
+  const result = await page.evaluate(async () => {
+    const failures = [];
+    const failingOnce = (read) => {
+      let calls = 0;
+      return (query) => (calls++ === 0 ? Promise.reject(new Error("node is down")) : read(query));
+    };
+    const readChain = failingOnce(async ({ streamId, block }) =>
+      (await fetch(`/cbqs/broker-state?stream=${streamId}${block ? `&block=${block.hash}` : ""}`)).arrayBuffer(),
+    );
+    const client = await app.remuda.connect("/", {
+      readChain: (query) => app.until(() => window.isListening).then(() => readChain(query)),
+    });
+    client.addEventListener("failure", ({ detail }) => failures.push(detail.failure.meaning));
+    window.isListening = true;
+    await (await client.append({ lane: "chat", payload: "hello" })).durable;
+    const { streamId: stream } = await (await fetch("/demo/watchtower")).json();
+    const read = failingOnce(async ({ method, body }) => {
+      const response = await fetch(`/watchtower/${stream}/${method}`, {
+        method: "POST",
+        headers: { "content-type": "application/cbor" },
+        body,
+      });
+      return { body: await response.arrayBuffer() };
+    });
+    const feed = await app.watchtower.openFeed({ stream, read });
+    await app.until(async () => (await feed.read(0, 1 << 20)).length === 3);
+    return failures;
+  });
+  expect(result[0]).toContain("`readChain`: Error: node is down");
+});

@@ -1,0 +1,81 @@
+/** `remuda dev` and the command line around it. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { get } from "node:http";
+import { join } from "node:path";
+import { connect } from "remuda";
+import { test as withProvider } from "remuda/testing/playwright";
+import { WebSocket } from "ws";
+import { follow, put } from "../support/hosted.js";
+import { expect, PROVIDER, REMUDA, test } from "../support/programs.js";
+
+test("its folder survives kill -9, is used by one process at a time, and opens in the native provider", async ({
+  programs,
+}) => {
+  writeFileSync(join(programs.folder, "index.html"), "page");
+  const dev = await programs.dev("--class", "standard");
+  await put(await programs.own(connect(dev.url)), "kept");
+  const refused = async (...flags: string[]) => (await programs.run([...REMUDA, "dev", ...flags])).stderr;
+  expect(await refused("--port", "0")).toContain("is using .remuda");
+  expect(await refused("--port", new URL(dev.url).port)).toContain("pass --port");
+  const status = async (path: string, headers = {}) =>
+    (await once(get(dev.url + path, { headers }), "response"))[0].resume().statusCode;
+  const statuses = [
+    status("/"),
+    status("/.remuda/provider.redb"),
+    status("/%2eremuda/provider.redb"),
+    status("/", { host: "other.example" }),
+  ];
+  expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
+  expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
+  await dev.end();
+  expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an unencrypted standard stream");
+  const native = await programs.start([PROVIDER, "serve", "--data", ".remuda", "--listen", "127.0.0.1:0"]);
+  const { texts } = follow(await programs.own(connect(native.url)));
+  await expect.poll(() => texts).toEqual(["kept"]);
+});
+
+test("demo mode warns about an address that other machines can reach", async ({ programs }) => {
+  // A file in the data folder's place stops each before it serves anything.
+  writeFileSync(join(programs.folder, "file"), "");
+  for (const command of [
+    [...REMUDA, "dev"],
+    [PROVIDER, "serve"],
+  ]) {
+    expect((await programs.run([...command, "--data", "file", "--listen", "0.0.0.0:0"])).stderr).toContain(
+      "WARNING: DEMO MODE",
+    );
+  }
+});
+
+test("every command answers --help and --version", async ({ programs }) => {
+  const names = (await programs.run([...REMUDA, "--help"])).stdout.match(/(?<=^ {2}remuda )\w+/gm);
+  expect(names).toEqual(expect.arrayContaining(["dev", "keygen", "stream", "grant", "audit", "inspect", "tail"]));
+  for (const command of [
+    REMUDA,
+    ...names.map((name) => [...REMUDA, name]),
+    [PROVIDER],
+    [PROVIDER, "serve"],
+    [PROVIDER, "host"],
+  ]) {
+    expect(await programs.run([...command, "--help"])).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/usage: remuda/i),
+    });
+    expect(await programs.run([...command, "--version"])).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/\d+\.\d+\.\d+/),
+    });
+  }
+});
+
+withProvider.describe("the Playwright fixture", () => {
+  withProvider.use({ providerOptions: { class: "standard" } });
+  withProvider("starts a provider with the test's options", async ({ provider }) => {
+    const remuda = await connect(provider.url);
+    expect(await put(remuda, "hello").finally(() => remuda.close())).toMatchObject({
+      durable: true,
+      brokerEpoch: null,
+    });
+  });
+});
