@@ -12,6 +12,7 @@ import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { quickstart } from "./quickstart.mjs";
+import { tutorial } from "./tutorial.mjs";
 
 const run = promisify(execFile);
 const here = dirname(fileURLToPath(import.meta.url));
@@ -25,6 +26,7 @@ const PATIENCE_MS = 60_000;
 /** Builds what is to be built, and returns what runs it. */
 const projects = {
   quickstart: () => quickstart(tarball),
+  tutorial: () => tutorial(tarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
   types: () => tool("attw", [tarball, "--profile", "esm-only", "--exclude-entrypoints", ...wasmEntries()]),

@@ -19,8 +19,11 @@ const FILES = {
   `,
 };
 
-export const scripts: readonly Block[] = blocks().filter(({ language }) => language !== "sh");
-export const commands: readonly Block[] = blocks().filter(({ language }) => language === "sh");
+/** These pages hold whole programs, which `manual.spec.ts` and the `pack` suite run with nothing supplied. */
+const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|getting-started|tutorial))\.md/.test(name));
+
+export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
+export const commands: readonly Block[] = fragments.filter(({ language }) => language === "sh");
 
 /** What a block is called as a module: `docs/yjs.md-1` is `docs-yjs-1`. */
 export const moduleOf = (name: string): string => name.replace("/", "-").replace(".md", "");

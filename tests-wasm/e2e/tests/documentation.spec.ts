@@ -15,18 +15,18 @@ declare const tell: Tell;
 
 /** What each story runs, and what its provider is started with beside the rest. */
 const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: number }> = {
-  intro: { blocks: ["README-2"] },
-  live: { blocks: ["README-4"], batchMs: 500 },
-  void: { blocks: ["README-5"], batchMs: 1_000 },
-  keys: { blocks: ["README-6"], more: ["--encrypted"] },
-  snapshots: { blocks: ["README-7", "README-9"] },
-  gap: { blocks: ["README-8"] },
-  groups: { blocks: ["README-10"], more: ["--class", "standard"] },
+  intro: { blocks: ["docs-connecting-1"] },
+  live: { blocks: ["docs-records-1"], batchMs: 500 },
+  void: { blocks: ["docs-records-2"], batchMs: 1_000 },
+  keys: { blocks: ["docs-encryption-1"], more: ["--encrypted"] },
+  snapshots: { blocks: ["docs-retention-1", "docs-retention-3"] },
+  gap: { blocks: ["docs-retention-2"] },
+  groups: { blocks: ["docs-groups-1"], more: ["--class", "standard"] },
   deadLetters: { blocks: ["docs-dead-letters-1"], more: ["--class", "standard"] },
-  audits: { blocks: ["README-11"] },
-  feeds: { blocks: ["README-12"] },
-  broadcasts: { blocks: ["README-13"] },
-  topics: { blocks: ["README-14", "README-15", "README-16"] },
+  audits: { blocks: ["docs-inspect-1"] },
+  feeds: { blocks: ["docs-watchtower-1"] },
+  broadcasts: { blocks: ["docs-bps-1"] },
+  topics: { blocks: ["docs-streaming-1", "docs-streaming-2", "docs-streaming-3"] },
   errors: { blocks: ["docs-errors-1"], more: ["--max-lanes", "12"] },
   loading: { blocks: ["docs-install-3", "docs-install-4"] },
   auditing: { blocks: ["docs-auditing-1", "docs-auditing-2", "docs-auditing-3"], more: ["--class", "standard"] },
@@ -66,7 +66,7 @@ for (const [story, { blocks, more = [], batchMs = 50 }] of Object.entries(STORIE
 }
 
 /** Commands that `cargo xtask pack` runs, since they need the package as it is published. */
-const PACKED = ["README-1", "docs-install-1", "docs-install-2"];
+const PACKED = ["docs-install-1", "docs-install-2"];
 
 test("the commands of the README do what they say", async ({ provide }) => {
   const lines = commands.filter(({ name }) => !PACKED.includes(moduleOf(name))).flatMap(({ code }) => code.trim().split("\n"));

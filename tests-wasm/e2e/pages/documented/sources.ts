@@ -30,7 +30,7 @@ export const sources = {
     reader.supply({ schedule: keys, contentKey: () => null, show: () => undefined, lastItemDone: 0n, signal: new AbortController().signal });
     await ask("/demo/watchtower/publish", { kind: "note", text: "not wanted" });
     await ask("/demo/watchtower/publish", { kind: "price", text: "42" });
-    reader.run("README-12");
+    reader.run("docs-watchtower-1");
     await reader.called("log", (_, kind, payload) => kind === "price" && text(payload) === "42");
   },
 
@@ -38,7 +38,7 @@ export const sources = {
     const { broker } = await ask<{ broker: string }>("/demo/bps");
     const secretKey = secp256k1.utils.randomSecretKey();
     reader.supply({ broker, topic: "52656d756461".padEnd(64, "0"), owner: await ownerOf(secretKey), wallet: wallet(secretKey) });
-    reader.run("README-13");
+    reader.run("docs-bps-1");
     while (opened.length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
     const [subscriber, publisher] = opened as [Subscriber, Publisher];
     // What is published before both are open nobody may hear.
@@ -52,14 +52,14 @@ export const sources = {
     const state = crypto.getRandomValues(new Uint8Array(16));
     const group = topicOf("group", state);
     reader.supply({ installation, inbox, group, show: reader.noted("show") });
-    reader.run("README-15");
+    reader.run("docs-streaming-2");
     while (opened.length < 1) await new Promise((resolve) => setTimeout(resolve, 20));
     const topics = last<Topics>();
     await topics.createGroup(group, { state });
     reader.supply({ topics });
-    await reader.runs("README-16");
+    await reader.runs("docs-streaming-3");
     await reader.called("show", (from, content) => from === group && text(content) === "hello");
     // Its worker ran with it.
-    reader.ran.push("README-14");
+    reader.ran.push("docs-streaming-1");
   },
 };

@@ -33,7 +33,7 @@ async function written(reader: Reader, remuda: Remuda, spec: Parameters<Remuda["
 export const streams = {
   async intro(reader: Reader) {
     await reader.supplyStream();
-    reader.run("README-2");
+    reader.run("docs-connecting-1");
     await reader.called("log", (what) => what === "durable");
     await live(last<Remuda>());
     await reader.provider.write(reader.lane, "from another");
@@ -43,7 +43,7 @@ export const streams = {
   async live(reader: Reader) {
     const remuda = await reader.connect();
     reader.supply({ remuda, lane: reader.lane, lastItemDone: 0n, show: reader.noted("show"), remove: reader.noted("remove") });
-    reader.run("README-4");
+    reader.run("docs-records-1");
     const painted = reader.called("show", (_, __, how) => how === "unproven");
     await until(painted, () => remuda.append({ lane: reader.lane, payload: utf8("seen") }));
     const [place] = await painted;
@@ -53,7 +53,7 @@ export const streams = {
   async void(reader: Reader) {
     const appended = reader.noted("diffAgainst", () => utf8("diff"));
     reader.supply({ connect, options: reader.provider.options, lane: reader.lane, diffAgainst: appended, durableState: () => null, localState: () => null });
-    const { remuda } = await reader.runs<"remuda">("README-5");
+    const { remuda } = await reader.runs<"remuda">("docs-records-2");
     await written(reader, remuda, { lanes: [reader.lane], verification: "scoped-proofs" });
     const texts = (async () => {
       for await (const item of (remuda as Remuda).subscribe({ lanes: [reader.lane], verification: "scoped-proofs" })) {
@@ -73,7 +73,7 @@ export const streams = {
   async keys(reader: Reader) {
     await reader.supplyStream();
     reader.supply({ connect, memberKey, readAgain: reader.noted("readAgain") });
-    const { remuda, member } = await reader.runs<"remuda" | "member">("README-6");
+    const { remuda, member } = await reader.runs<"remuda" | "member">("docs-encryption-1");
     const rotationKey = await reader.provider.rotationKey();
     const recipients = [(member as Awaited<ReturnType<typeof memberKey>>).publicKey];
     const batch = { generation: 0n, recipients, dataKey: crypto.getRandomValues(new Uint8Array(32)), rotationKey };
@@ -93,10 +93,10 @@ export const streams = {
       ...{ item, replica: "all of it", encode: utf8, subscription: writer.subscribe(spec), TEAM_KEY: publicKey, teamKey: privateKey },
       blobs: { put: async () => utf8("blobs/1") },
     });
-    const { generation } = await reader.runs<"generation">("README-9");
+    const { generation } = await reader.runs<"generation">("docs-retention-3");
     const remuda = await reader.connect(await reader.provider.member());
     reader.supply({ remuda, generation, restore: reader.noted("restore"), apply: reader.noted("apply") });
-    reader.run("README-7");
+    reader.run("docs-retention-1");
     await reader.called("restore", (bytes) => text(bytes) === "all of it");
     await live(remuda);
     await reader.provider.write(reader.lane, "after it");
@@ -116,7 +116,7 @@ export const streams = {
     })().catch(({ code }: { code: string }) => code);
     if (refused !== "provider/cursor-too-old") throw new Error(`it ended with ${refused}`);
     reader.supply({ subscription });
-    await reader.runs("README-8");
+    await reader.runs("docs-retention-2");
     const items = await subscription.read(0n, 1 << 20);
     if (!items.some(({ kind }) => kind === "gap")) throw new Error("there is no gap");
   },
@@ -131,7 +131,7 @@ export const streams = {
     const names = { remuda, signal, handle, lane: reader.lane, isMended: () => false };
     reader.supply({ ...names, group: hex(group) });
     remuda.addEventListener("delivery-state", ({ detail }) => reader.noted("state")(detail.action as never));
-    reader.run("README-10");
+    reader.run("docs-groups-1");
     await live(remuda);
     for (const word of ["refused", "done"]) await reader.provider.write(reader.lane, word);
     await reader.called("handle", (payload) => text(payload) === "done");
@@ -205,7 +205,7 @@ export const streams = {
   async audits(reader: Reader, file: string) {
     const bytes = Uint8Array.from(atob(file), (character) => character.charCodeAt(0));
     reader.supply({ file: new Blob([bytes]), signal: new AbortController().signal, onProgress: reader.noted("onProgress") });
-    const { text: described } = await reader.runs<"text">("README-11");
+    const { text: described } = await reader.runs<"text">("docs-inspect-1");
     await reader.called("onProgress");
     if (String(described).length < 20) throw new Error(described);
   },

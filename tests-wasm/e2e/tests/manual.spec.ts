@@ -1,0 +1,21 @@
+/** The manual's Node programs run as written. Only the port differs. */
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { blocks } from "../../../pkg/test/blocks.js";
+import { expect, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+
+for (const [page, output] of Object.entries({
+  "README.md": /^verified: hello/,
+  "docs/admin.md": /isRemoved.*active.*2592000000n.*now serve/s,
+})) {
+  test(page, async ({ programs }) => {
+    const { url } = await programs.dev();
+    const source = blocks().flatMap(({ name, code }) => (name.startsWith(page) ? code : []));
+    mkdirSync(join(programs.folder, "node_modules"));
+    symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
+    writeFileSync(join(programs.folder, "main.mjs"), source.join("").replace("http://127.0.0.1:8339", url));
+    const { code, stdout, stderr } = await programs.run([process.execPath, "main.mjs"]);
+    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(output)]);
+  });
+}
