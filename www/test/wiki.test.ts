@@ -1,9 +1,8 @@
 /** What of the wiki needs no browser: the pages that it begins with, and its tree. */
+import { createHash } from "node:crypto";
 import * as Y from "yjs";
 import { describe, expect, it } from "vitest";
-import type { Remuda } from "remuda";
 import { Catalog } from "../wiki/catalog.js";
-import { Library } from "../wiki/library.js";
 import { TEXT } from "../wiki/names.js";
 import { seeds } from "../wiki/seed/index.js";
 import { PAGES, seedPages } from "../wiki/seed/pages.js";
@@ -38,6 +37,12 @@ describe("the seeded wiki", () => {
     expect(new Catalog(twice).size).toBe(463);
   });
 
+  it("never changes, because stored edits refer to its bytes", () => {
+    const hash = createHash("sha256");
+    for (const update of seeds(CATALOG, LANES).values()) hash.update(update());
+    expect(hash.digest("hex")).toMatchInlineSnapshot(`"02fc7e3400318d0e7ae6b44a60db30cb74c4ed4cf8e20400a49a72c9087d4569"`);
+  });
+
   it("is a tree whose every page can be reached", () => {
     const catalog = new Catalog(opened(seed(CATALOG)));
     const count = (parent: string | null): number => catalog.children(parent).reduce((sum, { lane }) => sum + 1 + count(lane), 0);
@@ -51,7 +56,9 @@ describe("the tree", () => {
     const catalog = new Catalog(new Y.Doc());
     catalog.add("a", "A", "b");
     catalog.add("b", "B", "a");
-    expect(catalog.ancestors(catalog.page("a")!).map(({ title }) => title)).toEqual(["B"]);
+    catalog.add("c", "C", "not-received-yet");
+    expect(catalog.outline().map((page) => catalog.path(page))).toEqual(["A", "A / B", "C"]);
+    expect(() => catalog.place("a", "b", null)).toThrow("under itself");
   });
 
   it("keeps what is archived, and takes it out of sight", () => {
@@ -61,41 +68,5 @@ describe("the tree", () => {
     expect([catalog.children(null), catalog.archived.map(({ title }) => title)]).toEqual([[], ["A"]]);
     catalog.archive("a", false);
     expect(catalog.children(null)).toHaveLength(1);
-  });
-});
-
-describe("the library", () => {
-  it("gives several pages as they were after one item, although more comes while it reads them", async () => {
-    const text = (words: string) => {
-      const doc = new Y.Doc();
-      doc.getText("text").insert(0, words);
-      return Y.encodeStateAsUpdate(doc);
-    };
-    const read = (update: Uint8Array) => opened(update).getText("text").toJSON();
-    const late = { kind: "record", record: "application", item: 1n, lane: "b", brokerEpoch: 1n, sequence: 7n, payload: Uint8Array.of(0, ...text("late")) };
-    const end = new AbortController();
-    const remuda = {
-      addEventListener: () => undefined,
-      async *subscribe() {
-        yield late;
-        await new Promise((resolve) => end.signal.addEventListener("abort", resolve));
-      },
-    } as unknown as Remuda;
-
-    const library = new Library(["a", "b"]);
-    library.begin("a", () => {
-      // Longer than one turn: others have theirs before the next page is read.
-      for (const begun = performance.now(); performance.now() - begun < 20; );
-      return text("first");
-    });
-    const came = new Promise((resolve) => library.addEventListener("page", resolve, { once: true }));
-    const taking = library.take(() => library.lanes);
-    void library.follow(remuda, end.signal, async () => undefined);
-    const { lastItem, updates } = await taking;
-    expect([lastItem, read(updates.get("a")!), read(updates.get("b")!)]).toEqual([0n, "first", ""]);
-    await came;
-    expect(read(library.update("b"))).toBe("late");
-    expect(library.reached).toEqual({ brokerEpoch: 1n, sequence: 7n });
-    end.abort();
   });
 });

@@ -1,221 +1,208 @@
-/** The quiet badge of a page, and what is behind it: what was verified, what is durable, and what a provider that lies has done. */
+/** The badge, and the panel that explains what is saved and verified. */
 import type { Editor } from "@tiptap/core";
-import type { Failure, Remuda, Status } from "remuda";
+import type { FailureEvent, Remuda } from "remuda";
+import { checkpointExchange } from "remuda/monitor";
 import type { RemudaProvider } from "remuda/yjs";
+import * as Y from "yjs";
 import { plain } from "../audit/words.js";
-import { save } from "../audit/save.js";
 import { byTestId, digest, element, facts, say } from "../shared/dom.js";
+import { recordEvidence, showAlarm } from "./alarm.js";
+import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
 import { TEXT } from "./names.js";
+import { showNote } from "./note.js";
+import { addressOf } from "./route.js";
+import { type SaveState, saveState } from "./save-state.js";
+import type { Workspace } from "./workspace.js";
 
-/** Planes of the peer's faults. */
-const FAULTS = /^(verify|decode|protocol|evidence)\//;
-/** How long a provider has to repeat itself for the recording. */
-const ANSWER_MS = 10_000;
+const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\//;
 const MARK_MS = 150;
+const STALL_MS = 15_000;
+const CAUGHT: SaveState = {
+  tone: "bad",
+  label: "Check failed",
+  detail: "The provider contradicted its own signature.",
+};
 
 export interface Shown {
-  lane: string;
   provider: RemudaProvider;
   editor: Editor;
 }
 
-type Tone = "good" | "wait" | "quiet" | "bad";
-
 export class Assurance {
   #shown: Shown | null = null;
   #remuda: Remuda | null = null;
-  #failure: Failure | null = null;
-  /** Those of the subscription that it ended. */
-  #lanes: readonly string[] | null = null;
-  #remark = "";
-  #isConfirming = false;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isCaught = false;
+  #isMarking = false;
+  #isDue = false;
+  #verified = 0;
+  /** When the current wait for an edit to be saved began. */
+  #waitingSinceMs: number | null = null;
+  /** How much of this tab's text is confirmed in each waiting document. A change is progress. */
+  #confirmed = "";
+  #markTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #sheet = byTestId("assurance");
-  readonly #badge = byTestId<HTMLButtonElement>("badge");
+  readonly #badge = byTestId("badge");
 
-  constructor() {
+  constructor(private readonly workspace: Workspace) {
     this.#badge.addEventListener("click", () => this.#toggle(this.#sheet.hidden));
+    byTestId("confirm").addEventListener("click", () => this.#toggleMarks());
     document.addEventListener("keydown", ({ key }) => key === "Escape" && this.#toggle(false));
     document.addEventListener("pointerdown", ({ target }) => {
       if (!this.#sheet.contains(target as Node) && !this.#badge.contains(target as Node)) this.#toggle(false);
     });
-    for (const name of ["online", "offline"]) window.addEventListener(name, () => this.draw());
+    addEventListener("beforeunload", (event) => {
+      if (workspace.library.providers.some(({ stored }) => !stored)) event.preventDefault();
+    });
+    for (const name of ["online", "offline"]) addEventListener(name, this.#update);
+    for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
+    workspace.membership.addEventListener("change", this.#update);
+    setInterval(this.#update, STALL_MS / 10);
   }
 
-  /** Follows the connection, which is that of every page. */
   follow(remuda: Remuda): void {
     this.#remuda = remuda;
-    remuda.addEventListener("status", () => this.draw());
-    remuda.addEventListener("failure", ({ detail: { key, failure } }) => {
-      const lanes = remuda.status.subscriptions.find((subscription) => subscription.key === key)?.lanes;
-      this.refuse(failure, typeof lanes === "object" ? lanes : null);
+    remuda.addEventListener("status", this.#update);
+    remuda.addEventListener("failure", ({ detail }) => this.#failed(remuda, detail));
+    const exchange = checkpointExchange(remuda, {
+      state: { get: (key) => localStorage.getItem(key), set: (key, value) => localStorage.setItem(key, value) },
     });
-    this.draw();
+    exchange.addEventListener("error", ({ detail }) =>
+      console.warn("A checkpoint was not kept for comparison.", detail),
+    );
+    const compared = ({ evidence, code, message }: Comparison): void => {
+      if (evidence && code) this.#caught(code, message, async () => evidence);
+    };
+    exchange.addEventListener("comparison", ({ detail }) => compared(detail));
+    const compare = (): Promise<void> => openCompare(exchange, compared);
+    byTestId("confirm").after(action("Compare with a teammate", { class: "plain", "data-testid": "compare" }, compare));
+    this.#update();
   }
 
   show(shown: Shown | null): void {
     this.#shown = shown;
-    for (const name of ["sync-status", "assurance", "durable", "sync"] as const) shown?.provider.on(name, () => this.draw());
-    shown?.editor.on("update", () => this.#later());
-    this.draw();
+    this.#update();
   }
 
-  /** Something was refused. Only a fault of the provider turns the badge red; it stays so for as long as the page is open. */
-  refuse(failure: Failure, lanes: readonly string[] | null = null): void {
-    if (!FAULTS.test(failure.code) || this.#failure) return;
-    this.#failure = failure;
-    this.#lanes = lanes;
-    this.#alarm(failure);
-    this.draw();
+  #failed(remuda: Remuda, { failure }: FailureEvent): void {
+    if (!PROVIDER_FAULTS.test(failure.code) || this.#isCaught) return;
+    this.#caught(failure.code, plain(failure.code, failure.meaning), async () =>
+      recordEvidence(remuda, await this.workspace.cursorLane()),
+    );
   }
 
-  /** Something that is true of the whole wiki, for whoever looks closer. */
-  remark(text: string): void {
-    this.#remark = text;
-    this.draw();
+  /** The badge stays red until the tab is reloaded. */
+  #caught(...alarm: Parameters<typeof showAlarm>): void {
+    this.#isCaught = true;
+    showAlarm(...alarm);
+    this.#update();
   }
 
-  draw(): void {
-    const [tone, text] = this.#words();
-    const pending = this.#shown?.provider.pendingDurable ?? 0;
-    const verified = String(this.#remuda ? verifiedRecords(this.#remuda.status) : 0);
-    Object.assign(this.#badge.dataset, { tone, verified, pending: String(pending), assurance: this.#shown?.provider.assurance ?? "" });
-    say(byTestId("badge-text"), text);
-    if (!this.#sheet.hidden) this.#drawSheet();
-    this.#later();
+  /** Hundreds of documents can change state together, so their events share one redraw. */
+  readonly #update = (): void => {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    queueMicrotask(() => {
+      this.#isDue = false;
+      this.#draw();
+    });
+  };
+
+  #draw(): void {
+    const { library, tree, membership } = this.workspace;
+    const [status, provider] = [this.#remuda?.status, this.#shown?.provider ?? tree];
+    const stranded = this.#strandedEdits();
+    const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
+    const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
+    const pending = all.reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
+    const confirmed = all
+      .filter(({ pendingDurable }) => pendingDurable > 0)
+      .map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID))
+      .join();
+    if (confirmed !== this.#confirmed || pending < Number(this.#badge.dataset.pending)) this.#waitingSinceMs = null;
+    this.#confirmed = confirmed;
+    const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
+    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
+    const state = saveState({
+      all,
+      shown: [provider, tree],
+      connection,
+      isRemoved: membership.isRemoved,
+      halted: status?.halted?.meaning ?? null,
+      isStalled: this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > STALL_MS,
+    });
+    const { tone, label, detail } = this.#isCaught ? CAUGHT : state;
+    for (const { verifiedRecords } of status?.subscriptions ?? [])
+      this.#verified = Math.max(this.#verified, Number(verifiedRecords));
+    Object.assign(this.#badge.dataset, { tone, pending, verified: this.#verified, assurance: provider.assurance });
+    say(byTestId("badge-text"), label);
+    showNote("sync", ...(state.tone === "bad" ? [state.detail, " ", this.#remedy()] : []));
+    if (this.#isMarking) this.#markTimer ??= setTimeout(() => this.#mark(), MARK_MS);
+    if (this.#sheet.hidden) return;
+    byTestId("assurance-facts").replaceChildren(
+      element("p", {}, detail),
+      facts([
+        ["Your edits", pending === 0 ? "all saved" : "not all sent yet"],
+        ["Others’ edits", provider.assurance === "lane-set" && !this.#isCaught ? "verified" : "not all verified"],
+        ["Connection", connection],
+        ["Last proof", digest(provider.evidence)],
+      ]),
+    );
   }
 
-  #words(): [Tone, string] {
-    if (this.#failure) return ["bad", "Provider refused"];
-    const status = this.#remuda?.status;
-    const shown = this.#shown;
-    if (!status || !shown) return ["wait", "Opening"];
-    const { pendingDurable: pending, assurance, synced } = shown.provider;
-    if (!navigator.onLine || status.connection !== "open") {
-      return pending > 0 ? ["quiet", "Offline, kept here"] : ["quiet", navigator.onLine ? "Connecting" : "Offline"];
+  /** Edits to a moved page can never be sent. They get a note, so that the badge can speak for the other pages. */
+  #strandedEdits(): RemudaProvider[] {
+    const { workspace } = this;
+    const pages = workspace.catalog.all.filter(
+      ({ lane, movedTo }) => movedTo !== null && workspace.page(lane).saveError,
+    );
+    const notes = pages.flatMap((page) => [
+      element("a", { href: addressOf(page) }, page.title),
+      " moved before your last edits to it were sent. They are only on this device. ",
+    ]);
+    showNote("moved", ...notes);
+    return pages.map(({ lane }) => workspace.page(lane));
+  }
+
+  #remedy(): HTMLElement | null {
+    const { library, membership } = this.workspace;
+    const refused = () => library.providers.filter(({ saveError }) => saveError);
+    const incomplete = () =>
+      library.providers.filter(({ historyError }) => historyError?.code === "client/history-missing");
+    if (membership.isRemoved) return null;
+    if (refused().length > 0) {
+      return action("Try again", { class: "plain" }, async () => {
+        for (const provider of refused()) provider.connect();
+      });
     }
-    if (pending > 0) return ["wait", "Saving"];
-    if (!synced || assurance === "none") return ["wait", "Checking"];
-    return ["good", "Verified"];
+    if (incomplete().length === 0) return null;
+    return action("Continue with the pages as they are", { class: "plain", "data-testid": "accept-gap" }, async () => {
+      for (const provider of incomplete()) provider.acceptGap();
+    });
   }
 
   #toggle(isOpen: boolean): void {
-    if (this.#sheet.hidden === !isOpen) return;
     this.#sheet.hidden = !isOpen;
     this.#badge.setAttribute("aria-expanded", String(isOpen));
-    if (isOpen) this.#drawSheet();
+    this.#update();
   }
 
-  #drawSheet(): void {
-    const shown = this.#shown;
-    const status = this.#remuda?.status;
-    if (!shown || !status) return;
-    const { provider } = shown;
-    const pending = provider.pendingDurable;
-    const confirm = element("button", { type: "button", class: "plain", "data-testid": "confirm", "aria-pressed": String(this.#isConfirming) }, this.#isConfirming ? "Hide what is confirmed" : "Show what is confirmed");
-    confirm.addEventListener("click", () => this.#confirm(!this.#isConfirming));
-    this.#sheet.replaceChildren(
-      element("h2", { id: "assurance-title" }, this.#failure ? "This provider was caught" : "What you can rely on"),
-      element("p", {}, lead(status, pending, provider.assurance, this.#failure !== null)),
-      facts([
-        ["Your edits", pending === 0 ? "all of them are durable" : `${pending} on their way, kept in this browser`],
-        ["Others’ edits", provider.assurance === "lane-set" ? "each one proven complete" : "shown, and not proven yet"],
-        ["Connection", connection(status)],
-        ["Checked here", `${verifiedRecords(status).toLocaleString()} records of this wiki`],
-        ["Proven up to", provider.evidence ? digest(provider.evidence) : "the text that this page began with"],
-      ]),
-      element("p", { class: "fine remark" }, this.#remark),
-      confirm,
-      element("p", { class: "fine", "data-testid": "confirmed", role: "status" }),
-    );
+  #toggleMarks(): void {
+    this.#isMarking = !this.#isMarking;
+    byTestId("article").classList.toggle("confirming", this.#isMarking);
+    byTestId("confirm").setAttribute("aria-pressed", String(this.#isMarking));
+    byTestId("confirmed").hidden = !this.#isMarking;
+    if (!this.#isMarking && this.#shown) unmark(this.#shown.editor.view);
     this.#mark();
   }
 
-  #confirm(isOn: boolean): void {
-    this.#isConfirming = isOn;
-    byTestId("article").classList.toggle("confirming", isOn);
-    if (!isOn && this.#shown) unmark(this.#shown.editor.view);
-    this.#drawSheet();
-  }
-
-  #later(): void {
-    if (!this.#isConfirming) return;
-    this.#timer ??= setTimeout(() => {
-      this.#timer = undefined;
-      this.#mark();
-    }, MARK_MS);
-  }
-
   #mark(): void {
-    const shown = this.#shown;
-    if (!this.#isConfirming || !shown || shown.editor.isDestroyed) return;
-    const { doc, durableDoc } = shown.provider;
-    const { confirmed, all } = mark(shown.editor.view, doc.getXmlFragment(TEXT), durableDoc.getXmlFragment(TEXT));
-    const where = this.#sheet.querySelector('[data-testid="confirmed"]');
-    if (where) say(where, confirmed === all ? "Every paragraph is confirmed." : `${confirmed} of ${all} paragraphs are confirmed; the others have a dashed line.`);
+    this.#markTimer = undefined;
+    if (!this.#isMarking || !this.#shown) return;
+    const { doc, durableDoc } = this.#shown.provider;
+    const { confirmed, all } = mark(this.#shown.editor.view, doc.getXmlFragment(TEXT), durableDoc.getXmlFragment(TEXT));
+    const some = `${confirmed} of ${all} paragraphs are confirmed. The others have a dashed line.`;
+    say(byTestId("confirmed"), confirmed === all ? "Every paragraph is confirmed." : some);
   }
-
-  // --- a provider that lies
-
-  #alarm(failure: Failure): void {
-    const where = byTestId("alarm");
-    Object.assign(where.dataset, { code: failure.code });
-    where.replaceChildren(
-      element("h2", {}, "The provider said something that is not true"),
-      element("p", {}, plain(failure.code, failure.meaning)),
-      element("p", { class: "fine" }, `What you see here was verified before. Nothing from that answer was believed or stored. Rule: ${failure.rule || "–"}, `, element("code", {}, failure.code), "."),
-      element(
-        "p",
-        { class: "choices" },
-        action("Save the evidence", { "data-testid": "evidence" }, () => this.#saveEvidence()),
-        element("a", { href: "./audit.html", target: "_blank", rel: "noopener" }, "Open the auditor"),
-      ),
-    );
-    where.hidden = false;
-  }
-
-  /** Asks again, and records what is answered: whoever has the file can judge it without believing us. */
-  async #saveEvidence(): Promise<void> {
-    const remuda = this.#remuda;
-    if (!remuda || !this.#shown) return;
-    const file = new Blob([(await recorded(remuda, this.#lanes ?? [this.#shown.lane])) as Uint8Array<ArrayBuffer>]);
-    const { audit } = await import("remuda/verify");
-    if ((await audit(file)).verdict !== "violations") {
-      throw new Error("It does not repeat that: this time its answer was in order, so there is nothing to show to others.");
-    }
-    save(`evidence-${new Date().toISOString().slice(0, 10)}.audit`, file);
-  }
-}
-
-/** What a provider sends for these lanes from the durable position on, until something of it is refused, or nothing is for a while. */
-async function recorded(remuda: Remuda, lanes: readonly string[]): Promise<Uint8Array> {
-  const subscription = remuda.subscribe({ lanes, verification: "scoped-proofs" });
-  const key = await subscription.key();
-  const stop = await subscription.record();
-  const end = new AbortController();
-  const refused = new Promise<void>((resolve) => {
-    remuda.addEventListener("failure", ({ detail }) => void (detail.key === key && resolve()), { signal: end.signal });
-  });
-  await Promise.race([refused, remuda.wait(ANSWER_MS)]);
-  end.abort();
-  return (await stop()).file;
-}
-
-/** Of all pages since this one was opened: the subscription of all lanes has the most. */
-const verifiedRecords = ({ subscriptions }: Status): number => Math.max(0, ...subscriptions.map((subscription) => Number(subscription.verifiedRecords)));
-
-function lead({ connection: state }: Status, pending: number, assurance: string, isRefused: boolean): string {
-  if (isRefused) return "It sent something that its own signature contradicts. What was verified before stays; nothing after it is taken.";
-  if (state !== "open") return "You can go on writing. Everything is kept in this browser, and sent once the connection is back.";
-  if (pending > 0) return "Your last words are on their way. They are kept here until the provider has signed for them.";
-  if (assurance === "none") return "Somebody’s edit is shown already. Its proof follows in a moment.";
-  return "This browser has checked that the text is complete: nothing was left out, changed or slipped in on the way.";
-}
-
-function connection({ connection: state, retryAtMs, transport }: Status): string {
-  if (state === "open") return transport === "web-socket" ? "open" : "open, by polling";
-  if (!navigator.onLine) return "this device is offline";
-  return retryAtMs ? `trying again at ${new Date(retryAtMs).toLocaleTimeString()}` : "connecting";
 }

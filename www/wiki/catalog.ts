@@ -3,12 +3,16 @@ import * as Y from "yjs";
 
 export interface Page {
   lane: string;
+  /** The document name that the lane derives from. Null for one of the demo's ready-made lanes. */
+  room: string | null;
   title: string;
   /** The lane of the page that it is under; null at the top. */
   parent: string | null;
   /** Its place among its siblings, ascending. */
   order: number;
   isArchived: boolean;
+  /** Whether a sample page differs from its starting text. */
+  isEdited: boolean;
   /** Where it is now, when it was given a stream of its own. */
   movedTo: string | null;
 }
@@ -37,6 +41,12 @@ export class Catalog {
     return this.#pages.size;
   }
 
+  /** Archived pages included. */
+  get all(): Page[] {
+    this.#build();
+    return [...this.#byLane.values()];
+  }
+
   page(lane: string): Page | null {
     this.#build();
     return this.#byLane.get(lane) ?? null;
@@ -53,25 +63,51 @@ export class Catalog {
   }
 
   get archived(): Page[] {
-    this.#build();
-    return [...this.#byLane.values()].filter(({ isArchived }) => isArchived).sort((left, right) => left.title.localeCompare(right.title));
+    return this.all.filter(({ isArchived }) => isArchived).sort((left, right) => left.title.localeCompare(right.title));
   }
 
-  /** From the top down to the page's parent. A loop, which two members can make together, ends where it begins. */
+  /** From the top down to the page's parent. */
   ancestors(page: Page): Page[] {
-    const found: Page[] = [];
-    for (let next = page.parent; next !== null; ) {
-      const parent = this.page(next);
-      if (!parent || parent === page || found.includes(parent)) break;
-      found.unshift(parent);
-      next = parent.parent;
-    }
-    return found;
+    const parent = page.parent === null ? null : this.page(page.parent);
+    return parent ? [...this.ancestors(parent), parent] : [];
   }
 
-  add(lane: string, title: string, parent: string | null): void {
+  /** The titles from the top down to the page. */
+  path(page: Page): string {
+    return [...this.ancestors(page), page].map(({ title }) => title).join(" / ");
+  }
+
+  /** Every page in the tree, each followed by the pages below it. */
+  outline(parent: string | null = null): Page[] {
+    return this.children(parent).flatMap((page) => [page, ...this.outline(page.lane)]);
+  }
+
+  /** The page whose lane starts with these digits. */
+  find(prefix: string): Page | null {
+    return this.all.find(({ lane }) => lane.startsWith(prefix)) ?? null;
+  }
+
+  /** False when `parent` is the page itself or lies below it. */
+  canPlace(lane: string, parent: string | null): boolean {
+    const target = parent === null ? null : this.page(parent);
+    return !target || ![target, ...this.ancestors(target)].some((above) => above.lane === lane);
+  }
+
+  /** Moves a page under `parent`, before the sibling `before` or else to the end. */
+  place(lane: string, parent: string | null, before: string | null): void {
+    if (!this.canPlace(lane, parent)) throw new Error("A page cannot be moved under itself. Choose another place.");
+    const lanes = this.children(parent).map((page) => page.lane).filter((other) => other !== lane);
+    lanes.splice(before !== null && lanes.includes(before) ? lanes.indexOf(before) : lanes.length, 0, lane);
+    this.doc.transact(() => {
+      this.#pages.get(lane)?.set("parent", parent);
+      // Pages created at the same time can share an order, so all siblings are renumbered.
+      for (const [order, sibling] of lanes.entries()) if (this.page(sibling)?.order !== order) this.#pages.get(sibling)?.set("order", order);
+    });
+  }
+
+  add(lane: string, title: string, parent: string | null, room: string | null = null): void {
     const order = (this.children(parent).at(-1)?.order ?? 0) + 1;
-    this.#pages.set(lane, fields({ title, parent, order }));
+    this.#pages.set(lane, fields({ title, parent, order, room }));
   }
 
   rename(lane: string, title: string): void {
@@ -81,6 +117,10 @@ export class Catalog {
   /** An archived page keeps its lane and its text, and takes the pages below it out of the tree. */
   archive(lane: string, isArchived: boolean): void {
     this.#pages.get(lane)?.set("archived", isArchived);
+  }
+
+  markEdited(lane: string): void {
+    this.#pages.get(lane)?.set("edited", true);
   }
 
   move(lane: string, address: string): void {
@@ -94,13 +134,18 @@ export class Catalog {
     for (const [lane, page] of this.#pages) {
       const made: Page = {
         lane,
+        room: (page.get("room") as string | undefined) ?? null,
         title: String(page.get("title") ?? "") || UNTITLED,
         parent: (page.get("parent") as string | null) ?? null,
         order: Number(page.get("order") ?? 0),
         isArchived: page.get("archived") === true,
+        isEdited: page.get("edited") === true,
         movedTo: (page.get("movedTo") as string | undefined) ?? null,
       };
       this.#byLane.set(lane, made);
+    }
+    for (const made of this.#byLane.values()) {
+      if (this.#isCutOff(made)) made.parent = null;
       if (made.isArchived) continue;
       const siblings = children.get(made.parent);
       if (siblings) siblings.push(made);
@@ -108,6 +153,15 @@ export class Catalog {
     }
     for (const siblings of children.values()) siblings.sort((left, right) => left.order - right.order || (left.lane < right.lane ? -1 : 1));
     return (this.#children = children);
+  }
+
+  /** Whether a page must be shown at the top: its parent is unknown, or it has the lowest lane in a loop made by concurrent moves. */
+  #isCutOff({ lane, parent }: Page): boolean {
+    if (parent !== null && !this.#byLane.has(parent)) return true;
+    const seen = new Set<string>();
+    let next = parent;
+    for (; next !== null && next > lane && !seen.has(next); next = this.#byLane.get(next)?.parent ?? null) seen.add(next);
+    return next === lane;
   }
 }
 

@@ -23,6 +23,7 @@ export class Comments {
   readonly #list: Y.Array<Y.Map<string | number | boolean>>;
   readonly #items = element("ol");
   readonly #title = element("h2", { id: "comments-title" });
+  readonly #changed = () => this.#draw();
   #quote = "";
 
   constructor(
@@ -33,8 +34,12 @@ export class Comments {
     this.#list = doc.getArray(COMMENTS);
     this.#where.replaceChildren(this.#title, this.#items, this.#form());
     this.#where.hidden = false;
-    this.#list.observeDeep(() => this.#draw());
+    this.#list.observeDeep(this.#changed);
     this.#draw();
+  }
+
+  close(): void {
+    this.#list.unobserveDeep(this.#changed);
   }
 
   #form(): HTMLFormElement {

@@ -32,7 +32,7 @@ export function mark(view: EditorView, live: Y.XmlFragment, confirmed: Y.XmlFrag
   const marks: Decoration[] = [];
   doc.forEach((node, offset, index) => {
     const isConfirmed = states[index] ?? false;
-    const attributes = { "data-confirmed": isConfirmed ? "yes" : "no", title: isConfirmed ? "Confirmed: verified and durable" : "Painted: not confirmed yet" };
+    const attributes = { "data-confirmed": isConfirmed ? "yes" : "no", title: isConfirmed ? "Saved and verified" : "Not confirmed yet" };
     marks.push(Decoration.node(offset, offset + node.nodeSize, attributes));
   });
   view.dispatch(view.state.tr.setMeta(KEY, DecorationSet.create(doc, marks)).setMeta("addToHistory", false));

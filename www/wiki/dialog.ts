@@ -35,3 +35,37 @@ export function action(label: string, attributes: Record<string, string>, run: (
   });
   return element("span", { class: "action" }, button, wrong);
 }
+
+/** A form with one button, which Enter also presses. */
+export function submitForm(label: string, run: () => void | Promise<void>, ...fields: Child[]): HTMLFormElement {
+  const form = element("form", { class: "fields" }, ...fields, action(label, { type: "submit" }, async () => run()));
+  // The button's own listener does the work, and may remove the form before the browser would submit it.
+  form.addEventListener("click", (event) => (event.target as Element).matches("[type=submit]") && event.preventDefault());
+  return form;
+}
+
+/** Asks before an action that is hard to undo. The dialog stays open if the action fails. */
+export function confirmAction(question: string, consequence: string, label: string, run: () => Promise<void>): void {
+  const cancel = element("button", { type: "button", class: "plain" }, "Cancel");
+  const accept = action(label, { class: "danger", "data-testid": "accept" }, async () => {
+    await run();
+    dialog.close();
+  });
+  const dialog = openDialog("question", question, element("p", {}, consequence), element("p", { class: "buttons" }, cancel, accept));
+  cancel.addEventListener("click", () => dialog.close());
+  cancel.focus();
+}
+
+export function chooseFiles(accept: string, chosen: (files: File[]) => void): void {
+  const input = element("input", { type: "file", accept, multiple: "" });
+  input.addEventListener("change", () => chosen([...(input.files ?? [])]));
+  input.click();
+}
+
+export function copyField(label: string, id: string, value: string): HTMLElement {
+  const copy = action("Copy", { class: "plain" }, async () => {
+    await navigator.clipboard.writeText(value);
+    copy.querySelector("button")?.replaceChildren("Copied");
+  });
+  return element("div", { class: "rename" }, element("input", { value, readonly: "", "aria-label": label, "data-testid": id }), copy);
+}

@@ -1,14 +1,16 @@
 /** The editor of a page: TipTap over the page's Yjs document, with other people's cursors. */
 import { Editor, Extension } from "@tiptap/core";
 import { Collaboration } from "@tiptap/extension-collaboration";
-import { TaskItem, TaskList } from "@tiptap/extension-list";
 import { Placeholder } from "@tiptap/extensions";
-import { StarterKit } from "@tiptap/starter-kit";
 import { yCursorPlugin } from "@tiptap/y-tiptap";
 import type { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { element } from "../shared/dom.js";
 import { Confirmations } from "./confirmed.js";
+import { ImageFiles } from "./content/images.js";
+import { followLink } from "./content/links.js";
+import { MarkdownPaste } from "./content/markdown.js";
+import { CONTENT } from "./content/schema.js";
 import { TEXT } from "./names.js";
 import { tinted } from "./people.js";
 
@@ -26,7 +28,6 @@ export interface EditorParts {
   lane: string;
   /** Whose cursors are not shown: those of this member's other tabs. */
   holderKey: string;
-  isEditable: boolean;
 }
 
 function cursors({ awareness, lane, holderKey }: EditorParts): Extension {
@@ -39,26 +40,27 @@ function cursors({ awareness, lane, holderKey }: EditorParts): Extension {
           return page === lane && user !== undefined && user.holderKey !== holderKey;
         },
         cursorBuilder: ({ name, color }) => tinted(element("span", { class: "caret" }, element("span", {}, name)), color),
-        selectionBuilder: ({ color }) => ({ style: `background-color: ${color}33` }),
+        selectionBuilder: ({ color }) => ({ style: /^#[0-9a-f]{6}$/.test(color) ? `background-color: ${color}33` : "" }),
       }),
     ],
   });
 }
 
 export function openEditor(parts: EditorParts): Editor {
-  const { where, doc, isEditable } = parts;
+  const { where, doc } = parts;
   return new Editor({
     element: where,
-    editable: isEditable,
     // Styles are those of the page: its policy allows no others.
     injectCSS: false,
-    editorProps: { attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "data-testid": "editor" } },
+    editorProps: {
+      attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "data-testid": "editor" },
+      handleDOMEvents: { click: (_view, event) => followLink(event) },
+    },
     extensions: [
-      // Undo is that of Yjs; a page is never changed by being opened.
-      StarterKit.configure({ undoRedo: false, trailingNode: false, heading: { levels: [2, 3] }, link: { openOnClick: !isEditable } }),
-      TaskList,
-      TaskItem.configure({ nested: true }),
-      Placeholder.configure({ placeholder: "Write something. Everybody here can read it at once." }),
+      ...CONTENT,
+      MarkdownPaste,
+      ImageFiles,
+      Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),
       Collaboration.configure({ document: doc, field: TEXT }),
       cursors(parts),
       Confirmations,

@@ -45,11 +45,19 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     list.replaceChildren(...found.map((one, index) => row(one, index, catalog)));
     list.hidden = found.length === 0;
     const all = search.size < catalog.size ? ` Still reading: ${search.size} of ${catalog.size} pages.` : "";
-    say(told, words === "" ? `Your last pages. Search runs in this browser: nobody else learns what you look for.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length === 30 ? "The best 30" : found.length} found.${all}`);
-    choose(0);
+    say(told, words === "" ? `Recent pages. Your searches stay in this browser.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length === 30 ? "The best 30" : found.length} found.${all}`);
+    choose(chosen);
   };
-  input.addEventListener("input", draw);
+  input.addEventListener("input", () => {
+    chosen = 0;
+    draw();
+  });
+  // Results stay still under the pointer: only an empty list is refreshed as pages arrive.
+  const refresh = () => list.hidden && draw();
+  search.addEventListener("change", refresh);
+  dialog.addEventListener("close", () => search.removeEventListener("change", refresh));
   input.addEventListener("keydown", (event) => {
+    if (event.isComposing) return;
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step !== undefined) choose(chosen + step);
     else if (event.key === "Enter") go((list.children[chosen] as HTMLElement | undefined)?.dataset["lane"]);

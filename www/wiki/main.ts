@@ -1,97 +1,98 @@
 /** The wiki: draws what is known at once, then what is proven. */
-import { RemudaError } from "remuda";
 import { byTestId, element, say } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
 import { UNTITLED } from "./catalog.js";
-import { openDialog } from "./dialog.js";
+import { action, chooseFiles, openDialog } from "./dialog.js";
 import { openFinder } from "./finder.js";
-import { openMembers } from "./members.js";
-import { PageView } from "./page.js";
+import { History } from "./history.js";
+import { openHistory } from "./history-dialog.js";
+import { askName, openMembers } from "./members.js";
+import { Membership } from "./membership.js";
+import { messageOf, showError, showNote } from "./note.js";
+import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
-import { addressOf, asked, parameters, roomOf } from "./route.js";
+import { openPlaceDialog } from "./place-dialog.js";
+import { addressOf, asked, parameters } from "./route.js";
 import { Search } from "./search.js";
-import { NO_WIKI, ServiceError } from "./service.js";
+import { hasStatus } from "./service.js";
 import { openShare } from "./share.js";
 import { drawTools } from "./tools.js";
+import { exportPage, importPages } from "./transfer.js";
 import { Tree } from "./tree.js";
 import { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
-const AGAIN_MS = 2_000;
+const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may be missing until their author opens it again.";
 
 class Wiki {
   readonly #tree: Tree;
   readonly #view: PageView;
   readonly #search: Search;
-  readonly #assurance = new Assurance();
+  readonly #assurance: Assurance;
   #recent: string[] = [];
-  /** A new page, whose title is what comes first. */
-  #toName: string | null = null;
 
   constructor(private readonly workspace: Workspace) {
+    this.#assurance = new Assurance(workspace);
     this.#tree = new Tree(workspace.catalog);
     this.#view = new PageView(workspace, this.#assurance);
-    this.#search = new Search(workspace.catalog, workspace.library);
-    drawTools(() => this.#view.editor);
+    this.#search = new Search(workspace);
+    drawTools(() => this.#view.editor, workspace.catalog);
   }
 
-  async run(name: string | null): Promise<void> {
-    const { workspace } = this;
-    addEventListener("hashchange", () => void this.#go());
+  async run(): Promise<void> {
+    const { catalog, tree, membership, remuda } = this.workspace;
+    const { dataset } = document.body;
+    say(byTestId("wiki-name"), membership.info.title);
     this.#buttons();
-    workspace.addEventListener("removed", () => this.#note("You are no longer a member of this wiki. What you have read stays readable here; nothing new arrives."));
-    workspace.addEventListener("gap", (event) => {
-      this.#assurance.remark("The provider no longer keeps everything since the last snapshot. Should something be missing, it comes back with whoever has it.");
-      if ((event as CustomEvent<string>).detail === "returned") this.#note("You were away for longer than the provider keeps edits. Should something be missing, it comes back when somebody who has it opens the page.");
-    });
-    for (const name of ["members", "present"]) workspace.addEventListener(name, () => void this.#drawFaces());
-    workspace.addEventListener("library", () => void this.#readAll());
-    workspace.addEventListener("failure", (event) => this.#assurance.refuse((event as CustomEvent<RemudaError>).detail.toFailure()));
-    void workspace.remuda.then((remuda) => this.#assurance.follow(remuda), () => undefined);
-    await this.#go();
-    document.body.dataset["state"] = "readable";
+    addEventListener("hashchange", () => (invited() ? location.reload() : this.#go()));
+    // The page that the address names may arrive after the wiki has opened.
+    const retry = () => queueMicrotask(() => this.#view.page ?? this.#go());
+    catalog.watch(retry);
+    tree.on("sync", retry);
+    membership.addEventListener("change", () => void this.#drawMembers());
+    tree.awareness.on("change", ({ added }: { added: number[] }) => added.length > 0 && void this.#drawMembers());
+    this.#search.addEventListener("change", () => (dataset["searchable"] = String(this.#search.size)));
+    this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
+    this.#go();
+    dataset["state"] = "readable";
     performance.mark("wiki-readable");
-    for (;;) {
-      try {
-        await workspace.start(name);
-        break;
-      } catch (thrown) {
-        if (!(thrown instanceof ServiceError) || thrown.status === 403) throw thrown;
-        this.#note("The wiki’s service does not answer. You can read; writing begins once it is back.");
-        await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
-      }
-    }
-    this.#note(null);
-    document.body.dataset["state"] = "connected";
-    void this.#drawFaces();
+
+    this.#assurance.follow(await remuda);
+    await tree.whenLoaded;
+    this.workspace.importLegacyRecords().catch(showError);
+    dataset["state"] = "connected";
+    void this.#drawMembers();
+    await this.#search.readAll(catalog.all.map(({ lane }) => lane));
+    dataset["offline"] = (await keepOffline()) ? "ready" : "unsupported";
   }
 
-  /** Opens what the address names, or the first page. */
-  async #go(): Promise<void> {
-    const { catalog, lanes } = this.workspace;
+  /** Opens the page that the address names, or the first page if it names none. */
+  #go(): void {
+    const { catalog, tree } = this.workspace;
     const wanted = asked();
-    const lane = wanted === null ? null : lanes.pages.find((lane) => lane.startsWith(wanted));
-    const page = (lane === null || lane === undefined ? null : catalog.page(lane)) ?? catalog.first;
-    if (!page) return;
-    this.#recent = [page.lane, ...this.#recent.filter((known) => known !== page.lane)].slice(0, RECENT);
-    this.#side(false);
-    this.#tree.select(page.lane);
-    await this.#view.open(page);
-    if (page.movedTo !== null) this.#note("This page has a stream of its own now. ", element("a", { href: page.movedTo }, "Open it there"));
-    else if (page.isArchived) this.#note("This page is archived. The menu at the top brings it back.");
-    else this.#note(null);
-    if (lane !== null && this.#toName === lane) byTestId("title").focus();
-    this.#toName = null;
+    const page = wanted === null ? catalog.first : catalog.find(wanted);
+    byTestId<HTMLButtonElement>("share").disabled = !page;
+    if (page) return this.#open(page.lane);
+    this.#view.close();
+    if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
+    else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
+    else showBlank("No pages yet", action("Create the first page", {}, () => this.#add(null)));
   }
 
-  async #readAll(): Promise<void> {
-    await this.#search.readAll(this.workspace.lanes.pages);
-    document.body.dataset["searchable"] = String(this.#search.size);
-    // What is in view comes first; then the page is kept for when there is no network.
-    document.body.dataset["offline"] = (await keepOffline()) ? "ready" : "unsupported";
+  #open(lane: string): void {
+    if (this.#view.page?.lane === lane) return;
+    this.#recent = [lane, ...this.#recent.filter((known) => known !== lane)].slice(0, RECENT);
+    this.#side(false);
+    this.#tree.select(lane);
+    this.#view.open(lane);
+  }
+
+  #navigate(lane: string | null): void {
+    location.hash = lane === null ? "" : addressOf({ lane });
+    this.#go();
   }
 
   // --- what a person can do
@@ -100,10 +101,15 @@ class Wiki {
     const on = (id: string, run: () => void) => byTestId(id).addEventListener("click", run);
     const find = () => openFinder(this.#search, this.workspace.catalog, this.#recent.flatMap((lane) => this.workspace.catalog.page(lane) ?? []));
     on("find", find);
-    on("members", () => void openMembers(this.workspace));
+    on("members", () => void openMembers(this.workspace.membership));
     on("archive", () => this.#openArchive());
-    on("add-page", () => this.#add(null));
-    on("share", () => this.#view.page && openShare(this.workspace, this.#view.page, roomOf(new URL(location.href), this.workspace.service.node)));
+    on("add-page", () => void this.#add(null).catch(showError));
+    on("share", () => this.#view.page && openShare(this.workspace, this.#view.page));
+    // Following the skip link would replace the page's address.
+    document.querySelector(".skip")?.addEventListener("click", (event) => {
+      event.preventDefault();
+      byTestId("page").focus();
+    });
     on("open-side", () => this.#side(true));
     on("close-side", () => this.#side(false));
     on("scrim", () => this.#side(false));
@@ -122,15 +128,18 @@ class Wiki {
       if (!byTestId("menu").contains(target as Node) && !byTestId("more").contains(target as Node)) this.#menu(false);
     });
     if (navigator.platform.startsWith("Mac")) say(byTestId("find-key"), "⌘ K");
-    for (const id of ["add-page", "share", "more"]) byTestId<HTMLButtonElement>(id).disabled = false;
+    for (const id of ["add-page", "more"]) byTestId<HTMLButtonElement>(id).disabled = false;
   }
 
-  #add(parent: Page | null): void {
-    const lane = this.workspace.freeLane();
-    if (lane === null) return this.#note("This wiki is full: every lane that was made for it has a page. Archive does not free them; a second wiki does.");
-    this.workspace.catalog.add(lane, "", parent?.lane ?? null);
-    this.#toName = lane;
-    location.hash = addressOf({ lane });
+  async #add(parent: Page | null): Promise<void> {
+    this.#navigate(await this.workspace.addPage("", parent?.lane ?? null));
+    byTestId("title").focus();
+  }
+
+  async #import(files: File[]): Promise<void> {
+    const { lanes, errors } = await importPages(this.workspace, files);
+    if (lanes[0]) this.#navigate(lanes[0]);
+    if (errors.length > 0) showError(errors.join(" "));
   }
 
   #menu(isOpen: boolean): void {
@@ -138,8 +147,9 @@ class Wiki {
     if (menu.hidden === !isOpen) return;
     menu.hidden = !isOpen;
     byTestId("more").setAttribute("aria-expanded", String(isOpen));
-    const page = this.#view.page;
-    if (!isOpen || !page) return;
+    if (!isOpen) return;
+    const { page, editor } = this.#view;
+    const { catalog, membership } = this.workspace;
     const item = (label: string, id: string, run: () => void) => {
       const button = element("button", { type: "button", role: "menuitem", "data-testid": id }, label);
       button.addEventListener("click", () => {
@@ -148,12 +158,23 @@ class Wiki {
       });
       return button;
     };
-    menu.replaceChildren(
-      item("New page below this one", "add-below", () => this.#add(page)),
-      item("Rename", "rename", () => byTestId<HTMLTextAreaElement>("title").select()),
-      item(page.isArchived ? "Bring back from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
-    );
-    menu.querySelector("button")!.focus();
+    menu.replaceChildren();
+    if (page && !membership.isRemoved) {
+      menu.append(
+        item("New page below this one", "add-below", () => void this.#add(page).catch(showError)),
+        item("Rename", "rename", () => byTestId<HTMLTextAreaElement>("title").select()),
+        item("Move to…", "move-page", () => openPlaceDialog(catalog, page, () => this.#tree.select(page.lane))),
+        item(page.isArchived ? "Restore from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
+      );
+    }
+    if (page && editor) {
+      menu.append(
+        item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor)),
+        item("Export as Markdown", "export", () => exportPage(page.title, editor)),
+      );
+    }
+    if (!membership.isRemoved) menu.append(item("Import Markdown files…", "import", () => chooseFiles(".md,.markdown,.txt", (files) => void this.#import(files))));
+    menu.querySelector("button")?.focus();
     menu.onkeydown = (event) => {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
       if (step === undefined) return;
@@ -165,9 +186,7 @@ class Wiki {
 
   #archive(page: Page, isArchived: boolean): void {
     this.workspace.catalog.archive(page.lane, isArchived);
-    this.#view.close();
-    if (isArchived) location.hash = page.parent === null ? "" : addressOf({ lane: page.parent });
-    void this.#go();
+    if (isArchived) this.#navigate(page.parent);
     say(byTestId("live"), isArchived ? `${page.title} is in the archive.` : `${page.title} is back.`);
   }
 
@@ -176,9 +195,9 @@ class Wiki {
     const dialog = openDialog(
       "archive",
       "Archive",
-      element("p", {}, "Archived pages keep their text and their history. Open one to read it or to bring it back."),
+      element("p", {}, "Archived pages keep their text and their history. Open one to read it or to restore it."),
       archived.length === 0
-        ? element("p", { class: "fine empty" }, "Nothing is archived. Pages that nobody needs any more go here, from the menu of a page.")
+        ? element("p", { class: "fine empty" }, "Nothing is archived. Use a page’s menu to archive it.")
         : element("ul", { class: "people" }, ...archived.map((page) => element("li", {}, element("a", { href: addressOf(page) }, page.title || UNTITLED)))),
     );
     dialog.addEventListener("click", ({ target }) => (target as Element).closest("a") && dialog.close());
@@ -191,43 +210,39 @@ class Wiki {
     if (isOpen) byTestId("close-side").focus();
   }
 
-  async #drawFaces(): Promise<void> {
-    const members = await this.workspace.service.members().catch(() => []);
+  async #drawMembers(): Promise<void> {
+    const { service, me, isRemoved } = this.workspace.membership;
+    byTestId<HTMLButtonElement>("add-page").disabled = isRemoved;
+    // The Members dialog reports why the list is unavailable.
+    const members = await service.members().catch(() => [me]);
     const present = members.filter(({ removedAtMs }) => removedAtMs === null);
     byTestId("faces").replaceChildren(...present.slice(0, FACES).map(({ name, holderKey }) => face(name, holderKey)));
   }
-
-  #note(text: string | null, link: HTMLAnchorElement | null = null): void {
-    const where = byTestId("note");
-    where.hidden = text === null;
-    where.replaceChildren(text ?? "", link ?? "");
-  }
 }
 
+const invited = (): string | null => new URLSearchParams(location.hash.slice(1)).get("invite");
+
 function failed(thrown: unknown): void {
-  const isService = thrown instanceof ServiceError;
-  const error = thrown instanceof RemudaError ? thrown : null;
   document.body.dataset["state"] = "failed";
-  byTestId("text").replaceChildren(
-    element(
-      "div",
-      { class: "blank", role: "alert" },
-      element("h2", {}, isService && thrown.status === 0 ? "Nobody answers" : "This wiki cannot be opened"),
-      element("p", {}, thrown instanceof Error ? thrown.message : String(thrown)),
-      error && element("p", { class: "fine" }, element("code", {}, error.code)),
-      element("p", {}, element("a", { href: "" }, "Try again")),
-    ),
-  );
+  showBlank("This wiki cannot be opened", messageOf(thrown), action("Try again", {}, async () => location.reload()));
 }
 
 async function main(): Promise<void> {
   const address = new URL(location.href);
-  const open = (hasWiki: boolean) => Workspace.open(parameters(address, hasWiki));
-  const workspace = await open(true).catch((thrown: unknown) => {
-    if (thrown instanceof ServiceError && thrown.status === NO_WIKI && !address.searchParams.has("node")) return open(false);
-    throw thrown;
+  const code = invited();
+  const visitor = { name: address.searchParams.get("name"), ...(code && { invite: { code, askName } }) };
+  const open = (hasWiki: boolean) => Membership.open(parameters(address, hasWiki), visitor);
+  const membership = await open(true).catch((thrown: unknown) => {
+    if (address.searchParams.has("node") || !hasStatus(thrown, 0, 404)) throw thrown;
+    // Offline, the wiki at the next port is tried only if this browser has joined it.
+    if (hasStatus(thrown, 0) && !Membership.exists(parameters(address, false))) throw thrown;
+    return open(false);
   });
-  await new Wiki(workspace).run(address.searchParams.get("name"));
+  // People share what is in the address bar.
+  address.searchParams.delete("name");
+  address.hash = code ? "" : location.hash;
+  history.replaceState(null, "", address);
+  await new Wiki(await Workspace.open(membership)).run();
 }
 
 main().catch(failed);

@@ -1,16 +1,16 @@
-/** What a browser remembers of a wiki beside its database: enough to open it offline, before anybody answers. All tabs share it. */
-import type { Info, Joined } from "./service.js";
-import type { Head } from "./snapshots.js";
+/** What a browser needs to open a wiki offline, in local storage. All tabs share it. */
+import type { Info, Member } from "./service.js";
+import type { Start } from "./start.js";
 
-export interface Memory {
-  info: Info;
-  joined: Joined;
-  /** The newest snapshots that were fetched. */
-  head: Head;
-  /** The last key generation that this member was given, by itself or by others. */
-  generation: number;
-  /** Whose positions have begun: lanes by themselves, and `*` for all of them together. */
-  begun: string[];
+interface Memory {
+  wiki: Info;
+  /** This browser's credential at a team server. */
+  token: string;
+  joined: { member: Member };
+  start: Start;
+  snapshotKeys: string[];
+  /** Written by release c33c22d. Present until the records of that release have been imported. */
+  info: unknown;
 }
 
 export class Remembered {
@@ -18,26 +18,23 @@ export class Remembered {
 
   get<Name extends keyof Memory>(name: Name): Memory[Name] | null {
     try {
-      return JSON.parse(localStorage.getItem(`${this.slot} ${name}`) ?? "null") as Memory[Name] | null;
-    } catch {
-      // Whatever is there is not ours to read.
-      return null;
+      return JSON.parse(localStorage.getItem(`${this.slot} ${name}`) ?? "null");
+    } catch (error) {
+      if (error instanceof SyntaxError) return null;
+      throw error;
     }
   }
 
-  set<Name extends keyof Memory>(name: Name, value: Memory[Name]): void {
+  set<Name extends keyof Memory>(name: Name, value: Memory[Name]): Memory[Name] {
     localStorage.setItem(`${this.slot} ${name}`, JSON.stringify(value));
+    return value;
   }
 
-  hasBegun(what: string): boolean {
-    return this.get("begun")?.includes(what) ?? false;
+  async getOrLoad<Name extends keyof Memory>(name: Name, load: () => Promise<Memory[Name]>): Promise<Memory[Name]> {
+    return this.get(name) ?? this.set(name, await load());
   }
 
-  begun(what: string): void {
-    if (!this.hasBegun(what)) this.set("begun", [...(this.get("begun") ?? []), what]);
-  }
-
-  forget(): void {
-    for (const key of Object.keys(localStorage)) if (key.startsWith(`${this.slot} `)) localStorage.removeItem(key);
+  delete(...names: (keyof Memory)[]): void {
+    for (const name of names) localStorage.removeItem(`${this.slot} ${name}`);
   }
 }

@@ -1,123 +1,136 @@
-/** One open page: its title, its text, who else is here, and its comments. */
+/** The open page: its title, text, comments and other readers. */
 import type { Editor } from "@tiptap/core";
-import type { RemudaProvider } from "remuda/yjs";
-import * as Y from "yjs";
-import { byTestId, element } from "../shared/dom.js";
+import { byTestId, type Child, element } from "../shared/dom.js";
 import type { Assurance } from "./assurance.js";
-import { UNTITLED } from "./catalog.js";
-import type { Page } from "./catalog.js";
+import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments.js";
-import { openEditor } from "./editor.js";
-import type { Presence } from "./editor.js";
+import { openEditor, type Presence } from "./editor.js";
+import { History } from "./history.js";
+import { showNote } from "./note.js";
 import { face, tintOf } from "./people.js";
 import { addressOf } from "./route.js";
 import { drawPressed } from "./tools.js";
 import type { Workspace } from "./workspace.js";
 
-const isClosed = ({ isArchived, movedTo }: Page) => isArchived || movedTo !== null;
+/** Shows a message in place of a page. */
+export function showBlank(heading: string, ...paragraphs: Child[]): void {
+  const message = [element("h1", {}, heading), ...paragraphs.map((text) => element("p", {}, text))];
+  const blank = byTestId("blank");
+  if (blank.textContent !== message.map((part) => part.textContent).join("")) blank.replaceChildren(...message);
+  blank.hidden = false;
+  byTestId("article").hidden = true;
+}
 
 export class PageView {
-  #page: Page | null = null;
-  #editor: Editor | null = null;
-  #provider: RemudaProvider | null = null;
-  #end = new AbortController();
+  #open: { lane: string; editor: Editor; comments: Comments } | null = null;
   readonly #title = byTestId<HTMLTextAreaElement>("title");
 
   constructor(
     private readonly workspace: Workspace,
     private readonly assurance: Assurance,
   ) {
-    this.#title.addEventListener("input", () => this.#page && workspace.catalog.rename(this.#page.lane, this.#title.value.replace(/\n/g, " ").trim()));
-    this.#title.addEventListener("keydown", (event) => {
-      if (event.key !== "Enter") return;
-      event.preventDefault();
-      // At once: what is typed next belongs to the text.
-      this.#editor?.commands.setTextSelection(0);
-      this.#editor?.view.focus();
+    this.#title.addEventListener("input", () => {
+      if (this.#open) workspace.catalog.rename(this.#open.lane, this.#title.value.replace(/\n/g, " ").trim());
     });
-    workspace.catalog.watch(() => this.#drawName());
+    this.#title.addEventListener("keydown", (event) => {
+      if (event.key !== "Enter" || event.isComposing) return;
+      event.preventDefault();
+      // Synchronously, so that the next key goes into the text.
+      this.editor?.commands.setTextSelection(0);
+      this.editor?.view.focus();
+    });
+    this.#title.addEventListener("blur", () => this.#draw());
+    workspace.catalog.watch(() => this.#draw());
+    workspace.tree.awareness.on("change", () => this.#drawReaders());
+    workspace.membership.addEventListener("change", () => {
+      this.#announce();
+      this.#draw();
+    });
   }
 
   get editor(): Editor | null {
-    return this.#editor;
+    return this.#open?.editor ?? null;
   }
 
   get page(): Page | null {
-    return this.#page;
+    return this.#open && this.workspace.catalog.page(this.#open.lane);
   }
 
-  async open(page: Page): Promise<void> {
-    if (this.#page?.lane === page.lane) return;
+  open(lane: string): void {
     this.close();
-    this.#page = page;
-    this.#title.blur();
-    this.#drawName();
-    const doc = new Y.Doc();
-    const text = await this.workspace.text(page.lane);
-    // Somebody was faster than the text.
-    if (this.#page !== page) return;
-    const provider = this.workspace.page(page.lane, doc);
-    this.#provider = provider;
-    Y.applyUpdate(doc, text, provider);
-    const where = byTestId("text");
+    const { membership, tree } = this.workspace;
+    const provider = this.workspace.page(lane);
+    const [doc, where, article] = [provider.doc, byTestId("text"), byTestId("article")];
+    byTestId("blank").hidden = true;
+    article.hidden = false;
     where.replaceChildren();
-    this.#editor = openEditor({ where, doc, awareness: provider.awareness, lane: page.lane, holderKey: this.workspace.identity.holderKey, isEditable: !isClosed(page) });
-    this.#editor.on("transaction", ({ editor }) => drawPressed(editor));
-    this.#present(provider, page);
-    new Comments(doc, this.#editor, () => ({ holderKey: this.workspace.identity.holderKey, name: this.workspace.me?.name ?? "Somebody" }));
-    this.assurance.show({ lane: page.lane, provider, editor: this.#editor });
-    this.#title.disabled = isClosed(page);
-    const article = byTestId("article");
+    const editor = openEditor({ where, doc, lane, awareness: tree.awareness, holderKey: membership.me.holderKey });
+    editor.on("transaction", () => drawPressed(editor));
+    drawPressed(editor);
+    new History(doc).record(editor, () => membership.me.name);
+    this.#open = { lane, editor, comments: new Comments(doc, editor, () => membership.me) };
+    this.assurance.show({ provider, editor });
+    this.#draw();
+    this.#announce();
     article.removeAttribute("aria-busy");
-    article.dataset["lane"] = page.lane;
+    article.dataset.lane = lane;
     byTestId("page").scrollTop = 0;
   }
 
   close(): void {
-    this.#end.abort();
-    this.#end = new AbortController();
+    if (!this.#open) return;
+    this.#open.editor.destroy();
+    this.#open.comments.close();
+    this.#open = null;
     this.assurance.show(null);
-    this.#editor?.destroy();
-    this.#provider?.destroy();
-    this.#provider?.doc.destroy();
-    this.#page = this.#editor = this.#provider = null;
+    this.#title.blur();
+    this.#title.value = "";
+    byTestId("crumbs").replaceChildren();
+    showNote("page");
+    showNote("action");
   }
 
-  /** Title, path and the window's name, as the tree has them now. */
-  #drawName(): void {
-    const page = this.#page && this.workspace.catalog.page(this.#page.lane);
-    if (!page) return;
-    this.#page = page;
-    const title = page.title === UNTITLED ? "" : page.title;
-    if (document.activeElement !== this.#title && this.#title.value !== title) this.#title.value = title;
+  #draw(): void {
+    const { page, editor } = this;
+    if (!page || !editor) return;
+    const { catalog, membership } = this.workspace;
+    if (document.activeElement !== this.#title) this.#title.value = page.title === UNTITLED ? "" : page.title;
     this.#title.placeholder = UNTITLED;
-    document.title = `${page.title} · Harbour Line`;
-    const path = this.workspace.catalog.ancestors(page).map((above) => element("li", {}, element("a", { href: addressOf(above) }, above.title)));
+    document.title = `${page.title} · ${membership.info.title}`;
+    const path = catalog
+      .ancestors(page)
+      .map((above) => element("li", {}, element("a", { href: addressOf(above) }, above.title)));
     byTestId("crumbs").replaceChildren(...path, element("li", { "aria-current": "page" }, page.title));
+
+    const isReadOnly = page.isArchived || page.movedTo !== null || membership.isRemoved;
+    if (editor.isEditable === isReadOnly) editor.setEditable(!isReadOnly, false);
+    this.#title.disabled = isReadOnly;
+    byTestId("article").classList.toggle("read-only", isReadOnly);
+    if (page.movedTo === null) {
+      showNote("page", page.isArchived && "This page is archived. Use the page menu to restore it.");
+    } else {
+      const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
+      showNote("page", "This page has moved to another wiki. ", link);
+    }
   }
 
-  /** Says who is here, and hears it of others. */
-  #present({ awareness }: RemudaProvider, { lane }: Page): void {
-    const { holderKey } = this.workspace.identity;
-    const say = () => {
-      const state: Presence = { user: { name: this.workspace.me?.name ?? "Somebody", color: tintOf(holderKey), holderKey }, page: lane };
-      awareness.setLocalState({ ...awareness.getLocalState(), ...state });
-    };
-    say();
-    this.workspace.addEventListener("members", say, { signal: this.#end.signal });
-    let known = "";
-    const draw = () => {
-      const others = new Map<string, string>();
-      for (const [client, state] of awareness.getStates() as Map<number, Presence>) {
-        if (client !== awareness.clientID && state.page === lane && state.user && state.user.holderKey !== holderKey) others.set(state.user.holderKey, state.user.name);
-      }
-      const keys = [...others.keys()].join();
-      // Whoever comes may be new here.
-      if (keys !== known) this.workspace.dispatchEvent(new Event("present"));
-      known = keys;
-      byTestId("here").replaceChildren(...[...others].map(([key, name]) => element("li", {}, face(name, key), element("span", { class: "visually-hidden" }, name))));
-    };
-    awareness.on("change", draw);
-    draw();
+  #announce(): void {
+    const { awareness } = this.workspace.tree;
+    const { name, holderKey } = this.workspace.membership.me;
+    const presence: Presence = { user: { name, holderKey, color: tintOf(holderKey) }, page: this.#open?.lane ?? "" };
+    awareness.setLocalState({ ...awareness.getLocalState(), ...presence });
+  }
+
+  #drawReaders(): void {
+    const readers = new Map<string, string>();
+    for (const { page, user } of this.workspace.tree.awareness.getStates().values() as Iterable<Presence>) {
+      if (user && page === this.#open?.lane) readers.set(user.holderKey, user.name);
+    }
+    readers.delete(this.workspace.membership.me.holderKey);
+    byTestId("here").replaceChildren(
+      ...[...readers].map(([key, name]) =>
+        element("li", {}, face(name, key), element("span", { class: "visually-hidden" }, name)),
+      ),
+    );
   }
 }

@@ -9,6 +9,14 @@ export const addressOf = ({ lane }: Pick<Page, "lane">): string => `#/${lane.sli
 /** The beginning of the lane that the address names; null when it names none. */
 export const asked = (): string | null => /^#\/([0-9a-f]+)$/.exec(location.hash)?.[1] ?? null;
 
+/** A link for other people. It carries nothing about the sender. */
+export function linkTo(hash: string, node: string | null = new URLSearchParams(location.search).get("node")): string {
+  return `${location.origin}${location.pathname}${node === null ? "" : `?${new URLSearchParams({ node })}`}${hash}`;
+}
+
+export const isThisWiki = (link: URL): boolean =>
+  link.origin === location.origin && link.pathname === location.pathname && linkTo("", link.searchParams.get("node")) === linkTo("");
+
 export interface Parameters {
   /** Whose wiki it is. */
   node: string;
@@ -24,7 +32,7 @@ function next(node: string): string {
 
 export function parameters(address: URL, hasWiki: boolean): Parameters {
   const { searchParams, origin } = address;
-  const node = (searchParams.get("node") ?? (hasWiki ? origin : next(origin))).replace(/\/+$/, "");
+  const node = (searchParams.get("node") ?? (hasWiki ? new URL(".", address).href : next(origin))).replace(/\/+$/, "");
   return { node, database: searchParams.get("database") ?? `remuda-wiki-${new URL(node).host}` };
 }
 

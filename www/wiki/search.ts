@@ -1,10 +1,10 @@
 /** Full-text search over every page, in this browser: the provider could not search what it cannot read (CIP-39 §16.2). */
 import MiniSearch from "minisearch";
 import type * as Y from "yjs";
-import type { Catalog } from "./catalog.js";
-import type { Library } from "./library.js";
 import { TEXT } from "./names.js";
+import { fold, locate, terms } from "./terms.js";
 import { Turn } from "./turn.js";
+import type { Workspace } from "./workspace.js";
 
 export interface Found {
   lane: string;
@@ -38,21 +38,25 @@ export function plainText(fragment: Y.XmlFragment): string {
   return lines.join("\n");
 }
 
-export class Search {
+/** Emits `change` after pages were indexed. */
+export class Search extends EventTarget {
   readonly #index = new MiniSearch<Entry>({
     idField: "lane",
     fields: ["title", "text"],
+    tokenize: terms,
     searchOptions: { prefix: true, fuzzy: (word) => (word.length > 4 ? 0.2 : false), boost: { title: 4 }, combineWith: "AND" },
   });
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(
-    private readonly catalog: Catalog,
-    private readonly library: Library,
-  ) {
+  constructor(private readonly workspace: Workspace) {
+    super();
+    const { catalog, library } = workspace;
     library.addEventListener("page", (event) => this.#later((event as CustomEvent<string>).detail));
+    catalog.watch(() => {
+      for (const { lane, title } of catalog.all) if (this.#entries.get(lane)?.title !== title) this.#later(lane);
+    });
   }
 
   get size(): number {
@@ -66,15 +70,16 @@ export class Search {
       this.#read(lane);
       await turn.share();
     }
+    this.dispatchEvent(new Event("change"));
   }
 
-  find(words: string): Found[] {
+  find(query: string): Found[] {
     return this.#index
-      .search(words)
-      .map(({ id, match }) => ({ page: this.catalog.page(String(id)), entry: this.#entries.get(String(id))!, words: Object.keys(match) }))
+      .search(query)
+      .map(({ id, match }) => ({ page: this.workspace.catalog.page(String(id)), entry: this.#entries.get(String(id))!, words: Object.keys(match) }))
       .filter(({ page }) => page !== null && !page.isArchived)
       .slice(0, MOST)
-      .map(({ page, entry, words }) => ({ lane: entry.lane, title: page!.title, ...around(entry.text, words) }));
+      .map(({ page, entry, words }) => ({ lane: entry.lane, title: page!.title, ...around(entry.text, [fold(query), ...words]) }));
   }
 
   #later(lane: string): void {
@@ -88,9 +93,9 @@ export class Search {
   }
 
   #read(lane: string): void {
-    const page = this.catalog.page(lane);
+    const page = this.workspace.catalog.page(lane);
     if (!page) return;
-    const entry = { lane, title: page.title, text: plainText(this.library.replica(lane).getXmlFragment(TEXT)) };
+    const entry = { lane, title: page.title, text: plainText(this.workspace.read(lane).getXmlFragment(TEXT)) };
     const before = this.#entries.get(lane);
     if (before?.title === entry.title && before.text === entry.text) return;
     if (before) this.#index.replace(entry);
@@ -100,17 +105,15 @@ export class Search {
 }
 
 function around(text: string, words: readonly string[]): Omit<Found, "lane" | "title"> {
-  const small = text.toLowerCase();
-  const places = words.map((word) => ({ at: small.indexOf(word), length: word.length })).filter(({ at }) => at >= 0);
-  const first = places.sort((left, right) => left.at - right.at)[0];
+  const first = locate(text, words);
   if (!first) return { before: text.slice(0, AROUND * 2), match: "", after: "" };
-  const from = Math.max(0, first.at - AROUND);
-  const end = first.at + first.length;
-  const before = text.slice(from, first.at);
+  const from = Math.max(0, first.from - AROUND);
+  const end = first.to;
+  const before = text.slice(from, first.from);
   const after = text.slice(end, end + AROUND);
   return {
     before: from > 0 ? `…${before.slice(before.search(/\s/) + 1)}` : before,
-    match: text.slice(first.at, end),
+    match: text.slice(first.from, end),
     after: end + AROUND < text.length ? `${after.replace(/\s\S*$/, "")} …` : after,
   };
 }

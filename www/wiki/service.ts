@@ -1,20 +1,11 @@
-/**
- * The application's own service: who is a member, small values, and blobs (CIP-39 §16.2). It sees no text of a page: what it keeps of the
- * pages is sealed before it gets there. In the demo it is a part of the development provider.
- */
-import type { HolderKey, MemberKey } from "remuda";
-import { hex } from "./bytes.js";
+/** Client of the wiki's service, which admits members (CIP-39 §16.2). The team server and the demo provider both offer it. */
 
-/** `GET /demo/info`. */
 export interface Info {
-  context: string;
-  streamId: string;
-  class: string;
-  keyStreamId: string | null;
-  rotationSeed: string | null;
-  endpoint: string;
-  webSocket: string;
-  lanes: { id: string; name: string }[];
+  /** A demo admits every visitor. A team wiki needs an invite. */
+  kind: "demo" | "team";
+  title: string;
+  /** The demo's ready-made lanes: the tree, the cursors, then pages. Empty for a team wiki. */
+  lanes: string[];
 }
 
 export interface Member {
@@ -23,111 +14,124 @@ export interface Member {
   hpkeKey: string;
   addedAtMs: number;
   removedAtMs: number | null;
+  isOwner?: boolean;
 }
 
-export interface Joined {
-  member: Member;
-  grant: string;
-  keyGrant: string;
-}
+export type Profile = Pick<Member, "name" | "holderKey" | "hpkeKey">;
 
-/** An answer that is not what was hoped for. `status` is 0 when there was none. */
+/** `status` is 0 when the service did not answer. */
 export class ServiceError extends Error {
   constructor(
     readonly status: number,
     message: string,
+    options?: ErrorOptions,
   ) {
-    super(message);
+    super(message, options);
   }
 }
 
-/** The status of an error that says that a provider has no wiki. */
-export const NO_WIKI = 404;
+export const hasStatus = (error: unknown, ...statuses: number[]): boolean =>
+  error instanceof ServiceError && statuses.includes(error.status);
 
-const ANSWER_MS = 8_000;
-const BLOBS = "remuda-wiki-blobs";
-
-/** What a blob is called. */
-export const hashOf = async (bytes: Uint8Array<ArrayBuffer>): Promise<string> => hex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));
+const TIMEOUT_MS = 30_000;
+const BLOB_CACHE = "remuda-wiki-blobs";
 
 export class Service {
-  constructor(readonly node: string) {}
+  constructor(
+    readonly node: string,
+    readonly token?: string,
+  ) {}
 
   async info(): Promise<Info> {
-    return (await this.#ask("GET", "/demo/info")).json() as Promise<Info>;
+    return (await this.#request("GET", "wiki")).json();
   }
 
-  /** Asks to be let in, or for new grants: a member that was removed gets 403. */
-  async join(name: string, holder: HolderKey, member: MemberKey): Promise<Joined> {
-    const body = { name, holderKey: hex(holder.publicKey), hpkeKey: hex(member.publicKey) };
-    return (await this.#ask("POST", "/app/join", JSON.stringify(body))).json() as Promise<Joined>;
+  /** Joins, or changes a member's own name. */
+  async join(profile: Profile, invite: string | null = null): Promise<Member> {
+    return (await (await this.#request("POST", "join", { ...profile, invite })).json()).member;
   }
 
   async members(): Promise<Member[]> {
-    return ((await (await this.#ask("GET", "/app/members")).json()) as { members: Member[] }).members;
+    return (await (await this.#request("GET", "members")).json()).members;
   }
 
-  async admit({ holderKey, name, hpkeKey }: Member): Promise<void> {
-    await this.#ask("PUT", `/app/members/${holderKey}`, JSON.stringify({ name, hpkeKey }));
-  }
-
+  /** Voids the member's grants and changes the key. */
   async remove(holderKey: string): Promise<void> {
-    await this.#ask("DELETE", `/app/members/${holderKey}`);
+    await this.#request("DELETE", `members/${holderKey}`);
   }
 
-  /** Has the chain activate the next key generation, whose batch is committed. */
-  async activateGeneration(): Promise<number> {
-    return ((await (await this.#ask("POST", "/app/generation")).json()) as { generation: number }).generation;
+  async readmit({ holderKey, name, hpkeKey }: Member): Promise<void> {
+    await this.#request("PUT", `members/${holderKey}`, { name, hpkeKey });
   }
 
-  /** A value with its version; null when there is none. */
+  // Team wiki only.
+
+  async invite(): Promise<string> {
+    return (await (await this.#request("POST", "invites")).json()).invite;
+  }
+
+  async cancelInvites(): Promise<void> {
+    await this.#request("DELETE", "invites");
+  }
+
+  // Demo only.
+
   async value<T>(name: string): Promise<{ value: T; version: string } | null> {
     try {
-      const answer = await this.#ask("GET", `/app/values/${name}`);
-      return { value: (await answer.json()) as T, version: answer.headers.get("etag") ?? "" };
-    } catch (thrown) {
-      if (thrown instanceof ServiceError && thrown.status === 404) return null;
-      throw thrown;
+      const response = await this.#request("GET", `values/${name}`);
+      return { value: await response.json(), version: response.headers.get("etag") ?? "" };
+    } catch (error) {
+      if (hasStatus(error, 404)) return null;
+      throw error;
     }
   }
 
-  /** Writes a value over the version that was read; false when somebody else was faster. */
+  /** Replaces `version` of a value. Returns false if another member wrote first. */
   async setValue(name: string, value: unknown, version: string | null): Promise<boolean> {
     try {
-      await this.#ask("PUT", `/app/values/${name}`, JSON.stringify(value), version === null ? { "if-none-match": "*" } : { "if-match": version });
+      await this.#request("PUT", `values/${name}`, value, version ? { "if-match": version } : { "if-none-match": "*" });
       return true;
-    } catch (thrown) {
-      if (thrown instanceof ServiceError && thrown.status === 412) return false;
-      throw thrown;
+    } catch (error) {
+      if (hasStatus(error, 412)) return false;
+      throw error;
     }
   }
 
-  /** Stores bytes under their own hash, and gives that. */
-  async putBlob(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
-    const hash = await hashOf(bytes);
-    await this.#ask("PUT", `/app/blobs/${hash}`, bytes);
-    await (await caches.open(BLOBS)).put(`${this.node}/app/blobs/${hash}`, new Response(bytes));
-    return hash;
+  /** The keys of snapshots written by release c33c22d, indexed by generation. */
+  async snapshotKeys(holderKey: string): Promise<string[]> {
+    return (await this.#request("GET", `members/${holderKey}/snapshot-keys`)).json();
   }
 
-  /** A blob, from this browser when it was here before: what a hash names never changes. */
-  async blob(hash: string): Promise<Uint8Array> {
-    const cache = await caches.open(BLOBS);
+  /** Blobs never change, so each is fetched once. */
+  async blob(hash: string): Promise<Blob> {
+    const cache = await caches.open(BLOB_CACHE);
     const address = `${this.node}/app/blobs/${hash}`;
-    const kept = await cache.match(address);
-    const answer = kept ?? (await this.#ask("GET", `/app/blobs/${hash}`));
-    if (!kept) await cache.put(address, answer.clone());
-    return new Uint8Array(await answer.arrayBuffer());
+    const cached = await cache.match(address);
+    const response = cached ?? (await this.#request("GET", `blobs/${hash}`));
+    if (!cached) await cache.put(address, response.clone());
+    return response.blob();
   }
 
-  async #ask(method: string, path: string, body?: BodyInit, headers: Record<string, string> = {}): Promise<Response> {
-    const type: Record<string, string> = typeof body === "string" ? { "content-type": "application/json" } : {};
-    const options: RequestInit = { method, headers: { ...type, ...headers }, signal: AbortSignal.timeout(ANSWER_MS) };
-    if (body !== undefined) options.body = body;
-    const answer = await fetch(`${this.node}${path}`, options).catch((thrown: unknown) => {
-      throw new ServiceError(0, `${this.node} does not answer (${String(thrown)})`);
+  async #request(
+    method: string,
+    path: string,
+    body?: unknown,
+    headers: Record<string, string> = {},
+  ): Promise<Response> {
+    const response = await fetch(`${this.node}/app/${path}`, {
+      method,
+      headers: {
+        ...(body !== undefined && { "content-type": "application/json" }),
+        ...(this.token && { authorization: `Bearer ${this.token}` }),
+        ...headers,
+      },
+      body: body === undefined ? null : JSON.stringify(body),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    }).catch((cause: unknown) => {
+      throw new ServiceError(0, `${this.node} does not answer. Check your connection and try again.`, { cause });
     });
-    if (!answer.ok) throw new ServiceError(answer.status, (await answer.text()) || `HTTP ${answer.status}`);
-    return answer;
+    if (response.ok) return response;
+    const reason = response.headers.get("content-type")?.startsWith("text/plain") && (await response.text());
+    throw new ServiceError(response.status, reason || `${this.node} answered with HTTP ${response.status}.`);
   }
 }

@@ -1,38 +1,53 @@
-/** Sharing: who can read a page, what a link gives, and a boundary of its own for what not everybody may read (CIP-39 §16.1). */
+/** The Share dialog: a page's link, who can read it, and moving it to a wiki with other members. */
 import { element } from "../shared/dom.js";
 import type { Page } from "./catalog.js";
-import { action, openDialog } from "./dialog.js";
-import { STEPS, moveOut } from "./move.js";
-import { addressOf } from "./route.js";
+import { action, copyField, openDialog } from "./dialog.js";
+import { moveOut, STEPS } from "./move.js";
+import { addressOf, linkTo, roomOf } from "./route.js";
 import type { Workspace } from "./workspace.js";
 
-export function openShare(workspace: Workspace, page: Page, room: string): void {
-  const link = element("input", { readonly: "", "aria-label": "Link to this page", "data-testid": "share-link" });
-  link.value = new URL(addressOf(page), location.href).href;
-  const steps = element("ol", { class: "steps", "data-testid": "move-steps", hidden: "" }, ...STEPS.map((step) => element("li", {}, step)));
-  const node = element("input", { type: "url", "aria-label": "Where the new stream is", "data-testid": "move-node", spellcheck: "false" });
-  node.value = room;
-  const at = (step: number) => {
-    steps.hidden = false;
-    [...steps.children].forEach((item, index) => item.setAttribute("data-state", index < step ? "done" : index === step ? "now" : "next"));
-  };
-  const dialog = openDialog(
+const ACCESS = {
+  demo: "In this demo, anyone who opens the link becomes a member. The demo server holds the keys, so it can read the pages.",
+  team: "New people need an invite from the owner. The provider stores only encrypted text. It can see who edits, when and how much.",
+};
+
+export function openShare(workspace: Workspace, page: Page): void {
+  const { kind } = workspace.membership.info;
+  openDialog(
     "share",
     `Share “${page.title}”`,
-    element("p", {}, "The link opens this page for members. In this demo whoever opens it becomes one."),
-    element("div", { class: "rename" }, link, action("Copy", { class: "plain" }, () => navigator.clipboard.writeText(link.value))),
+    copyField("Link to this page", "share-link", linkTo(addressOf(page))),
     element("h3", {}, "Who can read it"),
-    element("ul", { class: "plain-list" },
-      element("li", {}, element("strong", {}, "Every member of this wiki."), " All pages are under one key. A page cannot be hidden from some of them: leaving it out of their list would only look like it."),
-      element("li", {}, element("strong", {}, "Not the provider."), " It passes on what it cannot read. It does see when somebody writes, how much, and to which page. In this demo it also plays the owner, so here it could read."),
-    ),
-    element("h3", {}, "Not for everybody?"),
-    element("p", {}, "Then the page needs a key of its own, and so a stream of its own. It moves there with its text and its comments; you let in whom you want. What members have read here, they have read."),
-    element("div", { class: "rename" }, node, action("Move it out", { class: "plain", "data-testid": "move" }, async () => {
-      const address = await moveOut(workspace, page, node.value.replace(/\/+$/, ""), at);
-      at(STEPS.length);
-      dialog.append(element("p", { role: "status" }, "It has moved. ", element("a", { href: address, "data-testid": "moved" }, "Open it in its new place"), "."));
-    })),
-    steps,
+    element("p", {}, `Every member of this wiki. ${ACCESS[kind]}`),
+    ...(kind === "demo" && page.movedTo === null ? moveSection(workspace, page) : []),
   );
+}
+
+function moveSection(workspace: Workspace, page: Page): HTMLElement[] {
+  const items = STEPS.map((step) => element("li", {}, step));
+  const steps = element("ol", { class: "steps", "data-testid": "move-steps", hidden: "" }, ...items);
+  const node = element("input", { type: "url", "aria-label": "Address of the other wiki", "data-testid": "move-node" });
+  node.value = roomOf(new URL(location.href), workspace.membership.service.node);
+  const at = (step: number): void => {
+    steps.hidden = false;
+    for (const [index, item] of items.entries())
+      item.dataset.state = index < step ? "done" : index === step ? "now" : "next";
+  };
+  const move = action("Move it out", { class: "plain", "data-testid": "move" }, async () => {
+    const href = await moveOut(workspace, page, node.value.replace(/\/+$/, ""), at);
+    at(STEPS.length);
+    move.remove();
+    const link = element("a", { href, "data-testid": "moved" }, "Open it in the other wiki");
+    steps.after(element("p", { role: "status" }, "The page has moved. ", link, "."));
+  });
+  return [
+    element("h3", {}, "Not for everybody?"),
+    element(
+      "p",
+      {},
+      "Move the page to another wiki, with its own members and keys. Members here keep the text as it is now.",
+    ),
+    element("div", { class: "rename" }, node, move),
+    steps,
+  ];
 }

@@ -1,19 +1,21 @@
 /** The toolbar above the text: one stop for Tab, arrows within it. */
 import type { Editor } from "@tiptap/core";
 import { byTestId, element, graphic } from "../shared/dom.js";
+import type { Catalog } from "./catalog.js";
+import { insertImages } from "./content/images.js";
+import { openLinkDialog } from "./content/links.js";
+import { chooseFiles } from "./dialog.js";
 
 interface Tool {
   name: string;
-  /** A letter that looks like what it does, or a drawing of 16 by 16. */
+  /** A drawing of 16 by 16. */
   face: string;
   keys?: string;
   isOn?: (editor: Editor) => boolean;
-  run(editor: Editor): void;
+  run(editor: Editor, catalog: Catalog): void;
 }
 
 const TOOLS: readonly (Tool | null)[] = [
-  { name: "Heading", face: "H1", isOn: (editor) => editor.isActive("heading", { level: 2 }), run: (editor) => editor.chain().focus().toggleHeading({ level: 2 }).run() },
-  { name: "Smaller heading", face: "H2", isOn: (editor) => editor.isActive("heading", { level: 3 }), run: (editor) => editor.chain().focus().toggleHeading({ level: 3 }).run() },
   null,
   { name: "Bold", face: "M5 3h3.5a2.4 2.4 0 010 4.8H5zM5 7.8h4.2a2.6 2.6 0 010 5.2H5z", keys: "Control+B", isOn: (editor) => editor.isActive("bold"), run: (editor) => editor.chain().focus().toggleBold().run() },
   { name: "Italic", face: "M7 3h5M4 13h5M9.5 3l-3 10", keys: "Control+I", isOn: (editor) => editor.isActive("italic"), run: (editor) => editor.chain().focus().toggleItalic().run() },
@@ -23,33 +25,70 @@ const TOOLS: readonly (Tool | null)[] = [
   { name: "Numbered list", face: "M7 4h7M7 8h7M7 12h7M2 3l1.2-.6V6M2 9.6c.9-.9 2.2-.2 1.7.8L2 12.6h2.2", isOn: (editor) => editor.isActive("orderedList"), run: (editor) => editor.chain().focus().toggleOrderedList().run() },
   { name: "Tasks", face: "M2.5 3.5h4v4h-4zM2.8 11.6l1.3 1.3 2.3-2.6M9 5.5h5M9 11.5h5", isOn: (editor) => editor.isActive("taskList"), run: (editor) => editor.chain().focus().toggleTaskList().run() },
   { name: "Quote", face: "M3 3v10M6.5 5H14M6.5 8H14M6.5 11h5", isOn: (editor) => editor.isActive("blockquote"), run: (editor) => editor.chain().focus().toggleBlockquote().run() },
+  { name: "Code block", face: "M2 3h12v10H2zM5 6l2 2-2 2M9 10h2", isOn: (editor) => editor.isActive("codeBlock"), run: (editor) => editor.chain().focus().toggleCodeBlock().run() },
+  null,
+  { name: "Link", face: "M6 10l4-4M7 4.5l1-1a3.1 3.1 0 014.5 4.5l-1 1M9 11.5l-1 1A3.1 3.1 0 013.5 8l1-1", isOn: (editor) => editor.isActive("link"), run: openLinkDialog },
+  { name: "Image", face: "M2 3h12v10H2zM2 11l4-4 5 6M11 6h.01", run: (editor) => chooseFiles("image/*", (files) => void insertImages(editor, files)) },
+  { name: "Table", face: "M2 3h12v10H2zM2 7h12M6 3v10M10 3v10", run: (editor) => editor.chain().focus().insertTable().run() },
   null,
   { name: "Undo", face: "M5 3L2 6l3 3M2 6h7.5a4 4 0 010 8H6", keys: "Control+Z", run: (editor) => editor.chain().focus().undo().run() },
   { name: "Redo", face: "M11 3l3 3-3 3M14 6H6.5a4 4 0 000 8H10", keys: "Control+Shift+Z", run: (editor) => editor.chain().focus().redo().run() },
 ];
 
+const LEVELS = [1, 2, 3, 4, 5, 6] as const;
+const TABLE_COMMANDS = {
+  addRowBefore: "Add row above",
+  addRowAfter: "Add row below",
+  addColumnBefore: "Add column left",
+  addColumnAfter: "Add column right",
+  toggleHeaderRow: "Header row on or off",
+  mergeOrSplit: "Merge or split cells",
+  deleteRow: "Delete row",
+  deleteColumn: "Delete column",
+  deleteTable: "Delete table",
+} as const;
+
+function styleMenu(editor: () => Editor | null): HTMLSelectElement {
+  const menu = element("select", { "aria-label": "Text style", "data-testid": "text-style" }, new Option("Text"), ...LEVELS.map((level) => new Option(`Heading ${level}`)));
+  menu.addEventListener("change", () => {
+    const [chain, level] = [editor()?.chain().focus(), LEVELS[menu.selectedIndex - 1]];
+    (level ? chain?.setHeading({ level }) : chain?.setParagraph())?.run();
+  });
+  return menu;
+}
+
+function tableMenu(editor: () => Editor | null): HTMLSelectElement {
+  const commands = Object.entries(TABLE_COMMANDS).map(([command, label]) => new Option(label, command));
+  const menu = element("select", { "aria-label": "Edit table", "data-testid": "edit-table", hidden: "" }, new Option("Edit table"), ...commands);
+  menu.addEventListener("change", () => {
+    editor()?.chain().focus()[menu.value as keyof typeof TABLE_COMMANDS]().run();
+    menu.selectedIndex = 0;
+  });
+  return menu;
+}
+
 const bar = () => byTestId("tools");
 
 /** Draws the buttons once, before there is an editor: nothing moves when it comes. */
-export function drawTools(editor: () => Editor | null): void {
+export function drawTools(editor: () => Editor | null, catalog: Catalog): void {
   const made = TOOLS.map((tool) => {
     if (!tool) return element("span", { class: "gap", "aria-hidden": "true" });
     const { name, face, keys, isOn, run } = tool;
-    const drawn = face.length > 2 ? graphic("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, graphic("path", { d: face })) : face;
+    const drawn = graphic("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, graphic("path", { d: face }));
     const button = element("button", { type: "button", title: name, "aria-label": name, "aria-keyshortcuts": keys, "aria-pressed": isOn ? "false" : undefined, tabindex: "-1" }, drawn);
     // The selection stays in the text.
     button.addEventListener("mousedown", (event) => event.preventDefault());
     button.addEventListener("click", () => {
       const open = editor();
-      if (open) run(open);
+      if (open) run(open, catalog);
     });
     return button;
   });
-  bar().replaceChildren(...made);
+  bar().replaceChildren(styleMenu(editor), tableMenu(editor), ...made);
   bar().querySelector("button")!.tabIndex = 0;
   bar().addEventListener("keydown", (event) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
-    if (step === undefined) return;
+    if (step === undefined || event.target instanceof HTMLSelectElement) return;
     const buttons = [...bar().querySelectorAll("button")];
     const at = buttons.indexOf(document.activeElement as HTMLButtonElement);
     const next = buttons[(at + step + buttons.length) % buttons.length]!;
@@ -60,6 +99,8 @@ export function drawTools(editor: () => Editor | null): void {
 
 /** Says which of them apply at the cursor. */
 export function drawPressed(editor: Editor): void {
+  byTestId<HTMLSelectElement>("text-style").selectedIndex = Number(editor.getAttributes("heading")["level"] ?? 0);
+  byTestId("edit-table").hidden = !editor.isActive("table");
   const buttons = bar().querySelectorAll("button");
   TOOLS.filter((tool) => tool !== null).forEach(({ isOn }, index) => {
     if (isOn) buttons[index]!.setAttribute("aria-pressed", String(isOn(editor)));

@@ -18,6 +18,7 @@ export class Tree {
     this.#root.addEventListener("click", (event) => this.#click(event));
     this.#root.addEventListener("keydown", (event) => this.#key(event));
     this.#root.addEventListener("focusin", ({ target }) => this.#reach((target as HTMLElement).dataset["lane"] ?? null));
+    this.#allowDragging();
     catalog.watch(() => this.draw());
     this.draw();
   }
@@ -41,7 +42,6 @@ export class Tree {
   }
 
   #draw(): void {
-    if (this.catalog.size === 0) return;
     const focused = this.#root.contains(document.activeElement) ? (document.activeElement as HTMLElement).dataset["lane"] : undefined;
     this.#root.replaceChildren(...this.#items(null, 0));
     this.#root.removeAttribute("aria-busy");
@@ -84,6 +84,30 @@ export class Tree {
     );
     link.style.setProperty("--depth", String(Math.min(depth, DEEPEST)));
     return link;
+  }
+
+  /** Dropping a page on another moves it under that page. Dropping it on the upper edge moves it before that page. */
+  #allowDragging(): void {
+    let dragged: string | undefined;
+    const linkAt = ({ target }: DragEvent) => (target instanceof Element ? target.closest("a") : null);
+    const over = (event: DragEvent) => {
+      const link = linkAt(event);
+      const page = this.catalog.page(link?.dataset["lane"] ?? "");
+      if (!link || !page || !dragged || !this.catalog.canPlace(dragged, page.lane)) return;
+      event.preventDefault();
+      const { top, height } = link.getBoundingClientRect();
+      const isBefore = event.clientY < top + height / 3;
+      link.dataset["drop"] = isBefore ? "before" : "under";
+      if (event.type !== "drop") return;
+      this.catalog.place(dragged, isBefore ? page.parent : page.lane, isBefore ? page.lane : null);
+      if (!isBefore) this.#toggle(page.lane, true);
+      dragged = undefined;
+    };
+    this.#root.addEventListener("dragstart", (event) => (dragged = linkAt(event)?.dataset["lane"]));
+    this.#root.addEventListener("dragend", () => (dragged = undefined));
+    this.#root.addEventListener("dragleave", (event) => linkAt(event)?.removeAttribute("data-drop"));
+    this.#root.addEventListener("dragover", over);
+    this.#root.addEventListener("drop", over);
   }
 
   #links(): HTMLAnchorElement[] {

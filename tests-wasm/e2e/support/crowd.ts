@@ -3,8 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Remuda } from "remuda";
 import * as Y from "yjs";
 import { UPDATE, encode } from "../../../pkg/src/yjs/message.js";
+import { Catalog } from "../../../www/wiki/catalog.js";
+import { seeds } from "../../../www/wiki/seed/index.js";
 import { TEXT } from "../../../www/wiki/names.js";
-import type { Info } from "../../../www/wiki/service.js";
+import { Service } from "../../../www/wiki/service.js";
 import { joinWithoutBrowser } from "./member.js";
 import type { Provider } from "./provider.js";
 
@@ -28,13 +30,19 @@ export class Crowd {
 
   static async join(provider: Provider): Promise<Crowd> {
     const remuda = await joinWithoutBrowser(provider);
-    const { lanes } = (await (await fetch(`${provider.url}/demo/info`)).json()) as Info;
-    const pages = lanes.slice(BEFORE, BEFORE + PAGES).map(({ id: lane }) => {
+    const { lanes } = await new Service(provider.url).info();
+    const pages = lanes.slice(BEFORE, BEFORE + PAGES).map((lane) => {
       const [doc, paragraph, text] = [new Y.Doc(), new Y.XmlElement("paragraph"), new Y.XmlText()];
       doc.getXmlFragment(TEXT).insert(0, [paragraph]);
       paragraph.insert(0, [text]);
       return { lane, text };
     });
+    // Members sync a sample page once the tree says that it was edited.
+    const catalog = new Catalog(new Y.Doc());
+    Y.applyUpdate(catalog.doc, seeds(lanes[0]!, lanes.slice(2)).get(lanes[0]!)!());
+    const seeded = Y.encodeStateVector(catalog.doc);
+    for (const { lane } of pages) catalog.markEdited(lane);
+    await remuda.append({ lane: lanes[0]!, payload: encode(UPDATE, [], Y.encodeStateAsUpdate(catalog.doc, seeded)) });
     return new Crowd(remuda, pages);
   }
 

@@ -1,9 +1,9 @@
 /** The wiki's page, by what people do with it. */
-import type { BrowserContext, Locator, Page } from "@playwright/test";
+import type { BrowserContext, FileChooser, Locator, Page } from "@playwright/test";
 import type { Provider, ProviderOptions } from "./provider.js";
 import { test as base, expect } from "./test.js";
 
-/** An encrypted stream with a lane for each page, and some for those to come. */
+/** An encrypted stream with a lane for each sample page. */
 export const WIKI: ProviderOptions = { writer: 0, lanes: 512, control: true, more: ["--encrypted"] };
 
 export class Member {
@@ -19,7 +19,8 @@ export class Member {
 
   /** Everything that is shown is proven, and everything that was written is durable. */
   async verified(): Promise<void> {
-    await expect(this.part("badge"), "the badge").toHaveAttribute("data-tone", "good", { timeout: 20_000 });
+    const state = () => this.part("badge").evaluate((badge) => [badge.dataset["tone"], ...[...document.querySelectorAll(".badge, .note, .alarm")].map((part) => part.textContent.trim())].join(" | "));
+    await expect.poll(state, { message: "the badge", timeout: 20_000, intervals: [100] }).toMatch(/^good/);
   }
 
   part(id: string): Locator {
@@ -51,6 +52,49 @@ export class Member {
     await this.page.keyboard.type(text);
   }
 
+  async addPage(title: string, text = ""): Promise<void> {
+    await this.part("add-page").click();
+    await expect(this.part("title")).toBeFocused();
+    await this.page.keyboard.insertText(title);
+    await this.page.keyboard.press("Enter");
+    if (text) await this.page.keyboard.insertText(text);
+  }
+
+  async menu(id: string): Promise<void> {
+    await this.part("more").click();
+    await this.part(id).click();
+  }
+
+  async paste(data: Record<string, string>): Promise<void> {
+    await this.editor.evaluate((editor, data) => {
+      const clipboardData = new DataTransfer();
+      for (const [type, text] of Object.entries(data)) clipboardData.setData(type, text);
+      editor.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+    }, data);
+  }
+
+  async choose(button: Locator, files: Parameters<FileChooser["setFiles"]>[0]): Promise<void> {
+    const [chooser] = await Promise.all([this.page.waitForEvent("filechooser"), button.click()]);
+    await chooser.setFiles(files);
+  }
+
+  async invite(): Promise<string> {
+    await this.part("members").click();
+    await this.part("invite").click();
+    const link = await this.part("invite-link").inputValue();
+    await this.page.keyboard.press("Escape");
+    return link;
+  }
+
+  async remove(name: string): Promise<void> {
+    const row = this.part("member").filter({ hasText: name });
+    await this.part("members").click();
+    await row.getByTestId("remove-member").click();
+    await this.part("accept").click();
+    await expect(row).toContainText("until");
+    await this.page.keyboard.press("Escape");
+  }
+
   async sees(text: string): Promise<void> {
     // Somebody's cursor may stand in it, with a name.
     await expect(this.editor.locator("p").filter({ hasText: text }), text).toHaveCount(1, { timeout: 20_000 });
@@ -58,18 +102,23 @@ export class Member {
 }
 
 /** Gives each member a browser of their own, on the wiki's first page, and takes it away when the test is over. */
-export const test = base.extend<{ join(provider: Provider, name: string, more?: Record<string, string>): Promise<Member> }>({
-  join: async ({ browser, watch }, use) => {
+export const test = base.extend<{ visit(url: string): Promise<Member>; join(provider: Provider, name: string, more?: Record<string, string>): Promise<Member> }>({
+  visit: async ({ browser, watch }, use) => {
     const contexts: BrowserContext[] = [];
-    await use(async (provider, name, more = {}) => {
+    await use(async (url) => {
       const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
       contexts.push(context);
       watch(context);
       const member = new Member(context, await context.newPage());
-      await member.page.goto(`${provider.url}/wiki.html?${new URLSearchParams({ name, ...more })}`);
-      await member.connected();
+      await member.page.goto(url);
       return member;
     });
     await Promise.all(contexts.map((context) => context.close()));
   },
+  join: ({ visit }, use) =>
+    use(async (provider, name, more = {}) => {
+      const member = await visit(`${provider.url}/wiki.html?${new URLSearchParams({ name, ...more })}`);
+      await member.connected();
+      return member;
+    }),
 });

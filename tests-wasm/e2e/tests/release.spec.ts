@@ -41,6 +41,29 @@ for (const release of releases()) {
   });
 }
 
+test("c33c22d: a wiki opens whole after a key change and after its records expired", async ({
+  context,
+  page,
+  provide,
+}) => {
+  test.setTimeout(120_000);
+  const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "wiki-expired"), page, provide, WIKI);
+  const member = new Member(context, page);
+  // The second database is empty, so it shows what a new browser receives.
+  for (const database of ["wiki", "empty"]) {
+    await page.goto(`${provider.url}/wiki.html?database=${database}`);
+    await member.connected();
+    await member.open("Old notes");
+    await member.sees("In the snapshot.");
+    await member.sees("Only in the browser.");
+    await expect(member.part("comment")).toContainText("An old comment.");
+    await member.verified();
+    await member.open("Expenses");
+    await member.verified();
+    await expect.poll(() => page.evaluate(() => JSON.stringify(localStorage))).not.toContain("rotationSeed");
+  }
+});
+
 test("c33c22d: signing out deletes the data that its user adopted", async ({ page, provide }) => {
   const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "encrypted"), page, provide, {
     writer: 0,

@@ -99,6 +99,7 @@ for (const engine of ENGINES.filter((name) => name !== "chromium")) {
       await ines.tab.click(part("members"));
       await ines.says("member-list", "Grace");
       await ines.tab.click(`[data-holder="${key}"] ${part("remove-member")}`);
+      await ines.tab.click(part("accept"));
       await ines.says("members-dialog", "until");
       await ines.tab.press(ESCAPE);
       await write(ines, "After Grace, under another key.");

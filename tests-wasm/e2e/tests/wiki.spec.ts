@@ -97,8 +97,11 @@ test("whoever is taken out keeps what they read and gets nothing new; who comes 
   await ada.part("members").click();
   await expect(ada.part("member")).toHaveCount(2);
   await ada.part("member").filter({ hasText: "Grace" }).getByTestId("remove-member").click();
-  await expect(ada.part("member").filter({ hasText: "Grace" })).toContainText("until");
+  await ada.part("question-dialog").getByRole("button", { name: "Cancel" }).click();
   await ada.page.keyboard.press("Escape");
+  await grace.write("Cancelling removed nobody.");
+  await ada.sees("Cancelling removed nobody.");
+  await ada.remove("Grace");
   await expect(grace.part("note")).toContainText("no longer a member");
 
   await ada.write("After Grace.");
@@ -116,7 +119,7 @@ test("a newcomer finds everything behind the provider's floor, with nobody there
   const provider = await provide(WIKI);
   const snapshots = async () => (await fetch(`${provider.url}/app/values/snapshots`)).text();
   const ada = await join(provider, "Ada");
-  await expect.poll(snapshots).toContain("signed");
+  await expect.poll(snapshots).toContain("atMs");
   const before = await snapshots();
   await ada.write("Older than anything that the provider has.");
   await ada.verified();
@@ -135,7 +138,11 @@ test("a newcomer finds everything behind the provider's floor, with nobody there
     expect(item.sequence, "the first record that anybody is served").toBeGreaterThan(0n);
     break;
   }
+  await remuda.closeLane((await joan.part("article").getAttribute("data-lane"))!);
   await remuda.close();
+  await joan.write("The provider refuses this.");
+  await expect(joan.part("badge-text"), "a save that cannot succeed").toHaveText("Not saved");
+  await expect(joan.part("note")).toContainText("only on this device");
 });
 
 test("pages are made, named, found, commented on and archived, and a newcomer finds it so", async ({ join, provide }) => {
@@ -162,7 +169,18 @@ test("pages are made, named, found, commented on and archived, and a newcomer fi
   await expect(ada.part("confirmed")).toHaveText("Every paragraph is confirmed.");
   await ada.page.keyboard.press("Escape");
 
+  await ada.part("share").click();
+  await expect(ada.part("share-link"), "a link without the sender's name").toHaveValue(/wiki\.html#\/[0-9a-f]+$/);
+  await ada.page.keyboard.press("Escape");
+  // More pages than the demo has spare lanes.
+  const files = Array.from({ length: 52 }, (_, index) => ({ name: `Log ${index}.md`, mimeType: "text/markdown", buffer: Buffer.from(`Voyage${index}.`) }));
+  await ada.part("more").click();
+  await ada.choose(ada.part("import"), files);
+  await ada.sees("Voyage0.");
+  await ada.verified();
+
   const grace = await join(provider, "Grace");
+  await grace.open("Voyage51");
   await grace.open("zanzibar");
   await expect(grace.part("title")).toHaveValue("Fog signals");
   await grace.sees("Two long blasts, then listen for zanzibar.");
@@ -187,7 +205,7 @@ test("a page moves to a stream of its own, and its old lane is closed", async ({
 
   const grace = await join(provider, "Grace");
   await grace.open("Expenses");
-  await expect(grace.part("note")).toContainText("a stream of its own");
+  await expect(grace.part("note")).toContainText("moved to another wiki");
   await expect(grace.editor).toHaveAttribute("contenteditable", "false");
 });
 

@@ -1,0 +1,41 @@
+/** A team wiki, started as its documentation says: a self-hosted provider and the wiki server. */
+import { join } from "node:path";
+import { mergeTests } from "@playwright/test";
+import { freePort, test as withPrograms } from "./programs.js";
+import { ROOT } from "./root.js";
+import { type Member, test as withMembers } from "./wiki.js";
+
+interface TeamWiki {
+  url: string;
+  ownerLink: string;
+  /** Kills both programs. */
+  stop(): Promise<unknown>;
+  start(): Promise<unknown>;
+  join(name: string, link: string): Promise<Member>;
+}
+
+export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWiki }>({
+  team: async ({ programs, visit }, use) => {
+    const port = String(await freePort());
+    const url = `http://127.0.0.1:${port}`;
+    const host = await programs.host(["--origin", url]);
+    const flags = ["--provider", host.url, "--data", "wiki", "--port", port];
+    const server = await programs.start(
+      [process.execPath, join(ROOT, "www/server/main.mjs"), ...flags],
+      /The wiki is at/,
+    );
+    await use({
+      url,
+      ownerLink: /\S+#invite=\S+/.exec(server.output)?.[0] ?? "",
+      stop: () => Promise.all([host.end(), server.end()]),
+      start: () => host.start().then(() => server.start()),
+      async join(name, link) {
+        const member = await visit(link);
+        await member.part("my-name").fill(name);
+        await member.page.keyboard.press("Enter");
+        await member.connected();
+        return member;
+      },
+    });
+  },
+});

@@ -1,0 +1,104 @@
+/** The wiki on its own server and a self-hosted provider. */
+import { expect } from "../support/test.js";
+import { test } from "../support/wiki-team.js";
+
+test.describe.configure({ timeout: 120_000 });
+
+test("only invited people get in, and a removed member gets nothing new", async ({ team, visit }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Plans", "Before the removal.");
+  const link = await ada.invite();
+  const ben = await team.join("Ben", link);
+  await ben.sees("Before the removal.");
+  expect(ben.page.url()).not.toContain("invite");
+
+  await test.step("a visitor without a valid invite is refused", async () => {
+    const stranger = await visit(team.url);
+    await expect(stranger.part("blank")).toContainText("This wiki is private");
+    await stranger.page.goto(link.replace("#", "?name=Eve#"));
+    await expect(stranger.part("blank")).toContainText("This invite link was used");
+    const token = await ben.page.evaluate(() => Object.entries(localStorage).find(([key]) => key.endsWith(" token")));
+    const status = async (method: string, path: string, token: string) =>
+      (await fetch(`${team.url}/app/${path}`, { method, headers: { authorization: `Bearer ${token}` } })).status;
+    const member = JSON.parse(token?.[1] ?? "");
+    expect(await status("GET", "members", member)).toBe(200);
+    expect([await status("GET", "members", "none"), await status("POST", "access", "none")]).toEqual([403, 403]);
+    for (const [method, path] of [
+      ["POST", "invites"],
+      ["DELETE", "invites"],
+      ["PUT", "members/0"],
+      ["DELETE", "members/0"],
+    ]) {
+      expect(await status(method, path, member), `${method} ${path}`).toBe(403);
+    }
+  });
+
+  await test.step("two members compare their view of the history", async () => {
+    for (const member of [ada, ben]) {
+      await member.part("badge").click();
+      await member.part("compare").click();
+    }
+    await ada.part("their-code").fill("hello");
+    await ada.page.keyboard.press("Enter");
+    await expect(ada.part("compare-dialog").getByRole("alert")).toBeVisible();
+    await ada.part("their-code").fill(await ben.part("my-code").inputValue());
+    await ada.page.keyboard.press("Enter");
+    await expect(ada.part("comparison")).toContainText("You both see the same history");
+    for (const { page } of [ada, ben]) await page.keyboard.press("Escape");
+  });
+
+  await test.step("an edit that can no longer be sent is reported", async () => {
+    await team.stop();
+    await ben.context.setOffline(true);
+    await ben.write("Too late.");
+    await team.start();
+    await ada.remove("Ben");
+    await ben.context.setOffline(false);
+    await expect(ben.part("note")).toContainText("no longer a member");
+    await expect(ben.part("badge-text")).toHaveText("Not saved");
+    await expect(ben.editor).toHaveAttribute("contenteditable", "false");
+  });
+
+  await ada.write("After the removal.");
+  await ada.verified();
+  const later = await ada.invite();
+  await ada.context.close();
+  const joan = await team.join("Joan", later);
+  await expect(joan.editor.locator("p")).toHaveText(["Before the removal.", "After the removal."]);
+  await ben.page.reload();
+  await expect(ben.part("note")).toContainText("no longer a member");
+  await expect(ben.editor.locator("p")).toHaveText(["Before the removal.", "Too late."]);
+});
+
+test("pages written offline stay apart, survive a reload, and open from their links", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await ben.addPage("Welcome");
+  await ben.addPage("Unopened", "Written by Ben.");
+  await ada.part("find").click();
+  await ada.part("finder-input").fill("Written by Ben");
+  await expect(ada.part("found")).toContainText("Unopened");
+  await expect(ada.page.locator("body")).toHaveAttribute("data-offline", "ready");
+  await Promise.all([ada.verified(), ben.verified()]);
+
+  await team.stop();
+  await ada.page.keyboard.press("Enter");
+  await ada.sees("Written by Ben.");
+  await ada.write("Written on the train.");
+  await ada.addPage("Salaries", "Ada’s page.");
+  await ben.addPage("Party", "Ben’s page.");
+  await ada.part("share").click();
+  await ben.page.goto(await ada.part("share-link").inputValue());
+  await expect(ben.part("blank")).toContainText("as soon as it reaches this device");
+  await expect(ada.part("badge-text")).toHaveText("Offline, saved here");
+  await ada.page.goto(`${team.url}/wiki.html`);
+  await expect(ada.part("title")).toHaveValue("Welcome");
+
+  await team.start();
+  await ben.sees("Ada’s page.");
+  await ben.open("Written on the train");
+  await ada.open("Party");
+  await expect(ada.editor).toHaveText("Ben’s page.");
+  await ada.page.goto(`${team.url}/wiki.html#/0123456789ab`);
+  await expect(ada.part("blank")).toContainText("Page not found");
+});

@@ -1,0 +1,74 @@
+import { RemudaError } from "remuda";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import * as Y from "yjs";
+import { Team } from "../server/team.mjs";
+import { History } from "../wiki/history.js";
+import { type Facts, saveState } from "../wiki/save-state.js";
+import { locate, terms } from "../wiki/terms.js";
+
+describe("the badge", () => {
+  const error = RemudaError.from(new Error("the disk is full"));
+  const saved = { stored: true, pendingDurable: 0, saveError: null };
+  const pending = { ...saved, pendingDurable: 1 };
+  const calm: Facts = { all: [saved], shown: [], connection: "open", isRemoved: false, halted: null, isStalled: false };
+
+  it.each<[string, string, Partial<Facts>]>([
+    ["nothing waits", "Saved", {}],
+    ["another page has unsent edits", "Saving", { all: [saved, pending] }],
+    ["offline edits are stored", "Offline, saved here", { all: [pending], connection: "offline" }],
+    ["offline edits are not stored yet", "Saving", { all: [{ ...pending, stored: false }], connection: "offline" }],
+    ["storage fails offline", "Not saved", { all: [{ ...pending, saveError: error }], connection: "offline" }],
+    ["no confirmation comes", "Not saved", { all: [pending], isStalled: true }],
+    ["the client has halted", "Not saved", { all: [pending], halted: "signed out" }],
+    ["history is missing", "Incomplete", { shown: [{ historyError: error, synced: false, assurance: "none" }] }],
+  ])("when %s says %s", (_, label, facts) => {
+    expect(saveState({ ...calm, ...facts }).label).toBe(label);
+  });
+});
+
+describe("search terms", () => {
+  it("ignore accents and width, but keep Japanese voicing marks", () => {
+    expect(terms("Łódź Straße İzmir ＡＢＣ ｶﾞｽ")).toEqual(["lodz", "strasse", "izmir", "abc", "ガス", "ス"]);
+  });
+
+  it("are located in text whose length changes when folded", () => {
+    expect(locate("Straße, Cafe\u0301!", ["cafe"])).toEqual({ from: 8, to: 13 });
+  });
+});
+
+it("history stores an unchanged image once", () => {
+  const doc = new Y.Doc();
+  const history = new History(doc);
+  const image = { type: "paragraph", content: [{ type: "image", attrs: { src: "x".repeat(10_000) } }] };
+  const page = (text: string) => ({
+    type: "doc",
+    content: [image, { type: "paragraph", content: [{ type: "text", text }] }],
+  });
+  for (const text of ["a", "b", "b", "c"]) history.save(page(text));
+  expect(history.versions.map((version) => history.content(version))).toEqual(["c", "b", "a"].map(page));
+  expect(Y.encodeStateAsUpdate(doc).length).toBeLessThan(12_000);
+});
+
+describe("an invite", () => {
+  const ben = { name: "Ben", holderKey: "b", hpkeKey: "b" };
+  afterEach(() => void vi.useRealTimers());
+
+  it("can be retried by its user, but not after a removal", () => {
+    const team = new Team(new Map());
+    const code = team.invite(false);
+    expect(team.join("token", ben, code)).toEqual(team.join("token", ben, code));
+    team.setRemoved("b", true);
+    expect(() => team.join("token", ben, code)).toThrow("was used");
+  });
+
+  it("stops working when cancelled, or after seven days", () => {
+    const team = new Team(new Map());
+    const cancelled = team.invite(false);
+    team.cancelInvites();
+    expect(() => team.join("token", ben, cancelled)).toThrow("cancelled");
+    const old = team.invite(false);
+    vi.setSystemTime(Date.now() + 7 * 24 * 3_600_000 + 1);
+    expect(() => team.join("token", ben, old)).toThrow("expired");
+    expect(team.members).toEqual([]);
+  });
+});

@@ -1,0 +1,73 @@
+/** Chooses the badge's words. Saving covers every page; verification covers the open page and the tree. */
+import type { RemudaError } from "remuda";
+import type { RemudaProvider } from "remuda/yjs";
+
+export interface Facts {
+  all: readonly Pick<RemudaProvider, "saveError" | "stored" | "pendingDurable">[];
+  shown: readonly Pick<RemudaProvider, "historyError" | "synced" | "assurance">[];
+  connection: "open" | "connecting" | "offline";
+  isRemoved: boolean;
+  /** Why the client has stopped, if it has. */
+  halted: string | null;
+  /** Whether edits have waited a long time without any being confirmed. */
+  isStalled: boolean;
+}
+
+export interface SaveState {
+  tone: "good" | "wait" | "quiet" | "bad";
+  label: string;
+  detail: string;
+}
+
+/** The package's own messages address programmers. */
+const CAUSES: Record<string, string> = {
+  "client/history-missing": "the provider no longer has them. They return when a member who has them comes online.",
+  "encryption/no-key": "this device has not received the current key yet.",
+  "provider/lane-closed": "the page was closed at the provider.",
+  "provider/lane-limit-exceeded": "the provider allows no more pages. Ask the wiki's owner to raise its lane limit.",
+  "store/quota": "this device is out of storage. Free some space.",
+};
+
+const cause = ({ code, meaning }: RemudaError): string => CAUSES[code] ?? `${meaning} (${code})`;
+
+const state = (tone: SaveState["tone"], label: string, detail: string): SaveState => ({ tone, label, detail });
+
+export function saveState({ all, shown, connection, isRemoved, halted, isStalled }: Facts): SaveState {
+  const isStored = all.every(({ stored }) => stored);
+  const isPending = !isStored || all.some(({ pendingDurable }) => pendingDurable > 0);
+  const unsent = isStored
+    ? "Your latest edits are only on this device."
+    : "Your latest edits will be lost if you close this tab. Export the page to keep them.";
+  const stopped = (label: string, reason: string): SaveState =>
+    isPending ? state("bad", "Not saved", `${unsent} ${reason}`) : state("bad", label, reason);
+
+  if (isRemoved)
+    return stopped(
+      "No access",
+      "You are no longer a member of this wiki. You can still read and export the pages on this device.",
+    );
+  if (halted) return stopped("Stopped", `Reload the page to reconnect. Cause: ${halted}`);
+  const saveError = all.find(({ saveError }) => saveError)?.saveError;
+  if (saveError) return state("bad", "Not saved", `${unsent} Cause: ${cause(saveError)}`);
+  if (isStalled) return stopped("Not saved", "Saving is taking too long. The wiki keeps trying.");
+  if (!isStored) return state("wait", "Saving", "Your edits are being saved on this device.");
+  if (connection !== "open") {
+    const label = isPending ? "Offline, saved here" : connection === "offline" ? "Offline" : "Connecting";
+    return state(
+      "quiet",
+      label,
+      "You can keep writing. Edits are saved on this device and sent when the connection returns.",
+    );
+  }
+  const historyError = shown.find(({ historyError }) => historyError)?.historyError;
+  if (historyError) return state("bad", "Incomplete", `Some edits may be missing. Cause: ${cause(historyError)}`);
+  if (isPending) return state("wait", "Saving", "Your edits are saved on this device and are being sent.");
+  if (shown.some(({ synced, assurance }) => !synced || assurance === "none")) {
+    return state("wait", "Checking", "The latest edits are being verified.");
+  }
+  return state(
+    "good",
+    "Saved",
+    "Your edits are saved. This browser checked the page’s edits against the provider’s signatures.",
+  );
+}
