@@ -36,7 +36,7 @@ export async function trustRoot({ chain, context, stream, "provider-key": key, n
 
 /** The content of a small file or of standard input, or else the argument itself. @type {(argument: string) => Promise<Uint8Array | string>} */
 export async function fileOrValue(argument) {
-  const mayBeValue = argument.length >= 40 && !argument.includes(".");
+  const mayBeValue = /^(0x)?[\da-f\s]+$/i.test(argument) || (argument.length >= 40 && !argument.includes("."));
   if (mayBeValue && !(await stat(argument).catch(() => null))) return argument;
   // One byte over the limit is enough for the decoder to refuse it.
   return buffer(createReadStream(argument, { end: MAX_OBJECT_BYTES, ...(argument === "-" && { fd: 0 }) }));

@@ -4,8 +4,8 @@ import { readFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 
 import { verifyReceipt, verifySnapshotAnchor } from "remuda/verify";
-
-import { concat, EMPTY } from "../dist/verify/bytes.js";
+import { concatenate } from "../dist/common/concatenate.js";
+import { EMPTY } from "../dist/verify/bytes.js";
 import { objectBytes } from "../dist/verify/objects.js";
 import { fileOrValue, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
 import { printable, resultLine, trustLines } from "./audit-summary.mjs";
@@ -35,7 +35,7 @@ export async function run(args) {
   const { lane, snapshot, "application-key": key } = values;
   const trust = { ...(await trustRoot(values)), applicationKey: key && (await fileOrValue(key)) };
   const parts = await Promise.all(positionals.map(fileOrValue));
-  const object = concat(parts.map((part, index) => objectBytes(part, `argument ${index + 1}`)));
+  const object = concatenate(parts.map((part, index) => objectBytes(part, `argument ${index + 1}`)));
   const bytes = snapshot === undefined ? undefined : await readFile(snapshot);
   const report = await (bytes || key
     ? verifySnapshotAnchor({ manifest: object, receipt: EMPTY, bytes }, trust, { lane })

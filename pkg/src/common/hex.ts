@@ -4,5 +4,7 @@ export function bytesToHex(bytes: Uint8Array): string {
 
 /** `hex` must already be valid. */
 export function hexToBytes(hex: string): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  // Whole recordings pass through here, so no string is made for each byte. Letters of either case have bit 6 set.
+  const digit = (at: number): number => (hex.charCodeAt(at) & 15) + 9 * (hex.charCodeAt(at) >> 6);
+  return new Uint8Array(hex.length >> 1).map((_, at) => (digit(2 * at) << 4) | digit(2 * at + 1));
 }

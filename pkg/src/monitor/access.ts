@@ -1,10 +1,12 @@
 /** Opens a stream for reading, by the user's own grant or through an access endpoint. Nothing is stored. */
+
+import type { ClientApi } from "../cbqs/entry.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { ConnectOptions, Signer, SubscriptionSpec } from "../cbqs/types.js";
+import type { Signer, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import { generateHolderKey } from "../keys/holder-key.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { described, type Verifier } from "../verify/audit-glue.js";
-import { type Encoded, hex, invalid, PKCS8, SPKI, toBytes, toFixedHex, unhex } from "../verify/bytes.js";
+import { type Encoded, invalid, PKCS8, SPKI, toBytes, toFixedHex } from "../verify/bytes.js";
 import { type ChainNode, describeRead, nodeName, readNode, type StreamName } from "../verify/chain-node.js";
 import { appearsToBe } from "../verify/file-kind.js";
 import { Trust, type TrustReport, type TrustRoot } from "../verify/trust.js";
@@ -34,7 +36,7 @@ export interface OpenStream extends StreamName {
   trust: TrustReport;
 }
 
-export type Connect = (options: ConnectOptions) => Promise<Remuda>;
+export type Connect = ClientApi["connect"];
 
 const MAX_PROOF_LANES = 512;
 
@@ -50,12 +52,10 @@ export async function openStream(
   if ((access.grant === undefined) !== (access.key === undefined))
     throw invalid("a grant and its holder's key must be given together");
   if (access.endpoint && access.grant === undefined) throw invalid("an endpoint needs your own grant and key");
-  const remuda = await connectByGrant(
-    connect,
-    verifier,
-    url,
-    access.grant === undefined ? await demoAccess(url, access) : access,
-  );
+  const { token, signal } = access;
+  const remuda = await (access.grant === undefined
+    ? connect(url, { storage: "memory", ...(token && { token }), ...(signal && { signal }) })
+    : connectByGrant(connect, verifier, url, access));
   try {
     const { grant, nodes } = remuda.setup.options;
     const { lanes: granted, ...name } = describeGrant(verifier, grant);
@@ -71,7 +71,7 @@ export async function openStream(
     }
     for (const error of trust.errors) throw unreadable(error);
     let lanes: readonly string[] | undefined = granted;
-    if (access.lanes !== "listed") lanes = access.lanes?.map(laneOf) ?? granted;
+    if (access.lanes !== "listed") lanes = access.lanes?.map(idOrName) ?? granted;
     else if (isFast) lanes ??= await listLanes(remuda, access.signal);
     const spec: SubscriptionSpec = lanes
       ? { lanes, verification: isFast ? "scoped-proofs" : "receipts" }
@@ -83,13 +83,12 @@ export async function openStream(
   }
 }
 
-/** An id in any spelling, or else a lane's name. */
-export const laneOf = (lane: string): string =>
-  /^(0x)?[\da-f]{48,}$/i.test(lane.replace(/\s/g, "")) ? toFixedHex(lane, "a lane id") : lane.trim();
+/** An id in any spelling, or else the name of a lane or group. */
+export const idOrName = (lane: string): string =>
+  /^(0x)?[\da-f]{48,}$/i.test(lane.replace(/\s/g, "")) ? toFixedHex(lane, "an id") : lane.trim();
 
 async function listLanes(remuda: Remuda, signal: AbortSignal | undefined): Promise<string[] | undefined> {
   const lanes: string[] = [];
-  while (remuda.status.connection !== "open") await remuda.wait(50, signal && { signal });
   try {
     for await (const { lane } of remuda.lanes(signal && { signal })) {
       if (/[^0]/.test(lane) && lanes.push(lane) > MAX_PROOF_LANES) return undefined;
@@ -144,6 +143,7 @@ async function connectByGrant(
     grant,
     signer,
     storage: "memory",
+    laneNames: true,
     ...(typeof source === "function" && { renewGrant }),
     // Proofs cover ciphertext, so a monitor needs no data key.
     ...(isEncrypted && { dataKeys: [] }),
@@ -155,28 +155,11 @@ async function connectByGrant(
 async function toSigner(key: Encoded | Signer): Promise<Signer> {
   if (typeof key !== "string" && !(key instanceof Uint8Array)) return key;
   const bytes = key instanceof Uint8Array && key.length === 32 ? key : toBytes(key, "the holder key");
-  const der = bytes.length === 32 ? unhex(PKCS8 + hex(bytes)) : new Uint8Array(bytes);
+  const der = bytes.length === 32 ? hexToBytes(PKCS8 + bytesToHex(bytes)) : new Uint8Array(bytes);
   return crypto.subtle.importKey("pkcs8", der, "Ed25519", false, ["sign"]).catch(() => {
-    const actual = hex(der.subarray(0, 12)) === SPKI ? "a public key" : appearsToBe(key);
+    const actual = bytesToHex(der.subarray(0, 12)) === SPKI ? "a public key" : appearsToBe(key);
     throw invalid(
       `the holder key must be an unencrypted Ed25519 private key as PEM, DER or 64 hex digits. This appears to be ${actual}`,
     );
   });
-}
-
-/** A development provider gives a grant to anyone. */
-async function demoAccess(node: string | URL, { signal }: StreamAccess): Promise<StreamAccess> {
-  const ask = async (path: string, init: RequestInit = {}): Promise<{ endpoint: string; grant: string }> => {
-    const response = await fetch(new URL(path, node), { ...init, signal: signal ?? null });
-    if (!response.ok) throw invalid(`${response.url} answered HTTP ${response.status}`);
-    return response.json();
-  };
-  const { privateKey, publicKey } = await generateHolderKey();
-  const request = {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ holderKey: hex(publicKey) }),
-  };
-  const { endpoint } = await ask("/demo/info");
-  return { grant: async () => (await ask("/demo/grant", request)).grant, key: privateKey, endpoint, signal };
 }

@@ -1,10 +1,12 @@
 /** Lets two clients find out whether their provider shows them one history. */
+import type { ChainReader } from "../cbqs/chain-reader.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
 import type { Use } from "../common/lazy.js";
 import type { Verifier } from "../verify/audit-glue.js";
-import { base64, invalid, unbase64, unhex } from "../verify/bytes.js";
+import { base64, invalid, unbase64 } from "../verify/bytes.js";
 import { CHECKPOINT_PREFIX, objectBytes } from "../verify/objects.js";
 import {
   chainReads,
@@ -185,9 +187,17 @@ export class CheckpointExchange extends EventTarget {
   }
 
   async #compare(verifier: Verifier, theirs: Receipt): Promise<Comparison> {
-    const { context, streamId, nodes } = this.#remuda.setup.options;
+    const { options, methods } = this.#remuda.setup;
+    const { context, streamId } = options;
+    const nodes = options.readsChain ? [methods.readChain as ChainReader] : options.nodes;
     const judge = ({ bytes }: Receipt): string | undefined =>
-      verifier.checkEvidence(unhex(context), unhex(streamId), unhex(`01${this.#providerKey}`), bytes, theirs.bytes);
+      verifier.checkEvidence(
+        hexToBytes(context),
+        hexToBytes(streamId),
+        hexToBytes(`01${this.#providerKey}`),
+        bytes,
+        theirs.bytes,
+      );
     const refusal = theirs.stream !== streamId ? "verify/stream-mismatch" : this.#latest && judge(theirs);
     if (refusal) {
       const meaning =

@@ -1,7 +1,8 @@
 /** A watch's stored position: the last two receipts of its saved recordings, and the key that signed them. */
 import { RemudaError } from "../common/error.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
 import type { Verifier } from "../verify/audit-glue.js";
-import { hex, invalid, unhex } from "../verify/bytes.js";
+import { invalid } from "../verify/bytes.js";
 import { inStreamOrder, type MonitorState, type Receipt, toReceipt } from "./receipts.js";
 
 const KEY = "position";
@@ -48,12 +49,16 @@ export class Position {
 
   async advance(receipts: readonly string[]): Promise<void> {
     if (receipts.length === 0) return;
-    const kept = this.#add(receipts).map(({ bytes }) => hex(bytes));
+    const kept = this.#add(receipts).map(({ bytes }) => bytesToHex(bytes));
     await this.state?.set(KEY, JSON.stringify({ version: 1, ...this.identity, receipts: kept }));
   }
 
   #add(receipts: readonly string[]): Receipt[] {
-    const all = [this.previous, this.latest, ...receipts.map((receipt) => toReceipt(this.verifier, unhex(receipt)))];
+    const all = [
+      this.previous,
+      this.latest,
+      ...receipts.map((receipt) => toReceipt(this.verifier, hexToBytes(receipt))),
+    ];
     const distinct = new Map(all.flatMap((receipt) => (receipt ? [[receipt.digest, receipt]] : [])));
     const kept = [...distinct.values()].sort(inStreamOrder).slice(-2);
     [this.previous, this.latest] = [kept.at(-2), kept.at(-1)];

@@ -1,6 +1,8 @@
 /** Signed objects that a monitor keeps, and audit files made of them. */
+
+import { concatenate } from "../common/concatenate.js";
+import { hexToBytes } from "../common/hex.js";
 import type { Verifier } from "../verify/audit-glue.js";
-import { concat, unhex } from "../verify/bytes.js";
 import { type ChainNode, describeRead, readNode } from "../verify/chain-node.js";
 import { describeObject, type ReceiptDescription } from "../verify/objects.js";
 
@@ -37,7 +39,7 @@ export async function chainReads(
 ): Promise<Uint8Array[]> {
   const reads = new Map<string, Uint8Array>();
   const ask = async (node: ChainNode, receipt: Receipt): Promise<void> => {
-    const bytes = (await readNode(node, receipt.stream, receipt.block)) ?? (await readNode(node, receipt.stream, null));
+    const bytes = (await readNode(node, receipt.stream, receipt)) ?? (await readNode(node, receipt.stream, null));
     const read = bytes && describeRead(verifier, bytes, receipt);
     if (bytes && read?.providerKey === providerKey) reads.set(read.height, bytes);
   };
@@ -53,8 +55,8 @@ export function heldFile(
   receipts: readonly [Receipt, ...Receipt[]],
   reads: readonly Uint8Array[],
 ): Uint8Array<ArrayBuffer> {
-  const count = ({ length }: readonly unknown[]): Uint8Array => unhex(length.toString(16).padStart(8, "0"));
+  const count = ({ length }: readonly unknown[]): Uint8Array => hexToBytes(length.toString(16).padStart(8, "0"));
   const [{ context, stream }] = receipts;
-  const head = [new TextEncoder().encode("CBQSAUD1"), unhex(context + stream), count(reads), ...reads];
-  return concat([...head, count(receipts), ...receipts.flatMap(({ bytes }) => [HELD_ITEM, bytes])]);
+  const head = [new TextEncoder().encode("CBQSAUD1"), hexToBytes(context + stream), count(reads), ...reads];
+  return concatenate([...head, count(receipts), ...receipts.flatMap(({ bytes }) => [HELD_ITEM, bytes])]);
 }

@@ -3,9 +3,10 @@ import type { AnySpec } from "../cbqs/options.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
 import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { generateHolderKey } from "../keys/holder-key.js";
 import { described, type Verifier } from "../verify/audit-glue.js";
-import { EMPTY, hex, unhex } from "../verify/bytes.js";
+import { EMPTY } from "../verify/bytes.js";
 
 /** Room for the largest legal batch. Parts normally end long before this. */
 const MAX_RECORDING_BYTES = 320 << 20;
@@ -68,9 +69,9 @@ export class Recorder {
       "in the stored position",
     );
     const key = await generateHolderKey();
-    const publicKey = hex(key.publicKey);
+    const publicKey = bytesToHex(key.publicKey);
     const generation = await signDraft(
-      { receipt, manifests: [{ bytes: unhex(manifest), digest: unhex(digest) }] },
+      { receipt, manifests: [{ bytes: hexToBytes(manifest), digest: hexToBytes(digest) }] },
       [{ bytes: EMPTY, lane: null, reference: EMPTY, encryptionGeneration: 0n }],
       { publicKey, sign: async (bytes) => new Uint8Array(await crypto.subtle.sign("Ed25519", key.privateKey, bytes)) },
     );

@@ -4,9 +4,9 @@ import type { FailureEvent, Recording } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { auditFiles } from "../verify/audit-files.js";
 import type { Verifier } from "../verify/audit-glue.js";
-import { invalid, toFixedHex } from "../verify/bytes.js";
+import { invalid } from "../verify/bytes.js";
 import { chainIdOf } from "../verify/trust.js";
-import { type Connect, laneOf, type OpenStream, openStream } from "./access.js";
+import { type Connect, idOrName, type OpenStream, openStream } from "./access.js";
 import { Position } from "./position.js";
 import { chainReads, heldFile, placeOf, type Receipt, toReceipt } from "./receipts.js";
 import { Recorder } from "./recorder.js";
@@ -17,6 +17,7 @@ const HEAD_MS = 10_000;
 /** A part also ends after this many bytes of records, or this many batches. */
 const SEGMENT_BYTES = 4 << 20;
 const SEGMENT_BATCHES = 1024;
+const TRANSIENT = ["verify/key-unresolved", "protocol/challenge-expired"];
 const ROLLBACKS = ["provider/not-checkpoint-boundary", "verify/transition-checkpoint", "protocol/stale-lineage"];
 
 interface Fault {
@@ -40,8 +41,8 @@ export async function watch(
     const { group } = options;
     const spec: AnySpec = group
       ? {
-          lane: laneOf(group.lane),
-          group: toFixedHex(group.group, "the group"),
+          lane: idOrName(group.lane),
+          group: idOrName(group.group),
           verification: group.deadLetters ? "dead-letters" : "group",
         }
       : stream.spec;
@@ -129,11 +130,11 @@ class Watch {
     await this.options.onEvent?.(event);
   }
 
-  #failed({ key, failure: { code, meaning, remedy } }: Omit<FailureEvent, "type">): void {
+  #failed({ key, failure: { code, meaning } }: Omit<FailureEvent, "type">): void {
     // Outside a subscription, bytes that do not decode may be a proxy's error page.
     const isLie =
       (key === null ? /^(verify|protocol|evidence)\// : /^(verify|protocol|evidence|decode)\//).test(code) &&
-      remedy !== "retry";
+      !TRANSIENT.includes(code);
     if (ROLLBACKS.includes(code))
       this.#fault ??= {
         type: "rollback",

@@ -1,11 +1,12 @@
 /** Streams files through one verifier, which compares their signed objects. */
 import { isTrap } from "../common/common-error.js";
+import { hexToBytes } from "../common/hex.js";
 import { assess, comparisonNotes, summarize } from "./assessment.js";
 import type { AuditAssessment, JointReport } from "./assessment-types.js";
 import { type AuditSource, breather, sizeOf } from "./audit-core.js";
 import type { FileDetails, Verifier } from "./audit-glue.js";
 import type { AuditOptions, AuditReport } from "./audit-types.js";
-import { invalid, unhex } from "./bytes.js";
+import { invalid } from "./bytes.js";
 import { DecodedFile } from "./file-decoding.js";
 import { Trust } from "./trust.js";
 
@@ -25,7 +26,7 @@ export async function auditFiles(
   if (!Array.isArray(sources)) throw invalid("the files must be an array");
   const { signal, onProgress } = options;
   const trust = new Trust(verifier, options.trust, signal);
-  const audit = new verifier.Audit(sources.length > 1, trust.canConfirm, unhex(trust.providerKey ?? ""));
+  const audit = new verifier.Audit(sources.length > 1, trust.canConfirm, hexToBytes(trust.providerKey ?? ""));
   const found: Pick<JointReport, "files" | "forks"> = { files: [], forks: [] };
   const breathe = breather();
   let details: FileDetails | undefined;

@@ -1,5 +1,7 @@
 /** Ids, keys and small objects in the spellings that people copy them in. */
 import { CommonError } from "../common/common-error.js";
+import { concatenate } from "../common/concatenate.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { appearsToBe, asText } from "./file-kind.js";
 
 /** Raw bytes, or hex, base64 or PEM as a string or as the bytes of a text file. */
@@ -13,30 +15,12 @@ export const BASE64_SEPARATORS: RegExp = /[\s"'=]/g;
 
 export const invalid = (details: string): CommonError => CommonError.client("client/invalid-argument", details);
 
-export const hex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-
-export function unhex(digits: string): Uint8Array<ArrayBuffer> {
-  const nibble = (at: number): number => (digits.charCodeAt(at) & 15) + 9 * (digits.charCodeAt(at) >> 6);
-  return new Uint8Array(digits.length >> 1).map((_, at) => (nibble(2 * at) << 4) | nibble(2 * at + 1));
-}
-
 export const base64 = (bytes: Uint8Array): string => btoa(String.fromCharCode(...bytes));
 
 /** Takes both alphabets, without padding. */
 export function unbase64(digits: string): Uint8Array<ArrayBuffer> {
   const binary = atob(digits.replaceAll("-", "+").replaceAll("_", "/"));
   return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
-}
-
-export function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }
 
 /** Errors never repeat the value, because it may be a secret. */
@@ -51,11 +35,11 @@ export function toBytes(value: Encoded, name: string): Uint8Array {
   const digits = body.replace(HEX_SEPARATORS, "").replace(/0x/gi, "");
   if (!/[^\da-f]/i.test(digits)) {
     if (digits.length % 2) throw invalid(`${name} has an odd number of hex digits (${digits.length}). Copy all of it`);
-    return unhex(digits);
+    return hexToBytes(digits);
   }
   // Padding separates objects that were encoded one by one.
   const parts = body.split(/=+/).map((part) => part.replace(BASE64_SEPARATORS, ""));
-  if (parts.every((part) => !/[^\w+/-]/.test(part) && part.length % 4 !== 1)) return concat(parts.map(unbase64));
+  if (parts.every((part) => !/[^\w+/-]/.test(part) && part.length % 4 !== 1)) return concatenate(parts.map(unbase64));
   throw invalid(`${name} appears to be ${appearsToBe(value)}. Give all of it as hex or base64`);
 }
 
@@ -64,7 +48,7 @@ export function toFixedHex(value: Encoded, name: string, size = 32): string {
   const bytes = value instanceof Uint8Array && value.length === size ? value : toBytes(value, name);
   if (bytes.length !== size)
     throw invalid(`${name} must be ${2 * size} hex digits (${size} bytes), but has ${bytes.length} bytes`);
-  return hex(bytes);
+  return bytesToHex(bytes);
 }
 
 /** The DER that precedes an Ed25519 key (RFC 8410). */
@@ -74,7 +58,7 @@ export const PKCS8 = "302e020100300506032b657004220420";
 /** An Ed25519 public key in hex, from its 32 bytes, a tagged `SigningPublicKey` or SPKI. */
 export function toPublicKey(value: Encoded, name: string): string {
   const bytes = value instanceof Uint8Array && value.length === 32 ? value : toBytes(value, name);
-  const digits = hex(bytes.subarray(0, 64));
+  const digits = bytesToHex(bytes.subarray(0, 64));
   if (bytes.length >= 32 && ["", "01", SPKI].includes(digits.slice(0, -64))) return digits.slice(-64);
   const actual = digits.startsWith(PKCS8) ? "a private key" : `${appearsToBe(value)} (${bytes.length} bytes decoded)`;
   throw invalid(`${name} must be an Ed25519 public key as PEM, DER or 64 hex digits, but appears to be ${actual}`);

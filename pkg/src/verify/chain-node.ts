@@ -1,17 +1,12 @@
 /** Reads a stream's record from a chain node. */
+
+import { type ChainReader, MAX_BROKER_STATE_BYTES } from "../cbqs/chain-reader.js";
 import { abortable } from "../common/abort.js";
-import { chunks } from "./audit-core.js";
+import { hexToBytes } from "../common/hex.js";
+import { readBounded } from "../common/http.js";
 import { described, type Verifier } from "./audit-glue.js";
-import { concat, unhex } from "./bytes.js";
 
-/** Returns the canonical `BrokerStateV1` at a block, or the latest for a null block. Returns null if that block is not served. */
-export type NodeReader = (query: {
-  streamId: string;
-  block: string | null;
-  signal: AbortSignal;
-}) => Promise<Uint8Array | null>;
-
-export type ChainNode = string | URL | NodeReader;
+export type ChainNode = string | URL | ChainReader;
 
 export interface StreamName {
   context: string;
@@ -30,8 +25,6 @@ export interface ChainRead {
 }
 
 const TIMEOUT_MS = 15_000;
-/** Well above the largest legal read. */
-const MAX_READ_BYTES = 1 << 16;
 
 /** Only the origin is shown, because a node's path often holds an API key. */
 export const nodeName = (node: ChainNode): string =>
@@ -40,7 +33,7 @@ export const nodeName = (node: ChainNode): string =>
 export async function readNode(
   node: ChainNode,
   streamId: string,
-  block: string | null,
+  at: ChainRead | null,
   aborted?: AbortSignal,
 ): Promise<Uint8Array | null> {
   // Node 20 can collect an `AbortSignal.timeout` that only `AbortSignal.any` refers to.
@@ -48,9 +41,13 @@ export async function readNode(
   const timer = setTimeout(() => timeout.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
   const signal = aborted ? AbortSignal.any([timeout.signal, aborted]) : timeout.signal;
   try {
-    return await abortable({ signal }, () =>
-      typeof node === "function" ? node({ streamId, block, signal }) : fetchRead(node, streamId, block, signal),
+    const block = at && { height: BigInt(at.height), hash: at.block };
+    const read = await abortable({ signal }, () =>
+      typeof node === "function"
+        ? node({ streamId, block, signal })
+        : fetchRead(node, streamId, block?.hash ?? null, signal),
     );
+    return read?.byteLength ? new Uint8Array(read) : null;
   } finally {
     clearTimeout(timer);
   }
@@ -66,19 +63,13 @@ async function fetchRead(
   url.pathname = `${url.pathname.replace(/\/+$/, "")}/cbqs/broker-state`;
   url.searchParams.set("stream", streamId);
   if (block) url.searchParams.set("block", block);
-  const { ok, status, body } = await fetch(url, { signal, redirect: "error", cache: "no-store" });
-  if (!ok || !body) {
-    await body?.cancel();
-    if (status === 404 || status === 410) return null;
-    throw new Error(`HTTP ${status}`);
-  }
-  let read = concat([]);
-  for await (const chunk of chunks(body, signal)) {
-    read = concat([read, chunk]);
-    if (read.length > MAX_READ_BYTES) throw new Error("the answer is too large for a chain read");
-  }
+  const response = await fetch(url, { signal, redirect: "error", cache: "no-store" });
+  const read = await readBounded(response, MAX_BROKER_STATE_BYTES);
+  if (response.status === 404 || response.status === 410) return null;
+  if (!response.ok) throw new Error(`HTTP ${response.status}`);
+  if (!read) throw new Error("the answer is too large for a chain read");
   return read;
 }
 
 export const describeRead = (verifier: Verifier, read: Uint8Array, { context, stream }: StreamName): ChainRead =>
-  described(verifier.describeChainRead(read, unhex(context), unhex(stream)), "in a chain read");
+  described(verifier.describeChainRead(read, hexToBytes(context), hexToBytes(stream)), "in a chain read");

@@ -5,7 +5,7 @@ export type * from "./assessment-types.js";
 export type { AuditSource } from "./audit-core.js";
 export type * from "./audit-types.js";
 export type { Encoded } from "./bytes.js";
-export type { ChainNode, NodeReader } from "./chain-node.js";
+export type { ChainNode } from "./chain-node.js";
 export {
   type DecodeOptions,
   decodeFile,

@@ -1,6 +1,9 @@
 /** Unwraps gzip, hex and base64 while a file streams. Everything before a damaged spot is still delivered. */
+
+import { concatenate } from "../common/concatenate.js";
+import { hexToBytes } from "../common/hex.js";
 import { type AuditSource, chunks } from "./audit-core.js";
-import { BASE64_SEPARATORS, concat, EMPTY, HEX_SEPARATORS, invalid, unbase64, unhex } from "./bytes.js";
+import { BASE64_SEPARATORS, EMPTY, HEX_SEPARATORS, invalid, unbase64 } from "./bytes.js";
 import { appearsToBe, type FileFormat, formatOf, HEAD_BYTES, isGzip, textDecoder } from "./file-kind.js";
 
 type Chunks = AsyncGenerator<Uint8Array, void, void>;
@@ -32,7 +35,7 @@ const ALPHABETS = {
     separators: HEX_SEPARATORS,
     foreign: /[^\da-fx]|[^0]x|^x/i,
     group: 2,
-    decode: (text: string) => unhex(text.replace(/0x/gi, "")),
+    decode: (text: string) => hexToBytes(text.replace(/0x/gi, "")),
   },
   base64: { separators: BASE64_SEPARATORS, foreign: /[^\w+/-]/, group: 4, decode: unbase64 },
 };
@@ -58,7 +61,7 @@ export class DecodedFile {
       while (head.length < HEAD_BYTES && formatOf(head) === "unknown") {
         const next = await source.next();
         if (next.done) break;
-        head = concat([head, next.value]);
+        head = concatenate([head, next.value]);
       }
       description.format = formatOf(head);
       if (description.format !== "unknown") return yield* prepend(head, source);
@@ -146,7 +149,7 @@ async function* prepend(head: Uint8Array, rest: Chunks): Chunks {
 async function* slices(source: Chunks): AsyncGenerator<Uint8Array<ArrayBuffer>> {
   let rest = EMPTY;
   for await (const chunk of source) {
-    rest = concat([rest, chunk]);
+    rest = concatenate([rest, chunk]);
     while (rest.length > TAIL_BYTES) {
       const size = Math.min(SLICE_BYTES, rest.length - TAIL_BYTES);
       yield rest.subarray(0, size);

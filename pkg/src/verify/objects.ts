@@ -1,10 +1,12 @@
 /** Verifies one receipt, lane proof or snapshot anchor against a trust root. */
 import type { Abortable } from "../common/abort.js";
+import { concatenate } from "../common/concatenate.js";
+import { hexToBytes } from "../common/hex.js";
 import { SCOPED_LIMITS, TOOL } from "./assessment.js";
 import type { AuditAssessment, AuditResult, AuditSubject, CoveredRange } from "./assessment-types.js";
 import type { Verifier } from "./audit-glue.js";
 import type { AuditFinding } from "./audit-types.js";
-import { concat, EMPTY, type Encoded, invalid, toBytes, toFixedHex, toPublicKey, unhex } from "./bytes.js";
+import { EMPTY, type Encoded, invalid, toBytes, toFixedHex, toPublicKey } from "./bytes.js";
 import { appearsToBe, asText } from "./file-kind.js";
 import { chainIdOf, Trust, type TrustReport, type TrustRoot } from "./trust.js";
 
@@ -83,10 +85,10 @@ export async function verifyObject(
   required?: "lane proof" | "snapshot manifest",
 ): Promise<ObjectReport> {
   const { applicationKey, ...pins } = root ?? {};
-  const signer = applicationKey === undefined ? EMPTY : unhex(toPublicKey(applicationKey, "the application key"));
+  const signer = applicationKey === undefined ? EMPTY : hexToBytes(toPublicKey(applicationKey, "the application key"));
   const expectedLane = lane === undefined ? undefined : toFixedHex(lane, "the lane");
   const [parts, content] = partsOf(input);
-  const bytes = concat(Object.entries(parts).map(([name, part]) => objectBytes(part, `the ${name}`)));
+  const bytes = concatenate(Object.entries(parts).map(([name, part]) => objectBytes(part, `the ${name}`)));
   const { receipt, lanes, snapshot } = describeObject(verifier, bytes, parts.object);
   if (required && !(required === "lane proof" ? lanes[0] : snapshot))
     throw invalid(`this ${receipt.kind} comes without a ${required}`);
@@ -95,7 +97,9 @@ export async function verifyObject(
   const stream = checker.admits(receipt.stream) ? receipt.stream : (receipt.main_stream ?? receipt.stream);
   const name = { context: receipt.context, stream };
   const [trust, key] = await checker.check(name, undefined, [receipt]);
-  const { code, rule, detail, ...checked } = JSON.parse(verifier.checkObject(bytes, unhex(key ?? ""), signer, content));
+  const { code, rule, detail, ...checked } = JSON.parse(
+    verifier.checkObject(bytes, hexToBytes(key ?? ""), signer, content),
+  );
   const description: ObjectDescription = checked;
   const findings = [...trust.mismatches, ...(code ? [{ item: null, code, rule, detail }] : [])];
   const named = snapshot ? [snapshot] : [receipt, ...lanes];

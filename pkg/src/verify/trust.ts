@@ -1,8 +1,9 @@
 /** Compares what a file or object claims with what the user trusts. */
 import { CommonError } from "../common/common-error.js";
+import { hexToBytes } from "../common/hex.js";
 import type { Verifier } from "./audit-glue.js";
 import type { AuditFinding } from "./audit-types.js";
-import { type Encoded, invalid, toFixedHex, toPublicKey, unhex } from "./bytes.js";
+import { type Encoded, invalid, toFixedHex, toPublicKey } from "./bytes.js";
 import { type ChainNode, type ChainRead, describeRead, nodeName, readNode, type StreamName } from "./chain-node.js";
 
 /** What you know from elsewhere than the file. Only `providerKey` or `node` confirms a signer. */
@@ -146,7 +147,7 @@ export class Trust {
 
   /** Decodes a file's chain reads for `check`. */
   describe(subject: StreamName, reads: readonly string[]): ChainRead[] {
-    return reads.map((read) => describeRead(this.verifier, unhex(read), subject));
+    return reads.map((read) => describeRead(this.verifier, hexToBytes(read), subject));
   }
 
   async #compareReads(
@@ -158,7 +159,7 @@ export class Trust {
     let differing: ChainRead | undefined;
     let gone = 0;
     const compare = async (claimed: ChainRead): Promise<void> => {
-      const bytes = await readNode(node, subject.stream, claimed.block, this.signal);
+      const bytes = await readNode(node, subject.stream, claimed, this.signal);
       const actual = bytes ? describeRead(this.verifier, bytes, subject) : claimed.height === latest.height && latest;
       if (!actual) gone += 1;
       else if (

@@ -1,14 +1,10 @@
-/** Memory of a watch over ten times the records. */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+/** Resident memory of a watch over ten times the records. */
 import { type WatchEvent, watch } from "remuda/monitor";
 import { test } from "../support/test.js";
 
 const RECORDS = Number(process.env.REMUDA_WATCH_RECORDS ?? 100_000);
 
 test("memory of a watch", async ({ provide }) => {
-  setFlagsFromString("--expose-gc");
-  const collect: () => void = runInNewContext("gc");
   const provider = await provide({ writer: 1000 });
   const end = new AbortController();
   const sizes: number[] = [];
@@ -17,10 +13,7 @@ test("memory of a watch", async ({ provide }) => {
     if (event.type !== "recording") return;
     records += event.report.records;
     if (records < RECORDS / 10) return;
-    collect();
-    // `external` includes the WebAssembly memories.
-    const { heapUsed, external } = process.memoryUsage();
-    sizes.push((heapUsed + external) / 1e6);
+    sizes.push(process.memoryUsage.rss() / 1e6);
     if (records >= RECORDS) end.abort();
   };
   await watch(provider.url, { onEvent, segmentMs: 2000, signal: end.signal });

@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import AxeBuilder from "@axe-core/playwright";
 import type { Page } from "@playwright/test";
-import { attachProvider, LIES, type Lie } from "remuda/testing/node";
+import { connect } from "remuda";
+import { LIES, type Lie } from "remuda/testing/node";
 import { audit } from "remuda/verify";
-import { connectInMemory } from "../../../pkg/dist/node.js";
 import { remuda, sample, samplePath } from "../../../pkg/test/audit-support.js";
+import { FULL } from "../../support/machine.mjs";
 import { CLASSES, copyData, infoOf, quiet, write } from "../support/auditing.js";
 import type { Provider } from "../support/provider.js";
 import { expect, SCREENS, test } from "../support/test.js";
@@ -158,10 +159,11 @@ test("every lie of a standard replay or floor is caught", async ({ page, provide
 });
 
 test("every lie about a group or its dead letters is caught", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   test.slow();
   const provider = await provide(quiet("standard"));
   const lane = (await infoOf(provider)).lanes[0].id;
-  const client = await connectInMemory((await attachProvider(provider.url)).options);
+  const client = await connect(provider.url);
   await write(provider, "a job", 3);
   await openRecorder(page, provider);
   await page.getByTestId("record-more").click();
@@ -189,7 +191,6 @@ test("every lie about a group or its dead letters is caught", async ({ page, pro
     return group;
   };
   try {
-    await expect.poll(() => client.status.connection).toBe("open");
     for await (const delivery of client.group({ lane, group: await createGroup("dead-letters") })) {
       await delivery.reject("00".repeat(32));
       break;
@@ -229,6 +230,7 @@ for (const kind of CLASSES) {
     browser,
     provide,
   }) => {
+    test.skip(kind === "fast" && !FULL, "runs with --full");
     test.slow();
     const [left, right] = [await provide(quiet(kind)), await provide(quiet(kind))];
     await copyData(left, right);

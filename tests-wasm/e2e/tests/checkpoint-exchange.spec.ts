@@ -1,6 +1,7 @@
 /** Two browsers compare their latest signed checkpoints. */
 import type { Page } from "@playwright/test";
 import { audit } from "remuda/verify";
+import { FULL } from "../../support/machine.mjs";
 import { expect, test } from "../support/app.js";
 import { CLASSES, copyData } from "../support/auditing.js";
 
@@ -34,6 +35,7 @@ const compare = (page: Page, text: string) =>
 
 for (const kind of CLASSES) {
   test(`checkpoints of a ${kind} stream agree until the provider forks`, async ({ site, browser }) => {
+    test.skip(kind === "standard" && !FULL, "runs with --full");
     const [left, right] = [await site.stream("--class", kind), await site.stream("--class", kind)];
     const alice = await join(await site.tab(), "alice", 0);
     const bob = await browser.newPage();

@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import { type WatchEvent, watch } from "remuda/monitor";
 import { audit, auditTogether, type JointReport } from "remuda/verify";
 import { BIN, remuda } from "../../../pkg/test/audit-support.js";
+import { FULL } from "../../support/machine.mjs";
 import { CLASSES, copyData, infoOf, quiet, write } from "../support/auditing.js";
 import type { Provider } from "../support/provider.js";
 import { test as base, expect } from "../support/test.js";
@@ -71,6 +72,7 @@ for (const kind of CLASSES) {
     start,
     folder,
   }) => {
+    test.skip(kind === "standard" && !FULL, "runs with --full");
     const provider = await provide({ ...quiet(kind), writer: 100 });
     const first = start(provider);
     await feed(provider, first);
@@ -122,6 +124,7 @@ for (const kind of CLASSES) {
   });
 
   test(`a ${kind} watch reports records that expired while it was down`, async ({ provide, start }) => {
+    test.skip(kind === "fast" && !FULL, "runs with --full");
     const provider = await provide(quiet(kind));
     const first = start(provider);
     await feed(provider, first);
