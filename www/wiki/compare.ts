@@ -27,7 +27,7 @@ export async function openCompare(exchange: Exchange, compared: (comparison: Com
         "div",
         { class: "fields", "data-outcome": outcome },
         element("h3", {}, HEADLINES[outcome]),
-        element("p", {}, message),
+        outcome !== "agree" && element("p", {}, message),
         evidence && action("Save the evidence", { class: "danger" }, async () => saveEvidence(evidence)),
         reply && element("p", { class: "fine" }, "Send this reply so that your teammate can check too."),
         reply && copyField("Reply", "reply-code", reply),

@@ -2,6 +2,8 @@
 import { Editor, Extension } from "@tiptap/core";
 import { Collaboration } from "@tiptap/extension-collaboration";
 import { Placeholder } from "@tiptap/extensions";
+import { Selection } from "@tiptap/pm/state";
+import type { EditorView } from "@tiptap/pm/view";
 import { yCursorPlugin } from "@tiptap/y-tiptap";
 import type { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
@@ -46,14 +48,27 @@ function cursors({ awareness, lane, holderKey }: EditorParts): Extension {
   });
 }
 
+/** A click below a final table, list or code block starts a paragraph there. */
+function continueBelow(view: EditorView, { clientY }: MouseEvent): boolean {
+  const { doc, schema, tr } = view.state;
+  const bottom = view.dom.lastElementChild?.getBoundingClientRect().bottom ?? Infinity;
+  if (!view.editable || clientY <= bottom || doc.lastChild?.type.name === "paragraph") return false;
+  tr.insert(doc.content.size, schema.node("paragraph"));
+  view.dispatch(tr.setSelection(Selection.atEnd(tr.doc)));
+  return true;
+}
+
 export function openEditor(parts: EditorParts): Editor {
   const { where, doc } = parts;
   return new Editor({
     element: where,
     // Styles are those of the page: its policy allows no others.
     injectCSS: false,
+    // The other paste rules would turn `2 * 3 * 4` and `__init__` into formatting.
+    enablePasteRules: ["link"],
     editorProps: {
       attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "data-testid": "editor" },
+      handleClick: (view, _position, event) => continueBelow(view, event),
       handleDOMEvents: { click: (_view, event) => followLink(event) },
     },
     extensions: [

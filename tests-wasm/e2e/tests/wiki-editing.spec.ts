@@ -9,6 +9,14 @@ const MARKDOWN = `# Tide notes
 
 **Bold**, \`a < b\` and [a link](https://example.org/tides).
 
+\\# not a heading
+
+1\\. not a list
+
+\`\`\`\`
+\`\`\`
+\`\`\`\`
+
 - one
   - nested
 
@@ -61,6 +69,9 @@ test("formatted text survives paste, export, import and a reload", async ({ team
     await expect(editor.locator("li")).toHaveText(["use Vec<String> or a <button> here", "run"]);
     expect(await editor.innerText()).toContain("Pier 4\nLeith");
     await expect(editor.locator("a")).toHaveCount(0);
+    await editor.click({ position: { x: 20, y: (await editor.evaluate(({ clientHeight }) => clientHeight)) - 8 } });
+    await ada.paste({ "text/plain": "call __init__ with 2 *3* 4" });
+    await expect(editor.locator("> p").last()).toHaveText("call __init__ with 2 *3* 4");
   });
 
   await test.step("files import as people save them, and export as they were", async () => {

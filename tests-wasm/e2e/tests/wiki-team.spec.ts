@@ -34,6 +34,8 @@ test("only invited people get in, and a removed member gets nothing new", async 
   });
 
   await test.step("two members compare their view of the history", async () => {
+    await ben.part("title").fill("Our plans");
+    await ben.verified();
     for (const member of [ada, ben]) {
       await member.part("badge").click();
       await member.part("compare").click();
@@ -61,13 +63,19 @@ test("only invited people get in, and a removed member gets nothing new", async 
 
   await ada.write("After the removal.");
   await ada.verified();
-  const later = await ada.invite();
+  const [later, again] = [await ada.invite(), await ada.invite()];
   await ada.context.close();
   const joan = await team.join("Joan", later);
   await expect(joan.editor.locator("p")).toHaveText(["Before the removal.", "After the removal."]);
   await ben.page.reload();
   await expect(ben.part("note")).toContainText("no longer a member");
   await expect(ben.editor.locator("p")).toHaveText(["Before the removal.", "Too late."]);
+
+  await test.step("a new invite lets a removed member back in, with the unsent edit", async () => {
+    await ben.page.goto(again);
+    await ben.sees("After the removal.");
+    await joan.sees("Too late.");
+  });
 });
 
 test("pages written offline stay apart, survive a reload, and open from their links", async ({ team }) => {

@@ -1,4 +1,5 @@
 /** The wiki, by several members at once: whatever the provider does, nothing that somebody wrote is lost, and the badge says how it stands. */
+import { readFileSync } from "node:fs";
 import AxeBuilder from "@axe-core/playwright";
 import { joinWithoutBrowser } from "../support/member.js";
 import { SCREENS, expect } from "../support/test.js";
@@ -85,6 +86,34 @@ test("a provider that lies turns the badge red, in words, and the auditor opens 
   await auditor.getByTestId("file").setInputFiles(await download.path());
   await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-verdict", "violations");
   await expect(auditor.getByTestId("finding").first()).toHaveAttribute("data-code", "verify/lane-count");
+});
+
+test("comparing with a teammate exposes a provider that shows each another history", async ({ join, provide }) => {
+  const provider = await provide(WIKI);
+  const ada = await join(provider, "Ada");
+  await ada.write("Shared.");
+  await ada.verified();
+  await provider.end("SIGTERM");
+  const fork = await provide({ ...WIKI, files: { "provider.redb": readFileSync(`${provider.data}/provider.redb`) } });
+  await provider.start();
+  const ben = await join(fork, "Ben");
+  for (const member of [ben, ada]) {
+    await member.write("Forked.");
+    await member.verified();
+    await member.part("badge").click();
+    await member.part("compare").click();
+  }
+  await ada.part("their-code").fill(await ben.part("my-code").inputValue());
+  await ada.page.keyboard.press("Enter");
+  await expect(ada.part("comparison")).not.toBeEmpty();
+  await ada.page.keyboard.press("Escape");
+  // If Ben's history is the longer one, the answer comes when Ada's has grown as far.
+  await expect(async () => {
+    await ada.write("More.");
+    await expect(ada.part("alarm")).toContainText("two different histories", { timeout: 300 });
+  }).toPass({ intervals: [0] });
+  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.part("evidence").click()]);
+  expect(readFileSync(await download.path(), "latin1")).toMatch(/^CBQSAUD1/);
 });
 
 test("whoever is taken out keeps what they read and gets nothing new; who comes later reads everything", async ({ join, provide }) => {

@@ -2,6 +2,7 @@
 import { Extension, generateHTML, generateJSON, type JSONContent } from "@tiptap/core";
 import { MarkdownManager } from "@tiptap/markdown";
 import { Plugin } from "@tiptap/pm/state";
+import { RawMarkdown, withEscapes } from "./markdown-escapes.js";
 import { CONTENT } from "./schema.js";
 
 const MAX_FILE_BYTES = 5 << 20;
@@ -25,7 +26,7 @@ const LiteralTags = Extension.create({
   },
 });
 
-const manager = new MarkdownManager({ extensions: [...CONTENT, LiteralTags] });
+const manager = new MarkdownManager({ extensions: [...CONTENT, LiteralTags, RawMarkdown] });
 
 /** The parser leaves a lone image outside any paragraph, which the schema does not allow. */
 function wrapImages(node: JSONContent): JSONContent {
@@ -54,7 +55,7 @@ function fromMarkdown(markdown: string, { keepsLines = false } = {}): JSONConten
 /** The title becomes the first heading. */
 export function toMarkdown(title: string, { content = [] }: JSONContent): string {
   const heading = { type: "heading", attrs: { level: 1 }, content: [{ type: "text", text: title }] };
-  return `${manager.serialize({ type: "doc", content: [heading, ...content] }).trimEnd()}\n`;
+  return `${manager.serialize({ type: "doc", content: [heading, ...content.map(withEscapes)] }).trimEnd()}\n`;
 }
 
 function decode(bytes: Uint8Array): string {
