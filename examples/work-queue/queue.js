@@ -13,7 +13,7 @@ await producer.close();
 await Promise.all(
   workers.map(async (worker, index) => {
     for await (const delivery of worker.group(queue)) {
-      const job = new TextDecoder().decode(delivery.record.payload);
+      const job = new TextDecoder().decode(delivery.record.payload ?? undefined);
       console.log(`worker ${index + 1}: ${job}`);
       await delivery.ack();
       jobs.delete(job);

@@ -19,16 +19,18 @@ pub(crate) const GENERATION_STALE: &str = "encryption/generation-stale";
 /// clock ahead of ours, or older than messages are remembered.
 pub(crate) fn check_append(append: &AppendRequest, stream: &StreamRecord, now_ms: u64) -> Result<(), Failure> {
     if stream.purpose == Purpose::Key {
-        return Err(refusal("client/key-stream", "CIP-39 §10", "a key stream takes key batches and no appends"));
+        return Err(refusal("client/key-stream", "CIP-39 §10", "This is a key stream. Append to its main stream."));
     }
     if stream.encrypted && append.encryption_generation < stream.encryption_generation {
-        let meaning = "the record was sealed under a data key that is no longer the active one: append it again";
+        let meaning =
+            "The data key was rotated while the record waited. Append it again, or set `staleAppends: 'reseal'`.";
         return Err(refusal(GENERATION_STALE, "CIP-39 §9.4", meaning));
     }
     let oldest = now_ms.saturating_sub(stream.config.idempotency_horizon_ms.saturating_add(MAX_CLOCK_SKEW_MS));
     let latest = now_ms.saturating_add(MAX_CLOCK_SKEW_MS);
     if stream.delivery_class == DeliveryClass::Standard && !(oldest..=latest).contains(&append.client_created_at_ms) {
-        let meaning = "the message was made outside the window in which a broker can tell it from a repeated one";
+        let meaning =
+            "The record's time is outside the stream's idempotency window. Check the clock, then append it again.";
         return Err(refusal("client/clock-window", "CIP-39 §11.1", meaning));
     }
     Ok(())

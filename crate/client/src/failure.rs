@@ -58,7 +58,9 @@ impl Failure {
             code: "client/no-endpoint".into(),
             remedy: Remedy::Surface,
             rule: "CIP-39 §4.3".into(),
-            meaning: "the stream's provider announces no endpoint that may be dialled".into(),
+            meaning:
+                "The provider registered no usable endpoint. For a local provider, pass `endpoint` and `allowLoopback`."
+                    .into(),
         }
     }
 
@@ -99,7 +101,9 @@ impl Failure {
             code: "client/no-session".into(),
             remedy: Remedy::Retry,
             rule: String::new(),
-            meaning: "there is no session with the provider now: the record was not sent, and is not kept".into(),
+            meaning:
+                "There is no connection, so the request was not sent. Try again once `status.connection` is `open`."
+                    .into(),
         }
     }
 
@@ -109,7 +113,7 @@ impl Failure {
             code: "group/lease-over".into(),
             remedy: Remedy::Surface,
             rule: "CIP-39 §11.2".into(),
-            meaning: "this lease is over: the record is settled already, or is given again under another lease".into(),
+            meaning: "The lease has ended. Wait for the next delivery, and extend long leases.".into(),
         }
     }
 
@@ -119,7 +123,7 @@ impl Failure {
             code: "group/decision-outstanding".into(),
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §11.2".into(),
-            meaning: "another decision of this lease is on its way: wait for what comes of it".into(),
+            meaning: "Another decision on this lease is in flight. Await it first.".into(),
         }
     }
 
@@ -129,7 +133,7 @@ impl Failure {
             code: "command/outcome-unknown".into(),
             remedy: Remedy::Surface,
             rule: String::new(),
-            meaning: "the request was sent and not answered: it may or may not have been done".into(),
+            meaning: "The request was sent but not answered. Check whether it took effect before repeating it.".into(),
         }
     }
 
@@ -139,7 +143,7 @@ impl Failure {
             code: "client/not-subscribed".into(),
             remedy: Remedy::FixRequest,
             rule: String::new(),
-            meaning: "there is no subscription of this position: subscribe first".into(),
+            meaning: "The subscription is not open. Iterate it first.".into(),
         }
     }
 
@@ -170,7 +174,7 @@ impl Failure {
             code: "client/hydrating".into(),
             remedy: Remedy::FixRequest,
             rule: String::new(),
-            meaning: "this position is being hydrated already: wait for what comes of it".into(),
+            meaning: "This subscription is already being hydrated. Await the first call.".into(),
         }
     }
 
@@ -180,9 +184,7 @@ impl Failure {
             code: "client/snapshot-place".into(),
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §15".into(),
-            meaning:
-                "no receipt of late ends with this item: take the replica to the last durable item, and compose again"
-                    .into(),
+            meaning: "`lastItem` does not end a recent batch. Apply all stored items, then publish again.".into(),
         }
     }
 
@@ -192,7 +194,8 @@ impl Failure {
             code: "client/snapshot-scope".into(),
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §15".into(),
-            meaning: "the position does not follow all of this scope, or its last record is of another lane".into(),
+            meaning: "The subscription cannot anchor this snapshot's lane. Publish from a subscription of that lane."
+                .into(),
         }
     }
 
@@ -202,7 +205,8 @@ impl Failure {
             code: "client/snapshot-rollback".into(),
             remedy: Remedy::Surface,
             rule: "CIP-39 §15".into(),
-            meaning: "the snapshot covers no more than what is durable here already: nothing is taken from it".into(),
+            meaning: "The snapshot is not newer than the stored position. Continue without it, or fetch a newer one."
+                .into(),
         }
     }
 
@@ -212,7 +216,7 @@ impl Failure {
             code: "client/chain-disagreement".into(),
             remedy: Remedy::Surface,
             rule: "RESOLUTIONS §4".into(),
-            meaning: "too few of the chain nodes gave the same answer: nothing is taken from any of them, and they are asked again".into(),
+            meaning: "Too few chain nodes agree. Check `node` and `quorum` if this persists.".into(),
         }
     }
 
@@ -222,8 +226,7 @@ impl Failure {
             code: "client/holder-mismatch".into(),
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §7".into(),
-            meaning: "the grant is for another holder key than the one that signs: it is not presented to anybody"
-                .into(),
+            meaning: "The grant is for another key than `signer`. Get a grant for this signer's public key.".into(),
         }
     }
 
@@ -233,7 +236,7 @@ impl Failure {
             code: "client/grant-not-renewed".into(),
             remedy: Remedy::Surface,
             rule: "CIP-39 §7".into(),
-            meaning: "the provider takes the grant no longer, and the application gave none that it takes".into(),
+            meaning: "The provider refused the grant and its renewals. Check `renewGrant`, then connect again.".into(),
         }
     }
 
@@ -244,9 +247,9 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §9.1".into(),
             meaning: if is_encrypted {
-                "the stream is encrypted: say so, and give its data keys"
+                "The options do not match the stream's encryption. Pass `dataKeys` or `keyStream` for an encrypted stream."
             } else {
-                "the stream is not encrypted: what is appended would be readable by its provider"
+                "The stream is not encrypted, so its provider could read every record. Remove `dataKeys` and `keyStream`, or use an encrypted stream."
             }
             .into(),
         }
@@ -279,7 +282,7 @@ impl From<&ProviderError> for Failure {
             code: error.code().to_string(),
             remedy: error.remedy(),
             rule: "CIP-39 §17".into(),
-            meaning: error.to_string(),
+            meaning: alloc::format!("{} The provider sent {error}", error.kind().meaning()),
         }
     }
 }
@@ -312,12 +315,14 @@ impl From<&CloseCause> for Failure {
                 remedy: cause.remedy(),
                 rule: String::new(),
                 meaning: match cause {
-                    CloseCause::SigningFailed => "the holder key did not sign",
-                    CloseCause::Expired => "the session expired",
-                    CloseCause::PollGivenUp => "a held poll was given up for a new subscription",
-                    CloseCause::TransportChanged => "the conversation goes on over the other transport",
-                    CloseCause::OutcomeUnknown => "the provider answered a request with nothing",
-                    _ => "the session was closed",
+                    CloseCause::SigningFailed => "The signer failed. Check `signer`.",
+                    CloseCause::Expired => "The session expired. The client opens another.",
+                    CloseCause::PollGivenUp => "A long poll was ended early. The client opens another session.",
+                    CloseCause::TransportChanged => "The client switched transports. No action is needed.",
+                    CloseCause::OutcomeUnknown => {
+                        "The provider's answer was empty. Check whether the request took effect."
+                    }
+                    _ => "The session was closed. Repeat the request once connected.",
                 }
                 .into(),
             },

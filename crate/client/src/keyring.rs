@@ -140,7 +140,9 @@ fn generation_conflict() -> Failure {
         code: "encryption/generation-conflict".into(),
         remedy: Remedy::Surface,
         rule: "CIP-39 §9.4".into(),
-        meaning: "another data key of this generation is known already: one of the two is false".into(),
+        meaning:
+            "Two different data keys were given for one generation. Check `dataKeys`, or have the owner rotate the key."
+                .into(),
     }
 }
 
@@ -149,7 +151,7 @@ pub(crate) fn no_key() -> Failure {
         code: NO_KEY.into(),
         remedy: Remedy::Surface,
         rule: "CIP-39 §9.1".into(),
-        meaning: "the stream is encrypted and this member holds no data key of its active generation yet".into(),
+        meaning: "This member lacks the data key. Wait for the `key` event, or ask the owner to add the member.".into(),
     }
 }
 
@@ -158,7 +160,7 @@ fn too_large() -> Failure {
         code: "encryption/payload-too-large".into(),
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
-        meaning: "sealed, the payload is larger than a record may be".into(),
+        meaning: "The encrypted payload exceeds 1 MiB. Split it.".into(),
     }
 }
 

@@ -59,37 +59,44 @@ pub enum StoreError {
 impl StoreError {
     /// The stable code, `store/reason`.
     pub const fn code(&self) -> &'static str {
-        match self {
-            Self::Conflict => "store/conflict",
-            Self::Fenced => "store/fenced",
-            Self::Quota => "store/quota",
-            Self::Blocked => "store/blocked",
-            Self::Evicted => "store/evicted",
-            Self::Aborted => "store/aborted",
-            Self::Corrupt => "store/corrupt",
-            Self::NewerVersion => "store/newer-version",
-            Self::Unavailable => "store/unavailable",
-            Self::OutboxFull => "store/outbox-full",
-        }
+        self.text().0
     }
 
-    /// What is wrong, in one sentence.
+    /// The cause and the fix.
     pub const fn meaning(&self) -> &'static str {
+        self.text().1
+    }
+
+    const fn text(&self) -> (&'static str, &'static str) {
         match self {
-            Self::Conflict => "the position moved since it was read",
-            Self::Fenced => "another tab has taken over the network",
-            Self::Quota => "The origin's storage quota is used up. Call `prune()` or free disk space.",
-            Self::Blocked => "another tab holds an older version of the database open: close it",
-            Self::Evicted => "the database was deleted or closed by the browser",
-            Self::Aborted => "the transaction was aborted",
-            Self::Corrupt => "a stored value does not decode",
-            Self::NewerVersion => "the database was written by a newer version: reload the page",
-            Self::Unavailable => {
-                "IndexedDB is unavailable. Allow site storage, or use `storage: \"memory\"` without persistence."
+            Self::Conflict => {
+                ("store/conflict", "Another writer moved the stored position. Resume from the stored position.")
             }
-            Self::OutboxFull => {
-                "The outbox is full (1,024 entries or 16 MiB). Append again after earlier appends have settled."
+            Self::Fenced => ("store/fenced", "Another tab took over this stream. Use that tab, or connect again."),
+            Self::Quota => ("store/quota", "The origin's storage quota is used up. Call `prune()` or free disk space."),
+            Self::Blocked => {
+                ("store/blocked", "Another tab holds an older version of the database open. Close that tab.")
             }
+            Self::Evicted => (
+                "store/evicted",
+                "The browser deleted or closed the database. Call `persistStorage()` to prevent eviction.",
+            ),
+            Self::Aborted => {
+                ("store/aborted", "The browser aborted a transaction, and nothing was written. Try again.")
+            }
+            Self::Corrupt => (
+                "store/corrupt",
+                "A stored value cannot be decoded. Remove the subscription, or use another `database`.",
+            ),
+            Self::NewerVersion => ("store/newer-version", "A newer release wrote this database. Reload the page."),
+            Self::Unavailable => (
+                "store/unavailable",
+                "IndexedDB is unavailable. Allow site storage, or use `storage: \"memory\"` without persistence.",
+            ),
+            Self::OutboxFull => (
+                "store/outbox-full",
+                "The outbox is full (1,024 entries or 16 MiB). Append again after earlier appends have settled.",
+            ),
         }
     }
 

@@ -55,9 +55,11 @@ impl Item {
             None | Some(OpenedPayload::Clear) => Ok(payload.into_vec()),
             Some(OpenedPayload::Opened(plaintext)) => Ok(plaintext),
             Some(OpenedPayload::Unreadable(error)) => Err(Refusal::from(error).into()),
-            Some(OpenedPayload::Sealed) => {
-                Err(Failure::new("encryption/no-key", Remedy::Surface, "This member has no key for the record."))
-            }
+            Some(OpenedPayload::Sealed) => Err(Failure::new(
+                "encryption/no-key",
+                Remedy::Surface,
+                "This member lacks the data key. Wait for it, or ask the owner to add the member.",
+            )),
         };
         Self::Record(Box::new(Record { number, id, header, assurance: item.assurance, payload }))
     }

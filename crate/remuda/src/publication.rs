@@ -118,7 +118,7 @@ fn compose(
         })
     };
     let draft = KeyBatchDraft::compose(&position, generation, recipients, data_key, now_ms(), fresh);
-    has_randomness.then_some(draft?).ok_or_else(|| Failure::argument("without randomness nothing is sealed"))
+    has_randomness.then_some(draft?).ok_or_else(|| Failure::argument("encryption needs `crypto.getRandomValues`"))
 }
 
 fn membership_unknown() -> Failure {
@@ -126,7 +126,8 @@ fn membership_unknown() -> Failure {
         code: "encryption/membership-unknown".into(),
         remedy: Remedy::Retry,
         rule: "CIP-39 §9.3".into(),
-        meaning: "the batches of this generation were not followed from its first on, or the chain was not read yet"
-            .into(),
+        meaning:
+            "This generation's members are not known yet. Try again once connected, or publish the next generation."
+                .into(),
     }
 }

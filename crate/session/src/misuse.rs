@@ -24,14 +24,37 @@ pub enum ApiMisuse {
 impl ApiMisuse {
     /// The stable code, `misuse/reason`.
     pub const fn code(self) -> &'static str {
+        self.text().0
+    }
+
+    /// The cause and the fix.
+    pub const fn meaning(self) -> &'static str {
+        self.text().1
+    }
+
+    const fn text(self) -> (&'static str, &'static str) {
         match self {
-            Self::GrantMismatch => "misuse/grant-mismatch",
-            Self::HolderKeysEqual => "misuse/holder-keys-equal",
-            Self::AlreadyStarted => "misuse/already-started",
-            Self::NotStarted => "misuse/not-started",
-            Self::QueueFull => "misuse/queue-full",
-            Self::SubscriptionExists => "misuse/subscription-exists",
-            Self::UnknownSubscription => "misuse/unknown-subscription",
+            Self::GrantMismatch => (
+                "misuse/grant-mismatch",
+                "The grant is for another chain or stream. Check `context`, `streamId` and `grant`.",
+            ),
+            Self::HolderKeysEqual => (
+                "misuse/holder-keys-equal",
+                "The grant uses one key for signing and encryption. Issue it for two different keys.",
+            ),
+            Self::AlreadyStarted => ("misuse/already-started", "This client is already running. Start it only once."),
+            Self::NotStarted => {
+                ("misuse/not-started", "The connection is not running, so the request was not sent. Connect again.")
+            }
+            Self::QueueFull => {
+                ("misuse/queue-full", "Too many requests are waiting. Await earlier ones before sending more.")
+            }
+            Self::SubscriptionExists => {
+                ("misuse/subscription-exists", "A subscription with this id is open. Close it, or use another id.")
+            }
+            Self::UnknownSubscription => {
+                ("misuse/unknown-subscription", "No open subscription has this id. Subscribe first.")
+            }
         }
     }
 
@@ -51,7 +74,7 @@ impl ApiMisuse {
 
 impl core::fmt::Display for ApiMisuse {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.write_str(self.code())
+        f.write_str(self.meaning())
     }
 }
 

@@ -7,7 +7,7 @@ use remuda_wire::error_frame::CbqsError;
 use remuda_wire::{Bytes32, Remedy};
 
 macro_rules! kinds {
-    ($($name:ident = $number:literal, $code:literal, $remedy:ident;)+) => {
+    ($($name:ident = $number:literal, $code:literal, $remedy:ident, $meaning:literal;)+) => {
         /// What a code of §17 means. Total: a code without a name is [`ErrorKind::Unknown`] and keeps its number.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum ErrorKind {
@@ -40,6 +40,14 @@ macro_rules! kinds {
                 match self { $(Self::$name => $code,)+ Self::Unknown(_) => "provider/unknown" }
             }
 
+            /// The cause and the fix.
+            pub const fn meaning(self) -> &'static str {
+                match self {
+                    $(Self::$name => $meaning,)+
+                    Self::Unknown(_) => "The provider refused with an unknown code. Ask its operator.",
+                }
+            }
+
             /// What the caller should do about it, by the text of §17 where it says so.
             pub const fn remedy(self) -> Remedy {
                 match self { $(Self::$name => Remedy::$remedy,)+ Self::Unknown(_) => Remedy::Surface }
@@ -49,52 +57,98 @@ macro_rules! kinds {
 }
 
 kinds! {
-    StreamNotFound = 3900, "provider/stream-not-found", FixRequest;
-    StreamNotActive = 3901, "provider/stream-not-active", Surface;
-    StreamSuspended = 3902, "provider/stream-suspended", Surface;
-    ProviderEpochStale = 3903, "provider/provider-epoch-stale", FixRequest;
-    AuthorizationGenerationStale = 3904, "provider/authorization-generation-stale", FixRequest;
-    EncryptionGenerationStale = 3905, "provider/encryption-generation-stale", FixRequest;
-    InvalidGrant = 3906, "provider/invalid-grant", FixRequest;
-    GrantExpired = 3907, "provider/grant-expired", FixRequest;
-    VerbDenied = 3908, "provider/verb-denied", FixRequest;
-    GroupScopeDenied = 3909, "provider/group-scope-denied", FixRequest;
-    InvalidProofOfPossession = 3910, "provider/invalid-proof-of-possession", FixRequest;
-    RequestReplay = 3911, "provider/request-replay", FixRequest;
-    MessageTooLarge = 3912, "provider/message-too-large", FixRequest;
-    RateLimited = 3913, "provider/rate-limited", Retry;
-    Backpressure = 3914, "provider/backpressure", Retry;
-    IdempotencyConflict = 3915, "provider/idempotency-conflict", FixRequest;
-    IdempotencyExpired = 3916, "provider/idempotency-expired", Surface;
-    CursorTooOld = 3917, "provider/cursor-too-old", ReEnterAtBoundary;
-    GroupNotFound = 3918, "provider/group-not-found", FixRequest;
-    LeaseStale = 3919, "provider/lease-stale", Surface;
-    DeliveryTerminal = 3920, "provider/delivery-terminal", Surface;
-    FastModeHasNoLeases = 3921, "provider/fast-mode-has-no-leases", FixRequest;
-    InvalidReceiptChain = 3923, "provider/invalid-receipt-chain", Halt;
-    InvalidKeyBatch = 3924, "provider/invalid-key-batch", FixRequest;
-    ChainStateStale = 3925, "provider/chain-state-stale", Retry;
-    LaneNotFound = 3926, "provider/lane-not-found", FixRequest;
-    LaneClosed = 3927, "provider/lane-closed", Surface;
-    LaneScopeDenied = 3928, "provider/lane-scope-denied", FixRequest;
-    LaneLimitExceeded = 3929, "provider/lane-limit-exceeded", Surface;
-    BrokerEpochTransitionMissing = 3930, "provider/broker-epoch-transition-missing", ReEnterAtBoundary;
-    SubscriptionLimitExceeded = 3932, "provider/subscription-limit-exceeded", FixRequest;
-    BaseRateNotAccepted = 3933, "provider/base-rate-not-accepted", Surface;
-    BaseRateCapacityExceeded = 3934, "provider/base-rate-capacity-exceeded", Surface;
-    BaseRateScheduleUnavailable = 3935, "provider/base-rate-schedule-unavailable", Surface;
-    PricingBasisInvalid = 3936, "provider/pricing-basis-invalid", Surface;
-    UnsupportedVersion = 3937, "provider/unsupported-version", Surface;
-    ChainInstanceMismatch = 3938, "provider/chain-instance-mismatch", FixRequest;
-    GroupConfigInvalid = 3939, "provider/group-config-invalid", FixRequest;
-    HolderInFlightLimitExceeded = 3940, "provider/holder-in-flight-limit-exceeded", FixRequest;
-    ChainUnreachable = 3941, "provider/chain-unreachable", Surface;
-    ChainViewInconsistent = 3942, "provider/chain-view-inconsistent", Halt;
-    VerificationModeIncompatible = 3943, "provider/verification-mode-incompatible", FixRequest;
-    NotCheckpointBoundary = 3944, "provider/not-checkpoint-boundary", ReEnterAtBoundary;
-    ProofScopeTooWide = 3945, "provider/proof-scope-too-wide", SplitScope;
-    LongPollBusy = 3946, "provider/long-poll-busy", Retry;
-    ControlBacklogExceeded = 3947, "provider/control-backlog-exceeded", Retry;
+    StreamNotFound = 3900, "provider/stream-not-found", FixRequest,
+        "The provider has no such stream. Check `streamId`.";
+    StreamNotActive = 3901, "provider/stream-not-active", Surface,
+        "The stream is closed or expired. Use another stream.";
+    StreamSuspended = 3902, "provider/stream-suspended", Surface,
+        "The stream's rent is unpaid. Its owner must top it up.";
+    ProviderEpochStale = 3903, "provider/provider-epoch-stale", FixRequest,
+        "The request names an old provider epoch. Connect again.";
+    AuthorizationGenerationStale = 3904, "provider/authorization-generation-stale", FixRequest,
+        "The grant was revoked. Get a new one, or pass `renewGrant`.";
+    EncryptionGenerationStale = 3905, "provider/encryption-generation-stale", FixRequest,
+        "The data key was rotated. Append the record again.";
+    InvalidGrant = 3906, "provider/invalid-grant", FixRequest,
+        "The grant is not valid. Get a new one from the stream's owner.";
+    GrantExpired = 3907, "provider/grant-expired", FixRequest,
+        "The grant has expired. Get a new one, or pass `renewGrant`.";
+    VerbDenied = 3908, "provider/verb-denied", FixRequest,
+        "The grant lacks a verb. Get a grant that includes it.";
+    GroupScopeDenied = 3909, "provider/group-scope-denied", FixRequest,
+        "The grant does not cover this group. Get a grant that does.";
+    InvalidProofOfPossession = 3910, "provider/invalid-proof-of-possession", FixRequest,
+        "The session ended or its signature is wrong. Check `signer` if this persists.";
+    RequestReplay = 3911, "provider/request-replay", FixRequest,
+        "The provider saw this request twice. Check for a proxy that repeats requests.";
+    MessageTooLarge = 3912, "provider/message-too-large", FixRequest,
+        "The payload exceeds the stream's or grant's limit. Split it.";
+    RateLimited = 3913, "provider/rate-limited", Retry,
+        "A rate limit was reached. Slow down, or raise the limit.";
+    Backpressure = 3914, "provider/backpressure", Retry,
+        "The provider has no room now. Wait, or raise the stream's limits.";
+    IdempotencyConflict = 3915, "provider/idempotency-conflict", FixRequest,
+        "This id was used with other contents. Use a new id.";
+    IdempotencyExpired = 3916, "provider/idempotency-expired", Surface,
+        "The record is too old to deduplicate. Check whether it arrived, then append it again.";
+    CursorTooOld = 3917, "provider/cursor-too-old", ReEnterAtBoundary,
+        "Unread records have expired. Call `hydrate()` or `acceptGap()`.";
+    GroupNotFound = 3918, "provider/group-not-found", FixRequest,
+        "The group does not exist. Call `createGroup()`.";
+    LeaseStale = 3919, "provider/lease-stale", Surface,
+        "The lease has ended. Wait for the next delivery, and extend long leases.";
+    DeliveryTerminal = 3920, "provider/delivery-terminal", Surface,
+        "The delivery is already settled or expired. Append the record again if needed.";
+    FastModeHasNoLeases = 3921, "provider/fast-mode-has-no-leases", FixRequest,
+        "A fast stream has no groups or receipts. Use proofs, or a standard stream.";
+    InvalidReceiptChain = 3923, "provider/invalid-receipt-chain", Halt,
+        "The provider does not know this receipt. Audit it for a rollback.";
+    InvalidKeyBatch = 3924, "provider/invalid-key-batch", FixRequest,
+        "The key batch was refused. Check its generation and rotation key.";
+    ChainStateStale = 3925, "provider/chain-state-stale", Retry,
+        "The provider's view of the chain is too old. Try again later.";
+    LaneNotFound = 3926, "provider/lane-not-found", FixRequest,
+        "The lane does not exist. Create it with a grant that has LANE_ADMIN.";
+    LaneClosed = 3927, "provider/lane-closed", Surface,
+        "The lane is closed for good. Use another lane.";
+    LaneScopeDenied = 3928, "provider/lane-scope-denied", FixRequest,
+        "The grant does not cover this lane. Get a grant that does.";
+    LaneLimitExceeded = 3929, "provider/lane-limit-exceeded", Surface,
+        "The stream has reached `maxLanes`. Raise it, or use another stream.";
+    BrokerEpochTransitionMissing = 3930, "provider/broker-epoch-transition-missing", ReEnterAtBoundary,
+        "The provider lacks a restart's transition. Tell its operator if this persists.";
+    SubscriptionLimitExceeded = 3932, "provider/subscription-limit-exceeded", FixRequest,
+        "Too many subscriptions are open. Combine lanes into fewer.";
+    BaseRateNotAccepted = 3933, "provider/base-rate-not-accepted", Surface,
+        "The provider takes no base-rate streams. Ask it for a price quote.";
+    BaseRateCapacityExceeded = 3934, "provider/base-rate-capacity-exceeded", Surface,
+        "The provider's base-rate capacity is used up. Ask for less, or for a quote.";
+    BaseRateScheduleUnavailable = 3935, "provider/base-rate-schedule-unavailable", Surface,
+        "The chain has no base-rate schedule. Use a price quote.";
+    PricingBasisInvalid = 3936, "provider/pricing-basis-invalid", Surface,
+        "The pricing does not fit this stream. Get a new price quote.";
+    UnsupportedVersion = 3937, "provider/unsupported-version", Surface,
+        "The provider refused CIP-39 version 1 or one of its fields. Version 2 is incompatible; use a version 1 provider.";
+    ChainInstanceMismatch = 3938, "provider/chain-instance-mismatch", FixRequest,
+        "The request is for another chain. Check `context`.";
+    GroupConfigInvalid = 3939, "provider/group-config-invalid", FixRequest,
+        "A group setting is out of range. Keep it within the stream's configuration.";
+    HolderInFlightLimitExceeded = 3940, "provider/holder-in-flight-limit-exceeded", FixRequest,
+        "The grant's leases are used up. Settle some, or raise `maxInFlight`.";
+    ChainUnreachable = 3941, "provider/chain-unreachable", Surface,
+        "The provider cannot read the chain. Try again later.";
+    ChainViewInconsistent = 3942, "provider/chain-view-inconsistent", Halt,
+        "The provider's chain node contradicts itself. Tell its operator.";
+    VerificationModeIncompatible = 3943, "provider/verification-mode-incompatible", FixRequest,
+        "The verification does not fit this stream. A standard stream takes `receipts`.";
+    NotCheckpointBoundary = 3944, "provider/not-checkpoint-boundary", ReEnterAtBoundary,
+        "The provider has no checkpoint at this position. Audit it if this persists.";
+    ProofScopeTooWide = 3945, "provider/proof-scope-too-wide", SplitScope,
+        "The subscription has more than 512 lanes. Split it.";
+    LongPollBusy = 3946, "provider/long-poll-busy", Retry,
+        "Another request of this session is in flight. Try again.";
+    ControlBacklogExceeded = 3947, "provider/control-backlog-exceeded", Retry,
+        "Earlier updates are still unread. Try again.";
 }
 
 impl ErrorKind {

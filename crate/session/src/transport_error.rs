@@ -34,16 +34,45 @@ pub enum TransportError {
 impl TransportError {
     /// The stable code, `transport/reason`.
     pub const fn code(self) -> &'static str {
+        self.text().0
+    }
+
+    /// The cause and the fix.
+    pub const fn meaning(self) -> &'static str {
+        self.text().1
+    }
+
+    const fn text(self) -> (&'static str, &'static str) {
         match self {
-            Self::Offline => "transport/offline",
-            Self::Timeout => "transport/timeout",
-            Self::Http { .. } => "transport/http-status",
-            Self::BodyTooLarge => "transport/body-too-large",
-            Self::Redirected => "transport/redirected",
-            Self::Aborted => "transport/aborted",
-            Self::Closed { .. } => "transport/closed",
-            Self::Message => "transport/message",
-            Self::Other => "transport/other",
+            Self::Offline => (
+                "transport/offline",
+                "The server cannot be reached. Check the network, the URL and its allowed origins.",
+            ),
+            Self::Timeout => {
+                ("transport/timeout", "The server did not answer in time. Check the network if this persists.")
+            }
+            Self::Http { .. } => (
+                "transport/http-status",
+                "The server or a proxy answered with an HTTP error. Check the URL and the server's log.",
+            ),
+            Self::BodyTooLarge => {
+                ("transport/body-too-large", "The response exceeds the size limit. Check that the URL is a provider's.")
+            }
+            Self::Redirected => (
+                "transport/redirected",
+                "The server answered with a redirect, which is not followed. Use the final URL.",
+            ),
+            Self::Aborted => ("transport/aborted", "The request was cancelled. Send it again if it is still needed."),
+            Self::Closed { .. } => (
+                "transport/closed",
+                "The WebSocket closed. If this persists, check that the proxy forwards WebSockets.",
+            ),
+            Self::Message => {
+                ("transport/message", "A WebSocket message was text or too large. Check that the URL is a provider's.")
+            }
+            Self::Other => {
+                ("transport/other", "The request failed. Check the network, the URL and the content security policy.")
+            }
         }
     }
 
@@ -62,8 +91,10 @@ impl core::fmt::Display for TransportError {
             Self::Http { status: 200 } => {
                 f.write_str("A proxy or captive portal answered with a web page. Check the network and the URL.")
             }
-            Self::Http { status: number } | Self::Closed { code: number } => write!(f, "{}: {number}", self.code()),
-            _ => f.write_str(self.code()),
+            Self::Http { status: number } | Self::Closed { code: number } => {
+                write!(f, "{} (code {number})", self.meaning())
+            }
+            _ => f.write_str(self.meaning()),
         }
     }
 }

@@ -106,9 +106,9 @@ pub enum DialRefused {
 impl fmt::Display for DialRefused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Character => "an endpoint's URI holds a space, a control character or a backslash",
-            Self::Scheme => "an endpoint's URI has another scheme than its transport",
-            Self::Authority => "an endpoint's URI names no host that can be dialled",
+            Self::Character => "The URL contains a space, a control character or a backslash. Remove or encode it.",
+            Self::Scheme => "The URL has the wrong scheme. Use https:// for requests and wss:// for a WebSocket.",
+            Self::Authority => "The URL has no valid host and port, or contains credentials.",
             Self::Plain => "A remote host needs TLS. Use an https:// or wss:// URL.",
             Self::PlainLoopback => "Set `allowLoopback: true` to connect to localhost without TLS.",
         })

@@ -463,7 +463,7 @@ impl From<StartError> for Failure {
                 code: "client/no-randomness".into(),
                 remedy: Remedy::Surface,
                 rule: String::new(),
-                meaning: "this browser gives us no random bytes".into(),
+                meaning: "`crypto.getRandomValues` is unavailable. Use a current browser.".into(),
             },
         }
     }

@@ -9,6 +9,7 @@ mod bench;
 mod check;
 mod codegen;
 mod demo;
+mod error_codes;
 mod fuzz;
 mod glue;
 mod native;

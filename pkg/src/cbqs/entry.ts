@@ -102,7 +102,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   options.signal?.throwIfAborted();
   toId(options.streamId, "streamId");
   if ([options.endpoint ?? []].flat().length > 0 && !options.allowLoopback) {
-    throw RemudaError.client("client/invalid-argument", "endpoint needs allowLoopback");
+    throw RemudaError.client("client/invalid-argument", "`endpoint` needs `allowLoopback: true`");
   }
   if (!isNode) requireBrowser();
   let loading: Promise<WebAssembly.Module>;

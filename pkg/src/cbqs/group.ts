@@ -6,7 +6,7 @@ import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord, GroupSe
 /** The reason by which what does not open under its key is rejected: `keccak256("remuda/reject/undecryptable/v1")`. */
 export const UNDECRYPTABLE = "3e32af291e2542d406bdf4104c4fc8ddb8b99b9a8de8e3a92756c7d532065a07";
 
-const leaseOver = () => new RemudaError({ code: "group/lease-over", remedy: "surface", meaning: "This lease is over.", rule: "CIP-39 §11.2" });
+const leaseOver = () => new RemudaError({ code: "group/lease-over", remedy: "surface", meaning: "The lease has ended. Wait for the next delivery, and extend long leases.", rule: "CIP-39 §11.2" });
 
 /** A rejection without a reason. */
 const UNSPECIFIED = "0".repeat(64);

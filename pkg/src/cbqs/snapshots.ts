@@ -85,7 +85,7 @@ const SIGNATURE_BYTES = 64;
 export async function signDraft(draft: SnapshotDraft, parts: readonly SnapshotPart[], signer: SnapshotSigner): Promise<SnapshotGeneration> {
   const sign = async ({ bytes: manifest, digest }: SnapshotDraft["manifests"][number], part: SnapshotPart): Promise<Snapshot> => {
     const signature = await signer.sign(new Uint8Array(digest));
-    if (signature.length !== SIGNATURE_BYTES) throw RemudaError.client("client/invalid-argument", "a signature has 64 bytes");
+    if (signature.length !== SIGNATURE_BYTES) throw RemudaError.client("client/invalid-argument", "`sign` must return 64 bytes");
     const signed = manifest.slice();
     signed.set(signature, signed.length - SIGNATURE_BYTES);
     return { ...part, manifest: signed, applicationKey: signer.publicKey };

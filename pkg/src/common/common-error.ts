@@ -3,14 +3,14 @@ import type { Failure, Remedy } from "../cbqs/types.js";
 
 /** What any entry can fail with by itself. Errors of the wire, the verifier and the database keep the codes that the client gives them. */
 const COMMON = {
-  "client/invalid-argument": ["fix-request", "An argument is not what this method takes."],
-  "client/no-wasm": ["surface", "There is no WebAssembly here."],
-  "client/trap": ["retry", "The WebAssembly code trapped."],
+  "client/invalid-argument": ["fix-request", "An argument is invalid."],
+  "client/no-wasm": ["surface", "WebAssembly is unavailable. Enable it, or use a current browser."],
+  "client/trap": ["retry", "The WebAssembly code crashed. Try again, and report it if it repeats."],
   "client/wasm-forbidden": ["fix-request", "The content security policy forbids WebAssembly: `script-src` needs 'wasm-unsafe-eval'."],
-  "client/wasm-invalid": ["fix-request", "The WebAssembly is damaged, or this browser is too old for it."],
-  "client/wasm-missing": ["fix-request", "There is no WebAssembly at its address: the bundler left it out, or it was moved."],
-  "client/wasm-unreachable": ["retry", "The WebAssembly did not load: no connection, or `connect-src` forbids it."],
-  "client/unexpected": ["surface", "An error that this client does not know."],
+  "client/wasm-invalid": ["fix-request", "The WebAssembly file does not compile. Serve it unchanged, and use a current browser."],
+  "client/wasm-missing": ["fix-request", "The WebAssembly file was not found. Have the bundler emit it, or pass its URL to `init`."],
+  "client/wasm-unreachable": ["retry", "The WebAssembly file did not load. Check the network and `connect-src`."],
+  "client/unexpected": ["surface", "An unexpected error occurred. See its `cause`."],
 } as const satisfies Record<string, readonly [Remedy, string]>;
 
 /** Every code that an error of this package has. */

@@ -85,7 +85,7 @@ export class Provider {
 
   /** Kills it, and starts it again over what was durable. Throws where this page did not start it. */
   async restart(): Promise<void> {
-    throw new Error("only who started a provider can end it");
+    throw new Error("An attached provider cannot be restarted. Use the object from `startProvider()`.");
   }
 
   /** Plays a script of faults while your test goes on, and ends after its last step; with the reason of `signal`, before its next one. */

@@ -105,7 +105,7 @@ fn empty_rotation() -> Failure {
         code: "encryption/empty-rotation".into(),
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §9.4".into(),
-        meaning: "a batch has at least one recipient: the last reader is removed by closing the stream".into(),
+        meaning: "`recipients` is empty. To remove the last member, close the stream.".into(),
     }
 }
 
@@ -114,6 +114,6 @@ fn membership_too_large() -> Failure {
         code: "encryption/membership-too-large".into(),
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §18".into(),
-        meaning: "a batch has at most 65,536 recipients".into(),
+        meaning: "`recipients` has more than 65,536 keys. Use several streams.".into(),
     }
 }

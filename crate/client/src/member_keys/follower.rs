@@ -540,6 +540,6 @@ fn member_key_refused() -> Failure {
         code: "encryption/member-key-refused".into(),
         remedy: Remedy::Surface,
         rule: "CIP-39 §9.1".into(),
-        meaning: "the member's key could not be used to open an envelope".into(),
+        meaning: "The member key could not open an envelope. Pass the result of `memberKey()`.".into(),
     }
 }

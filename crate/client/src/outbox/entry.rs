@@ -152,7 +152,7 @@ pub(super) fn withdrawn() -> Failure {
         code: "outbox/withdrawn".into(),
         remedy: Remedy::FixRequest,
         rule: String::new(),
-        meaning: "the record was taken back before it was sent: it was not appended".into(),
+        meaning: "The append was dismissed before it was sent. Append it again if needed.".into(),
     }
 }
 
@@ -161,7 +161,7 @@ pub(super) fn expired() -> Failure {
         code: "outbox/expired".into(),
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
-        meaning: "the record expired before it could be sent: it was not appended".into(),
+        meaning: "The record expired before it was sent. Append it with a later `expiresAtMs`.".into(),
     }
 }
 
@@ -170,7 +170,7 @@ pub(super) fn displaced() -> Failure {
         code: "outbox/displaced".into(),
         remedy: Remedy::Surface,
         rule: "CIP-39 §12".into(),
-        meaning: "the provider acknowledged the record under a sequence that its own checkpoint gives to another"
+        meaning: "The provider's checkpoint has another record at the acknowledged place. Append again, and audit the provider."
             .into(),
     }
 }

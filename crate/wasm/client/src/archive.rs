@@ -113,7 +113,7 @@ impl Client {
     #[wasm_bindgen(js_name = sealSnapshot)]
     pub async fn seal_snapshot(&self, lane: String, receipt: Vec<u8>, content: Vec<u8>) -> Result<JsValue, JsValue> {
         let (archive, lane, receipt) = (self.archive(None).await?, digest(&lane, "lane")?, object(&receipt)?);
-        let nonce = Bytes24(random_bytes().map_err(|_| bad_argument("without randomness nothing is sealed"))?);
+        let nonce = Bytes24(random_bytes().map_err(|_| bad_argument("encryption needs `crypto.getRandomValues`"))?);
         let file = self.with_keyring(|keys| archive.seal(lane, receipt, content, keys, nonce)).map_err(refused)?;
         Ok(Builder::new().with("file", &file.to_bytes()[..]).with("digest", &file.manifest.digest().0[..]).build())
     }

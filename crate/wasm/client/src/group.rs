@@ -21,7 +21,7 @@ pub fn mutable_config(config: &JsValue) -> Result<GroupMutableConfig, JsValue> {
         mode: match text(config, "mode")?.as_str() {
             "strict-fifo" => GroupMode::StrictFifo,
             "concurrent" => GroupMode::Concurrent,
-            _ => return Err(bad_argument("`mode` is \"strict-fifo\" or \"concurrent\"")),
+            _ => return Err(bad_argument("`mode` must be \"strict-fifo\" or \"concurrent\"")),
         },
         visibility_timeout_ms: unsigned(config, "visibilityTimeoutMs")?,
         max_visibility_ms: unsigned(config, "maxVisibilityMs")?,

@@ -25,7 +25,7 @@ pub fn optional_function(options: &JsValue, name: &str) -> Result<Option<Functio
 
 /// A data key, 32 bytes.
 pub fn data_key(key: &Uint8Array) -> Result<SecretBytes, JsValue> {
-    secret(key).ok_or_else(|| bad_argument("a data key has 32 bytes"))
+    secret(key).ok_or_else(|| bad_argument("a data key must have 32 bytes"))
 }
 
 /// `{ generation: bigint, key: Uint8Array }[]`; absent for a stream that is not encrypted.
@@ -33,7 +33,7 @@ pub fn keyring(keys: &JsValue) -> Result<Option<Keyring>, JsValue> {
     if keys.is_undefined() || keys.is_null() {
         return Ok(None);
     }
-    let wrong = || bad_argument("`dataKeys` is a list of { generation: bigint, key: Uint8Array }");
+    let wrong = || bad_argument("`dataKeys` must be a list of { generation: bigint, key: Uint8Array }");
     let mut keyring = Keyring::default();
     for entry in keys.dyn_ref::<Array>().ok_or_else(wrong)?.iter() {
         let generation = unsigned(&entry, "generation")?;
@@ -106,18 +106,20 @@ pub fn decision(decision: &JsValue) -> Result<Decision, JsValue> {
         "nack" => Decision::Nack { retry_after_ms: unsigned(decision, "retryAfterMs")? },
         "extend" => Decision::Extend { extend_by_ms: unsigned(decision, "extendByMs")? },
         "reject" => Decision::Reject { reason_hash: digest(&text(decision, "reason")?, "reason")? },
-        _ => return Err(bad_argument("`action` is \"ack\", \"nack\", \"extend\" or \"reject\"")),
+        _ => return Err(bad_argument("`action` must be \"ack\", \"nack\", \"extend\" or \"reject\"")),
     })
 }
 
 fn lane_scope(lanes: &JsValue) -> Result<LaneScope, JsValue> {
-    let lanes: &Array = lanes.dyn_ref().ok_or_else(|| bad_argument("`lanes` is a list of ids or \"all\""))?;
+    let lanes: &Array = lanes.dyn_ref().ok_or_else(|| bad_argument("`lanes` must be a list of ids or \"all\""))?;
     let ids: Result<Vec<_>, _> = lanes
         .iter()
-        .map(|lane| digest(&lane.as_string().ok_or_else(|| bad_argument("a lane is a string"))?, "lanes"))
+        .map(|lane| {
+            digest(&lane.as_string().ok_or_else(|| bad_argument("each entry of `lanes` must be a string"))?, "lanes")
+        })
         .collect();
     let set = LaneSet::new(ids?).map_err(|error| bad_argument(&error.to_string()))?;
-    let set = set.ok_or_else(|| bad_argument("`lanes` names at least one lane"))?;
+    let set = set.ok_or_else(|| bad_argument("`lanes` must name at least one lane"))?;
     Ok(match &*set {
         [only] => LaneScope::Exact(*only),
         _ => LaneScope::Set(set),

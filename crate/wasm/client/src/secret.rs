@@ -44,7 +44,7 @@ pub async fn promised(function: &Function, argument: &JsValue) -> Option<Uint8Ar
 /// Throws `misuse/argument`.
 #[wasm_bindgen(js_name = x25519PublicKey)]
 pub fn x25519_public_key(secret_key: &Uint8Array) -> Result<Uint8Array, JsValue> {
-    let secret_key = secret(secret_key).ok_or_else(|| bad_argument("a member's key has 32 bytes"))?;
+    let secret_key = secret(secret_key).ok_or_else(|| bad_argument("a member key must have 32 bytes"))?;
     Ok(Uint8Array::from(&hpke::public_key(&secret_key).0[..]))
 }
 
@@ -54,7 +54,7 @@ pub fn x25519_public_key(secret_key: &Uint8Array) -> Result<Uint8Array, JsValue>
 /// Throws `misuse/argument` for another length, and for a public key of small order.
 #[wasm_bindgen]
 pub fn x25519(secret_key: &Uint8Array, public_key: &Uint8Array) -> Result<Uint8Array, JsValue> {
-    let wrong = || bad_argument("a member's key and a public key have 32 bytes, and agree on something");
+    let wrong = || bad_argument("both keys must be valid X25519 keys of 32 bytes");
     let secret_key = secret(secret_key).ok_or_else(wrong)?;
     let public_key = public_key.to_vec().try_into().map(Bytes32).map_err(|_| wrong())?;
     let agreed = hpke::agree(&secret_key, &public_key).ok_or_else(wrong)?;

@@ -28,7 +28,7 @@ impl Client {
     /// `client/snapshot-rollback`, `client/hydrating`; what a chain read failed with; a `store/…`. Then nothing has changed.
     pub async fn hydrate(&self, spec: JsValue, generation: JsValue) -> Result<JsValue, JsValue> {
         let AskedFor::Subscription(spec) = asked_for(&spec)? else {
-            return Err(bad_argument("a tail has no position to begin"));
+            return Err(bad_argument("a tail stores nothing, so hydrate a subscription instead"));
         };
         let generation = snapshot_generation(&generation)?;
         self.settled(|id| Command::Hydrate(id, spec, Box::new(generation))).await
@@ -86,7 +86,7 @@ pub(crate) fn list<T>(
     name: &str,
     read: impl Fn(&JsValue) -> Result<T, JsValue>,
 ) -> Result<Vec<T>, JsValue> {
-    let entries: &Array = list.dyn_ref().ok_or_else(|| bad_argument(&format!("`{name}` is a list")))?;
+    let entries: &Array = list.dyn_ref().ok_or_else(|| bad_argument(&format!("`{name}` must be a list")))?;
     if usize::try_from(entries.length()).is_ok_and(|length| length > MAX_SNAPSHOTS) {
         return Err(bad_argument(&format!("`{name}` has at most {MAX_SNAPSHOTS} entries")));
     }
@@ -131,7 +131,7 @@ fn lane(snapshot: &JsValue) -> Result<Option<Bytes32>, JsValue> {
 fn content(snapshot: &JsValue) -> Result<Vec<u8>, JsValue> {
     let length = member(snapshot, "bytes").dyn_ref::<Uint8Array>().map(Uint8Array::length);
     if length.and_then(|length| usize::try_from(length).ok()).is_some_and(|it| it > bound::MAX_AUDIT_SNAPSHOT_BYTES) {
-        return Err(bad_argument("a snapshot is larger than any that is audited"));
+        return Err(bad_argument("a snapshot must have at most 256 MiB"));
     }
     bytes(snapshot, "bytes")
 }

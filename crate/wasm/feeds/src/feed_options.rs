@@ -20,7 +20,7 @@ pub fn stream_id(options: &JsValue) -> Result<StreamId, JsValue> {
     match (value.as_string(), value.dyn_ref::<Uint8Array>()) {
         (Some(text), _) => Ok(StreamId::Text(text)),
         (None, Some(bytes)) => Ok(StreamId::Bytes(Bytes32(fixed(&bytes.to_vec(), "stream")?))),
-        (None, None) => Err(bad_argument("`stream` is a string or a Uint8Array of 32 bytes")),
+        (None, None) => Err(bad_argument("`stream` must be a string or a Uint8Array of 32 bytes")),
     }
 }
 
@@ -46,7 +46,7 @@ pub fn choice(name: &str) -> Result<Choice, JsValue> {
     match name {
         "resume" => Ok(Choice::Resume),
         "reattach" => Ok(Choice::Reattach),
-        _ => Err(bad_argument("a choice is \"resume\" or \"reattach\"")),
+        _ => Err(bad_argument("a choice must be \"resume\" or \"reattach\"")),
     }
 }
 
@@ -68,12 +68,12 @@ pub fn config(options: &JsValue) -> Result<(FeedConfig, Option<String>), JsValue
     config.mode = match text(options, "mode")?.as_str() {
         "pull" => Mode::Pull,
         "push-with-pull-fallback" => Mode::PushWithPullFallback,
-        _ => return Err(bad_argument("`mode` is \"pull\" or \"push-with-pull-fallback\"")),
+        _ => return Err(bad_argument("`mode` must be \"pull\" or \"push-with-pull-fallback\"")),
     };
     if let Some(cadence) = optional(options, "cadence") {
         let (least_ms, most_ms) = (unsigned(&cadence, "leastMs")?, unsigned(&cadence, "mostMs")?);
         if least_ms == 0 || least_ms > most_ms {
-            return Err(bad_argument("`cadence` rises from more than nothing"));
+            return Err(bad_argument("`cadence.leastMs` must be above 0 and at most `cadence.mostMs`"));
         }
         config.cadence = Cadence { least_ms, most_ms };
     }
@@ -91,5 +91,5 @@ fn keys(options: &JsValue, stream_id: &StreamId) -> Result<ContentKeys, JsValue>
 
 fn list(options: &JsValue, name: &str) -> Result<Array, JsValue> {
     let Some(list) = optional(options, name) else { return Ok(Array::new()) };
-    list.dyn_into().map_err(|_| bad_argument(&format!("`{name}` is a list")))
+    list.dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a list")))
 }

@@ -56,7 +56,7 @@ impl FeedPublisher {
         };
         let sealing = match &sealed_by {
             Some((key_epoch, key)) => {
-                let nonce = random_bytes().map_err(|_| bad_argument("without randomness nothing is sealed"))?;
+                let nonce = random_bytes().map_err(|_| bad_argument("encryption needs `crypto.getRandomValues`"))?;
                 Some(Sealing { key_epoch: *key_epoch, key, nonce: Bytes24(nonce) })
             }
             None => None,
@@ -64,7 +64,8 @@ impl FeedPublisher {
         let composed = self.0.borrow().compose(read_draft(&draft)?, sealing.as_ref()).map_err(refused)?;
         let promised = sign.call1(&JsValue::UNDEFINED, &composed.signing_bytes().to_js())?;
         let signature = JsFuture::from(Promise::resolve(&promised)).await?;
-        let signature: Uint8Array = signature.dyn_into().map_err(|_| bad_argument("a signature is a Uint8Array"))?;
+        let signature: Uint8Array =
+            signature.dyn_into().map_err(|_| bad_argument("a signature must be a Uint8Array"))?;
         let signature = Signature(fixed(&signature.to_vec(), "signature")?);
         let message = self.0.borrow_mut().complete(composed, signature).map_err(refused)?;
         Ok(Builder::new()
@@ -104,7 +105,7 @@ fn read_tags(object: &JsValue) -> Result<Tags, JsValue> {
             (Some(text), ..) => Tag::Text(text),
             (_, Some(bool), _) => Tag::Bool(bool),
             (.., Some(number)) => Tag::number(number).map_err(refused)?,
-            _ => return Err(bad_argument("a tag is a string, a boolean or a finite number")),
+            _ => return Err(bad_argument("a tag must be a string, a boolean or a finite number")),
         };
         tags.insert(name.as_string().unwrap_or_default(), tag);
     }

@@ -26,7 +26,7 @@ pub async fn store(options: &JsValue) -> Result<Rc<OrderedStore>, JsValue> {
             )
         }
         "memory" => OrderedStore::Memory(MemoryTopicStore::default()),
-        _ => return Err(bad_argument("`storage` is \"durable\" or \"memory\"")),
+        _ => return Err(bad_argument("`storage` must be \"durable\" or \"memory\"")),
     };
     Ok(Rc::new(store))
 }
