@@ -36,7 +36,7 @@ async function start(): Promise<Remuda> {
       unhex((await ask("/demo/grant", { holderKey: hex(holder.publicKey), ...request }, isFresh)).grant);
     return { grant: await get(false), renewGrant: get };
   };
-  return connect({
+  const remuda = await connect({
     ...{ node, context, streamId, signer: holder.privateKey, allowLoopback: true },
     endpoint: `${node.replace("http", parameters.get("scheme") ?? "ws")}/cbqs`,
     ...(await granted({ ...allowed, ...(member && { hpkeKey: hex(member.publicKey) }) })),
@@ -44,6 +44,11 @@ async function start(): Promise<Remuda> {
       keyStream: { memberKey: member, ...(await granted({ stream: keyStreamId, verbs: ["APPEND", "REPLAY"] })) },
     }),
   });
+  // An uncaught error fails the test.
+  remuda.addEventListener("failure", ({ detail: { failure } }) => {
+    if (/^(verify|evidence)\//.test(failure.code)) throw new Error(`an honest provider is accused: ${failure.code}`);
+  });
+  return remuda;
 }
 
 let connection: Promise<Remuda> | undefined;

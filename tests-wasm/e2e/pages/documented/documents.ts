@@ -57,8 +57,7 @@ export const documents = {
 
     // An author leaves after an edit that no snapshot has.
     const author = await reader.connect(await reader.provider.member());
-    const left = new RemudaProvider(author, "page", new Y.Doc());
-    await left.whenArchived();
+    const left = new RemudaProvider(author, "page", new Y.Doc(), { snapshots: { get: async () => null, put: async () => undefined } });
     left.doc.getText().insert(0, "more");
     await left.whenDurable();
     await author.close();
