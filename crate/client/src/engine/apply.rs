@@ -154,7 +154,12 @@ impl Engine {
             // Of no subscription: taken before this.
             (Work::Answer(..) | Work::Begin(..), _) => Ok(()),
             (Work::Adopt(_, transition), Verifier::Fast(verifier)) => {
+                let starts_at_head = verifier.state().broker_epoch.is_none();
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
+                if starts_at_head {
+                    // The frame may have been sent for another subscription, and the head may lie far after it.
+                    verifier.forget();
+                }
                 (subscription.unproven_since_ms, subscription.is_stalled) = (None, false);
                 let transition = adopted.transition();
                 self.emit_signed([**transition]);

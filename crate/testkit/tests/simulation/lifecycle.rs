@@ -99,6 +99,28 @@ fn a_position_that_began_between_a_restart_and_its_first_checkpoint_can_be_resum
 }
 
 #[test]
+fn a_subscription_at_the_head_ignores_the_transition_that_another_replays() {
+    simulate(settings(), 11, async |world| {
+        let client = world.open_client(vec![three_lanes(world)]);
+        world.run_for(500).await;
+        world.write_some(20).await;
+        assert!(world.run_until(5_000, |world| world.caught_up(client) && !is_new(world)).await);
+        world.provider.kill().await;
+        world.run_for(3_000).await;
+        world.subscribe(client, SubscriptionSpec::FullStream);
+        world.clients[client].frozen_until_ms = world.now_ms() + 5_000;
+        world.provider.restart();
+        for _ in 0..2 {
+            world.write_some(20).await;
+            world.run_for(60_000).await;
+        }
+        let failures = world.failures(client);
+        assert!(!failures.iter().any(|code| code.starts_with("verify/")), "{failures:?}");
+        assert!(world.caught_up(client));
+    });
+}
+
+#[test]
 fn a_cursor_that_is_too_old_is_a_failure_and_no_loop() {
     simulate(settings(), 12, async |world| {
         let spec = three_lanes(world);
