@@ -8,6 +8,7 @@ const COMMANDS = {
   keygen: ["../dist/cli/keygen.js", "write the secrets of a stream owner"],
   stream: ["../dist/cli/stream.js", "create and manage a stream and its members"],
   grant: ["../dist/cli/grant.js", "issue, decode or verify a grant"],
+  keeper: ["../dist/cli/keeper.js", "publish snapshots of Yjs documents"],
   tail: ["./tail.mjs", "print the verified records of a stream"],
   watch: ["./watch.mjs", "monitor and record a provider"],
   audit: ["./audit.mjs", "verify recordings or evidence"],

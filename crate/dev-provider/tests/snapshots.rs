@@ -142,7 +142,9 @@ fn records_of_a_document_outlive_retention_until_a_sound_snapshot_covers_them() 
     assert!(member.history(lane).batches.is_empty());
     assert_eq!(member.json("due", &json!({}))["lanes"], json!([]));
 
-    let over_quota = member.write(lane, &"x".repeat(20_000));
+    member.write(lane, &"x".repeat(12_000));
+    member.expire(other);
+    let over_quota = member.write(lane, &"x".repeat(12_000));
     member.expire(other);
     assert_eq!(member.history(lane).expired.map(|id| id.sequence), Some(over_quota.last_sequence));
 }

@@ -1,6 +1,7 @@
 /** The worker's side of the snapshot store. It runs in the leader, which has the current grant and the chain's keys. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
 import { bind } from "../runtime/rpc.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import type { Batch, Heads, HeadsQuery, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
@@ -26,8 +27,8 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       const { checkpoint, transitions, ...rest } = await query<EncodedHeads>("heads", asked);
       return {
         ...rest,
-        checkpoint: checkpoint ? await client.verifyCheckpoint(fromHex(checkpoint)) : null,
-        transitions: await Promise.all(transitions.map((text) => client.verifyTransition(fromHex(text)))),
+        checkpoint: checkpoint ? await client.verifyCheckpoint(hexToBytes(checkpoint)) : null,
+        transitions: await Promise.all(transitions.map((text) => client.verifyTransition(hexToBytes(text)))),
       };
     },
     dueLanes: (): Promise<Index> => query("due", {}),
@@ -66,8 +67,4 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
 function checkSize(bytes: number): void {
   if (bytes > MAX_SNAPSHOT_BYTES)
     throw RemudaError.client("client/snapshot-refused", `${bytes} bytes exceed 64 MiB; split the document`);
-}
-
-function fromHex(text: string): Uint8Array {
-  return Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }

@@ -3,6 +3,7 @@ import type { Place } from "../cbqs/snapshots.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
 import type { Room } from "./types.js";
 
 /** The lanes of a document, by id. */
@@ -26,7 +27,7 @@ export async function laneNonce(room: Room, which: keyof Lanes): Promise<string 
   const name = typeof room === "string" ? room : which in room ? undefined : (room as { name?: string }).name;
   if (name === undefined) return undefined;
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`remuda/yjs/${which}/${name}`));
-  return Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return bytesToHex(new Uint8Array(digest));
 }
 
 /** Sends a record once. A missing lane is created first, if its nonce is given. */

@@ -100,3 +100,18 @@ test("c33c22d: a user who is new to this browser does not adopt its data", async
   await page.goto(`${provider.url}/release.html`);
   expect(await page.evaluate(() => window.release.read("fast"))).toMatchObject(expected);
 });
+
+test("c33c22d: a new browser gets a document from a provider folder without snapshots", async ({
+  browser,
+  page,
+  provide,
+}) => {
+  const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "yjs"), page, provide, {
+    writer: 0,
+    pages: PAGES,
+  });
+  const newcomer = await browser.newPage();
+  await newcomer.goto(`${provider.url}/team.html`);
+  expect(await newcomer.evaluate(() => team.open("notes").whenSynced.then(() => team.text.toJSON()))).toBe("sent");
+  await newcomer.close();
+});
