@@ -1,3 +1,5 @@
 //! The crate's integration tests, linked as one binary.
 
+mod audit_details;
 mod folding;
+mod vectors;
