@@ -148,6 +148,19 @@ impl fmt::Debug for PublicKey {
 ///
 /// # Errors
 /// [`VerifyError::Signature`].
+///
+/// # Examples
+/// ```
+/// use ed25519_dalek::{Signer, SigningKey};
+/// use remuda_verify::signature::verify_signature;
+/// use remuda_wire::{Bytes32, Signature};
+///
+/// let signer = SigningKey::from_bytes(&[7; 32]);
+/// let key = Bytes32(signer.verifying_key().to_bytes());
+/// let signature = Signature(signer.sign(b"hello").to_bytes());
+/// assert!(verify_signature(&key, b"hello", &signature).is_ok());
+/// assert!(verify_signature(&key, b"hullo", &signature).is_err());
+/// ```
 pub fn verify_signature(public_key: &Bytes32, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
     PublicKey::parse(public_key).ok_or(VerifyError::Signature)?.verify(message, signature)
 }

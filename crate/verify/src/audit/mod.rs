@@ -29,7 +29,21 @@ use feed::Feed;
 use judge::Judge;
 use report::undecodable;
 
-/// An audit in progress.
+/// An audit in progress. A file names its own key, so compare that key with one that you trust.
+///
+/// ```
+/// use remuda_verify::audit::{AuditVerdict, Auditor};
+///
+/// let trusted = "dc454071484859c0c338d04c3765661a975d2985964c2783a59bd3c5d0552265";
+/// let mut auditor = Auditor::new();
+/// for chunk in std::fs::read("../../www/public/samples/honest-standard.audit")?.chunks(1024) {
+///     auditor.push(chunk);
+/// }
+/// let (report, details, _) = auditor.finish_with_details();
+/// assert_eq!((report.verdict, report.assurance[0].verified), (AuditVerdict::Consistent, 4));
+/// assert!(details.provider_key.is_some_and(|key| key.to_string() == trusted));
+/// # Ok::<(), std::io::Error>(())
+/// ```
 #[derive(Debug, Default)]
 pub struct Auditor {
     feed: Feed,
@@ -106,6 +120,15 @@ impl Auditor {
 }
 
 /// Audits a file that is whole in memory.
+///
+/// ```
+/// use remuda_verify::audit::{audit, AuditVerdict};
+///
+/// let report = audit(&std::fs::read("../../www/public/samples/two-receipts.audit")?);
+/// assert_eq!(report.verdict, AuditVerdict::Violations);
+/// assert_eq!(report.evidence[0].code.code(), "evidence/append-fork");
+/// # Ok::<(), std::io::Error>(())
+/// ```
 pub fn audit(file: &[u8]) -> AuditReport {
     let mut auditor = Auditor::new();
     auditor.push(file);
