@@ -89,7 +89,8 @@ fn only_a_confirmed_key_stands_in_for_missing_chain_reads() {
     let provider_key = file.audit().1.provider_key.map(SigningPublicKey);
     file.head.chain = List::EMPTY;
     for (confirms_key, verdict) in [(true, AuditVerdict::Consistent), (false, AuditVerdict::Violations)] {
-        let (report, details, _) = run(&file.bytes(), AuditOptions { confirms_key, provider_key, ..AuditOptions::default() });
+        let (report, details, _) =
+            run(&file.bytes(), AuditOptions { confirms_key, provider_key, ..AuditOptions::default() });
         assert_eq!((report.verdict, details.has_unread_views), (verdict, confirms_key));
     }
 }

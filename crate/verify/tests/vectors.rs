@@ -3,7 +3,23 @@
 use remuda_testkit::vector::{run_file, Verdict};
 
 /// The families that this crate judges, the quickest first.
-const FAMILIES: [&str; 15] = ["evidence", "retention", "transition", "endpoint", "signature", "snapshot", "append", "audit", "grant", "session", "group", "keys", "tree", "fast-full", "fast-scoped"];
+const FAMILIES: [&str; 15] = [
+    "evidence",
+    "retention",
+    "transition",
+    "endpoint",
+    "signature",
+    "snapshot",
+    "append",
+    "audit",
+    "grant",
+    "session",
+    "group",
+    "keys",
+    "tree",
+    "fast-full",
+    "fast-scoped",
+];
 
 #[test]
 #[ignore = "the vectors suite runs them"]

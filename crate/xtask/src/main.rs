@@ -12,6 +12,7 @@ mod demo;
 mod error_codes;
 mod fuzz;
 mod glue;
+mod mutants;
 mod native;
 mod pack;
 mod package_facts;
@@ -92,6 +93,8 @@ enum Command {
     Simulate(simulate::Request),
     /// Any bytes at all against every decoder and the auditor; what crashes is kept in fuzz/fixtures.
     Fuzz(fuzz::Request),
+    /// Run cargo-mutants on the verifier, in shards.
+    Mutants(mutants::Request),
     /// Build the wasm that ships, with its glue, into pkg/generated.
     Wasm {
         /// Use the development build, which compiles quickly and is larger.
@@ -154,6 +157,7 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Audit(request) => audit::run(workspace, &request),
         Command::Simulate(request) => simulate::run(workspace, &request, tally),
         Command::Fuzz(request) => fuzz::run(workspace, &request, tally),
+        Command::Mutants(request) => mutants::run(workspace, &request),
         Command::Wasm { quick } => {
             artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
