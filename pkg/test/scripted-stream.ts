@@ -8,6 +8,7 @@ export const AWARENESS = "aa".repeat(32);
 
 export class ScriptedStream {
   epoch = 0n;
+  generation = 0n;
   batches: Batch[] = [];
   expired = "";
   snapshot: OpenedSnapshot | null = null;
@@ -24,14 +25,19 @@ export class ScriptedStream {
     this.#client = client;
     vi.stubGlobal("fetch", async (url: string) => this.#answer(url));
     Object.assign(client, {
-      permissions: async () => ({ grant: new Uint8Array(1), canAppend: true, lanes: null, generation: 0n }),
+      permissions: async () => ({
+        grant: new Uint8Array(1),
+        canAppend: true,
+        lanes: null,
+        generation: this.generation,
+      }),
       readChain: () => undefined,
       verifyCheckpoint: async () => this.#head,
       verifyTransition: async () => ({ kind: "transition", transition: "void", toEpoch: this.epoch }),
       verifyHistory: async () => ({ expired: this.expired, batches: this.batches }),
       openSnapshot: async () => this.snapshot,
       sealSnapshot: async (_lane: string, _receipt: Uint8Array, content: Uint8Array) => {
-        this.snapshot = { end: this.#head as Checkpoint, generation: 0n, content };
+        this.snapshot = { end: this.#head as Checkpoint, generation: this.generation, content };
         return { file: new Uint8Array(64), digest: new Uint8Array(32) };
       },
       follow: (spec: FollowSpec) => {
@@ -91,7 +97,12 @@ export class ScriptedStream {
     if (!url.endsWith("/heads")) return new Response("bytes");
     const [last, snapshot] = [this.#head?.place ?? "", this.snapshot?.end.place ?? ""];
     return Response.json({
-      ...{ epoch: Number(this.epoch), generation: 0, checkpoint: this.#head && "00", replayFrom: "~" },
+      ...{
+        epoch: Number(this.epoch),
+        generation: Number(this.generation),
+        checkpoint: this.#head && "00",
+        replayFrom: "~",
+      },
       transitions: this.epoch > 0n ? ["00"] : [],
       lanes: [{ lane: LANE, last, expired: this.expired, snapshot, generation: 0 }],
     });

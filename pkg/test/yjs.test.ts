@@ -227,6 +227,18 @@ describe("a snapshot", () => {
     expect((await synced()).text.length).toBe(100_000);
   });
 
+  test("is encrypted again at once after a key rotation, also when it is large and records follow it", async () => {
+    stream.commit([written("x".repeat(1_000_000))]);
+    const { provider } = await synced();
+    await provider.whenArchived();
+    await b.close();
+    stream.commit([written("y")], false);
+    stream.generation = 1n;
+    newBrowser();
+    await synced();
+    await poll(() => stream.snapshot?.generation).toBe(1n);
+  });
+
   test("is not published over an unreadable record", async () => {
     const { provider, text } = await synced();
     stream.commit([null, written("readable")]);

@@ -64,8 +64,8 @@ export interface HeadsQuery {
   documents?: string[];
   /** How many records of the stream the caller is willing to replay. */
   replay?: number;
-  /** The last broker epoch that the caller knows. */
-  epoch?: number | null;
+  /** The last broker epoch that the caller knows. Infinity, which JSON writes as null, stands for none. */
+  epoch?: number;
 }
 
 export interface Heads {

@@ -15,7 +15,7 @@ import type { Row, RowStore } from "./row-store.js";
 import { Alarm } from "./scheduling.js";
 import { Sender } from "./sender.js";
 import type { ProviderOptions, PublishedSnapshot } from "./types.js";
-import { applyAll, contains, difference, isUpdate, merge } from "./updates.js";
+import { applyAll, contains, isUpdate, merge } from "./updates.js";
 
 /** The provider of a document. */
 export interface DocumentObserver {
@@ -232,7 +232,7 @@ export class Document {
     if (this.isAttached && this.pending > 0 && !history.isCurrent) this.#outbox.write();
     await this.until(() => this.isStored || !journal || journal.error);
     if (journal?.error && !this.isStored) this.report(journal.error);
-    await this.until(() => this.isStored || !journal || journal.error?.code === "client/signed-out");
+    await this.until(() => this.isStored || !journal || this.hub?.store.isSignedOut);
     this.hub?.provided.delete(this);
     await this.until(() => this.pending === 0 || isOver());
     if (publishes) {
@@ -259,7 +259,9 @@ export class Document {
   /** Everything unverified as one update without deleted content; null if that would repeat a large one on its way. */
   #unverified(): Uint8Array | null {
     const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
-    return this.view && this.isLoaded && !repeats ? difference(this.view, this.replica.doc) : null;
+    return this.view && this.isLoaded && !repeats
+      ? Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc))
+      : null;
   }
 
   #show(updates: Uint8Array[]): void {

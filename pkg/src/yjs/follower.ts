@@ -155,13 +155,12 @@ export class Follower {
   async #catchUp(stale: Document[]): Promise<void> {
     if (stale.length === 0) return;
     const { hub, signal } = this;
-    const epochs = stale.flatMap(({ epoch }) => epoch ?? []);
     const places = new Map(stale.map((document) => [document, document.replica.place]));
     const query = {
       lanes: stale.map(({ lane }) => lane),
       documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
       replay: REPLAY_RECORDS,
-      epoch: epochs.length > 0 ? Math.min(...epochs) : null,
+      epoch: Math.min(...stale.map(({ epoch }) => epoch ?? Infinity)),
     };
     const heads = await hub.remuda.worker.call("heads", [query], signal).catch((thrown: unknown) => {
       signal.throwIfAborted();

@@ -138,12 +138,11 @@ export class History {
       const file = await publisher.withStore(hub, (store) => store.get(lane));
       if (!file) return null;
       const { end, generation, content } = await hub.remuda.worker.call("openSnapshot", [lane, file]);
-      const before = replica.rows.length > 0;
       const updates = replica.hydrate(content, end);
       hub.noteGeneration(Number(generation));
       publisher.noteSnapshot(end.place, Number(generation));
       this.document.showVerified(updates);
-      if (before && replica.hasAcceptedGap) {
+      if (replica.hasAcceptedGap) {
         // This browser may have what the snapshot's author gave up on.
         const theirs = new Y.Doc();
         applyAll(theirs, updates);
@@ -171,6 +170,7 @@ export class History {
       for (const { payload, sealed, generation } of batch.records) {
         replica.last = later(replica.last, batch.end.place);
         hub?.noteGeneration(Number(generation));
+        if (generation < (hub?.generation ?? 0)) publisher.lastOutdated = batch.end.place;
         if (payload) entries.push([payload, Number(batch.committedAtMs)]);
         else if (!unreadable || sealed === "encryption/no-key") {
           const meaning = `A record of the document cannot be decrypted with a key of generation ${generation}.`;

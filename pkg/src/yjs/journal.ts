@@ -70,7 +70,7 @@ export class Journal {
       return true;
     } catch (thrown) {
       this.error = RemudaError.from(thrown);
-      if (this.error.code !== "client/signed-out") this.#retry.within(RETRY_MS);
+      if (!this.store.isSignedOut) this.#retry.within(RETRY_MS);
       return false;
     } finally {
       this.owner.changed();

@@ -4,7 +4,7 @@ import type { LaneHead, PlaceKey, SnapshotStore } from "../snapshots/types.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import type { Entry } from "./message.js";
-import { later } from "./place.js";
+import { later, placeKey } from "./place.js";
 import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
 
 /** A pause of this length publishes a snapshot, if a newcomer would download more without one. */
@@ -21,6 +21,8 @@ export class Publisher {
   error: RemudaError | null = null;
   /** How many callers wait for a snapshot. */
   waiters = 0;
+  /** The last batch that was taken with a record under an earlier key. A later member cannot read it. */
+  lastOutdated: PlaceKey = "";
   readonly #quiet: Alarm;
   readonly #deadline: Alarm;
   #generation = 0;
@@ -67,7 +69,11 @@ export class Publisher {
   schedule(): void {
     if (!this.#isDue || this.#isBusy) return;
     const { replica, hub } = this.document;
-    const isUrgent = this.waiters > 0 || this.#mustReplace || this.covered >= replica.last;
+    const isUrgent =
+      this.waiters > 0 ||
+      this.#mustReplace ||
+      this.#generation < (hub?.generation ?? 0) ||
+      this.covered < this.lastOutdated;
     if (this.#attempts > 0) this.#deadline.within(backoffMs(this.#attempts));
     else if (isUrgent && hub?.canAppend) void this.#run();
     else if (isUrgent || !this.covered) this.#deadline.within(this.#delay(2_000));
@@ -119,7 +125,7 @@ export class Publisher {
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
     if (!end || !this.#isDue || !hub.canAppend) return;
     const file = await worker.call("sealSnapshot", [lane, end.receipt, replica.encode(), generation]);
-    await this.withStore(hub, (store) => store.put(lane, file, end.place + generation.toString(16).padStart(16, "0")));
+    await this.withStore(hub, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
     this.noteSnapshot(end.place, generation);
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });
   }

@@ -24,13 +24,13 @@ export interface Row {
 
 type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };
 
-let rowCount = 0;
+let lastTime = 0;
 let cachedKey: { generation: number; key: CryptoKey } | undefined;
 
 /** Ids are unique across tabs and sort roughly by time. */
 export function rowId(): string {
-  const order = (Date.now() * 1024 + (rowCount++ % 1024)).toString(36);
-  return order + crypto.randomUUID().slice(-12);
+  lastTime = Math.max(lastTime + 1, Date.now());
+  return lastTime + crypto.randomUUID();
 }
 
 export class RowStore {

@@ -48,11 +48,6 @@ export function merge(updates: Uint8Array[]): Uint8Array {
   return Y.mergeUpdates(half < 16 ? updates : [merge(updates.slice(0, half)), merge(updates.slice(half))]);
 }
 
-/** What `doc` has beyond `other`. */
-export function difference(doc: Y.Doc, other: Y.Doc): Uint8Array {
-  return Y.encodeStateAsUpdate(doc, Y.encodeStateVector(other));
-}
-
 /** Whether the document holds updates that wait for earlier ones. */
 export function hasOrphans({ store }: Y.Doc): boolean {
   return store.pendingStructs !== null || store.pendingDs !== null;

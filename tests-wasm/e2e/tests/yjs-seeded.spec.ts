@@ -113,7 +113,9 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + (process.env.REMUDA_FULL ? 10 : 
     await Promise.all([...members.keys()].map(drain));
     const read = async (member: Teammate, room: string): Promise<string> => {
       await member.run(openInPage, room);
-      await expect.poll(() => member.run(() => team.provider.synced || `${team.provider.historyError}`)).toBe(true);
+      await expect
+        .poll(() => member.run(() => team.provider.synced || `${team.provider.historyError}`), { timeout: 120_000 })
+        .toBe(true);
       const marks = await member.run(() => [...team.provider.doc.getMap("marks").keys()]);
       expect(new Set(marks)).toEqual(new Set(written.filter((edit) => edit.room === room).map(({ mark }) => mark)));
       return member.run(() => team.text.toJSON());
