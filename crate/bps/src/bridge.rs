@@ -43,6 +43,25 @@ pub fn read_subscribed(message: &[u8]) -> Result<Broadcast, BpsRefusal> {
     })
 }
 
+/// The path of the revision 10 bridge. `identity` is the address that the socket would publish as.
+pub fn feeds_path(cohort: &Cohort, broker: &Bytes32, identity: &Address) -> String {
+    let Cohort { topic, admin } = cohort;
+    format!("/bps/feeds/subscribe/{admin}/{topic}?broker={broker}&owner={identity}")
+}
+
+/// Reads a revision 10 delivery: `kind(1) || owner(20) || challenge(32) || index(8, big-endian) || soc`.
+///
+/// # Errors
+/// [`BpsRefusal::Frame`]; [`BpsRefusal::Signer`] when an update names another owner than `admin`.
+pub fn read_delivery(message: &[u8], admin: &Address) -> Result<Broadcast, BpsRefusal> {
+    let ([kind, owner @ ..], rest) = message.split_first_chunk::<21>().ok_or(BpsRefusal::Frame)?;
+    let broadcast = Broadcast { kind: (*kind).into(), ..read_subscribed(rest)? };
+    if *kind == KIND_DATA && *owner != admin.0 {
+        return Err(BpsRefusal::Signer);
+    }
+    Ok(broadcast)
+}
+
 /// A message of the publish bridge: `kind(1) || index(8, big-endian) || soc`.
 pub fn published(kind: u8, index: u64, soc: &[u8]) -> Vec<u8> {
     [&[kind], index.to_be_bytes().as_slice(), soc].concat()
@@ -52,9 +71,9 @@ pub fn published(kind: u8, index: u64, soc: &[u8]) -> Vec<u8> {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct OfferText {
-    r#type: String,
+    r#type: Option<String>,
     challenge: String,
-    broker: String,
+    broker: Option<String>,
     data_topic: String,
     auth_topic: String,
 }
@@ -77,12 +96,27 @@ impl Offer {
     /// [`BpsRefusal::Frame`], [`BpsRefusal::Broker`], [`BpsRefusal::OfferedTopics`]: then nothing may be signed.
     pub fn from_text(text: &str, topic: &Bytes32, broker: &Bytes32) -> Result<Self, BpsRefusal> {
         let offer: OfferText = serde_json::from_str(text).map_err(|_| BpsRefusal::Frame)?;
-        let mut challenge = Bytes32::ZERO;
-        hex::decode_to_slice(&offer.challenge, &mut challenge.0).map_err(|_| BpsRefusal::Frame)?;
-        if offer.r#type != "challenge" {
+        if offer.r#type.is_none() || offer.broker.is_none() {
             return Err(BpsRefusal::Frame);
         }
-        if offer.broker != format!("{broker}") {
+        Self::check(offer, topic, broker)
+    }
+
+    /// Checks a revision 10 offer, in which `type` and `broker` are optional.
+    ///
+    /// # Errors
+    /// As [`Offer::from_text`].
+    pub fn from_feeds_text(text: &str, topic: &Bytes32, broker: &Bytes32) -> Result<Self, BpsRefusal> {
+        Self::check(serde_json::from_str(text).map_err(|_| BpsRefusal::Frame)?, topic, broker)
+    }
+
+    fn check(offer: OfferText, topic: &Bytes32, broker: &Bytes32) -> Result<Self, BpsRefusal> {
+        let mut challenge = Bytes32::ZERO;
+        hex::decode_to_slice(&offer.challenge, &mut challenge.0).map_err(|_| BpsRefusal::Frame)?;
+        if offer.r#type.is_some_and(|name| name != "challenge") {
+            return Err(BpsRefusal::Frame);
+        }
+        if offer.broker.is_some_and(|named| named != format!("{broker}")) {
             return Err(BpsRefusal::Broker);
         }
         let [data_topic, auth_topic] = [KIND_DATA, KIND_AUTH].map(|kind| session_topic(topic, kind, &challenge));

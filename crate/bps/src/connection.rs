@@ -14,6 +14,11 @@ pub enum Transport {
         /// The broker's overlay address.
         broker: Bytes32,
     },
+    /// Through the bridge of SWIP-74 revision 10, which has one route for both roles.
+    FeedsBridge {
+        /// The broker's overlay address.
+        broker: Bytes32,
+    },
     /// Directly: one protobuf message in each binary message.
     Direct,
 }

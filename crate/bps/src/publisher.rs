@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use remuda_wire::{Bytes32, Remedy};
 
-use crate::bridge::{publish_path, published, Offer};
+use crate::bridge::{feeds_path, publish_path, published, Offer};
 use crate::broadcast::Cohort;
 use crate::chunk::MAX_PAYLOAD_BYTES;
 use crate::connection::{Attempts, CloseReason, Dial, Moment, Transport, DEADLINE_MS};
@@ -179,6 +179,9 @@ impl Publisher {
             State::Idle { due_ms: Some(due_ms) } if due_ms <= at.now_ms => {
                 let dial = match &self.config.transport {
                     Transport::Bridge { broker } => Dial::Bridge(publish_path(&self.config.cohort, broker)),
+                    Transport::FeedsBridge { broker } => {
+                        Dial::Bridge(feeds_path(&self.config.cohort, broker, &self.config.cohort.admin))
+                    }
                     Transport::Direct => Dial::Direct,
                 };
                 self.state = State::Connecting;
@@ -253,6 +256,9 @@ impl Publisher {
             (State::Joining { .. }, Transport::Bridge { broker }) => {
                 Offer::from_text(text, &self.config.cohort.topic, &broker)
             }
+            (State::Joining { .. }, Transport::FeedsBridge { broker }) => {
+                Offer::from_feeds_text(text, &self.config.cohort.topic, &broker)
+            }
             (State::Idle { .. } | State::Connecting, _) => return,
             _ => Err(BpsRefusal::Frame),
         };
@@ -266,6 +272,8 @@ impl Publisher {
     pub fn handle_message(&mut self, bytes: &[u8], at: Moment) {
         let ack = match (self.state, self.config.transport) {
             (State::Joining { .. }, Transport::Direct) => Ack::from_bytes(bytes),
+            // On the shared route a publisher can receive deliveries too.
+            (_, Transport::FeedsBridge { .. }) => return,
             (State::Idle { .. } | State::Connecting, _) => return,
             _ => Err(BpsRefusal::Frame),
         };
@@ -294,6 +302,9 @@ impl Publisher {
             return;
         }
         let (kind, index, payload) = match (self.reserved, self.queue.front()) {
+            _ if !claimed && matches!(self.config.transport, Transport::FeedsBridge { .. }) => {
+                (KIND_AUTH, 0, [].as_slice())
+            }
             (Reserved::Stored(index), Some(payload)) => (KIND_DATA, index, payload.as_slice()),
             (Reserved::None, None) if !claimed => (KIND_AUTH, 0, [].as_slice()),
             _ => return,
@@ -318,7 +329,7 @@ impl Publisher {
             return self.disconnect(CloseReason::Signer, at);
         };
         let frame = match self.config.transport {
-            Transport::Bridge { .. } => published(kind, index, &soc),
+            Transport::Bridge { .. } | Transport::FeedsBridge { .. } => published(kind, index, &soc),
             Transport::Direct => Broadcast { soc, kind: kind.into(), challenge: challenge.0.into(), index }.to_bytes(),
         };
         self.outputs.push_back(PublisherOutput::Send(frame));

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use remuda_wire::{Address, Remedy};
 
-use crate::bridge::{read_subscribed, subscribe_path};
+use crate::bridge::{feeds_path, read_delivery, read_subscribed, subscribe_path};
 use crate::broadcast::{judge, Cohort, Gap, Judged};
 use crate::connection::{Attempts, CloseReason, Dial, Moment, Transport, DEADLINE_MS};
 use crate::message::{Ack, Broadcast, Join, Status};
@@ -136,6 +136,7 @@ impl Subscriber {
         let SubscriberConfig { cohort, identity, transport, cursor } = &self.config;
         let dial = match transport {
             Transport::Bridge { broker } => Dial::Bridge(subscribe_path(cohort, broker, identity, *cursor)),
+            Transport::FeedsBridge { broker } => Dial::Bridge(feeds_path(cohort, broker, identity)),
             Transport::Direct => Dial::Direct,
         };
         self.state = State::Connecting;
@@ -149,7 +150,7 @@ impl Subscriber {
         }
         self.attempts.connected(at.now_ms);
         self.state = match self.config.transport {
-            Transport::Bridge { .. } => State::Live,
+            Transport::Bridge { .. } | Transport::FeedsBridge { .. } => State::Live,
             Transport::Direct => {
                 let join = Join { cohort: self.config.cohort, addr: self.config.identity };
                 self.outputs.push_back(SubscriberOutput::Send(join.to_bytes()));
@@ -166,6 +167,9 @@ impl Subscriber {
                 Err(refusal) => Err(refusal),
             },
             (State::Live, Transport::Bridge { .. }) => read_subscribed(bytes).and_then(|frame| self.take(frame)),
+            (State::Live, Transport::FeedsBridge { .. }) => {
+                read_delivery(bytes, &self.config.cohort.admin).and_then(|frame| self.take(frame))
+            }
             (State::Live, Transport::Direct) => Broadcast::from_bytes(bytes).and_then(|frame| self.take(frame)),
             // Of a connection that was given up.
             (State::Idle { .. } | State::Connecting, _) => return,
@@ -175,9 +179,10 @@ impl Subscriber {
         }
     }
 
-    /// A text message came: there is none on either transport.
+    /// A text message came. Only the revision 10 bridge sends one: a challenge, which a subscriber does not need.
     pub fn handle_text(&mut self, at: Moment) {
-        if matches!(self.state, State::Joining { .. } | State::Live) {
+        let is_expected = matches!(self.config.transport, Transport::FeedsBridge { .. });
+        if !is_expected && matches!(self.state, State::Joining { .. } | State::Live) {
             self.disconnect(CloseReason::Violation(BpsRefusal::Frame), at);
         }
     }

@@ -26,7 +26,9 @@ fn challenge(publisher: &mut Publisher, transport: Transport, challenge: Bytes32
     publisher.handle_connected(at(now_ms));
     match transport {
         Transport::Direct => publisher.handle_message(&ack(Status::Ok, challenge), at(now_ms)),
-        Transport::Bridge { .. } => publisher.handle_text(&offer(challenge), at(now_ms)),
+        Transport::Bridge { .. } | Transport::FeedsBridge { .. } => {
+            publisher.handle_text(&offer(challenge), at(now_ms))
+        }
     }
 }
 
@@ -34,7 +36,7 @@ fn challenge(publisher: &mut Publisher, transport: Transport, challenge: Bytes32
 fn seen(transport: Transport, frame: &[u8], challenge: Bytes32) -> Broadcast {
     match transport {
         Transport::Direct => Broadcast::from_bytes(frame).expect("a broadcast"),
-        Transport::Bridge { .. } => Broadcast {
+        Transport::Bridge { .. } | Transport::FeedsBridge { .. } => Broadcast {
             kind: frame[0].into(),
             index: u64::from_be_bytes(frame[1..9].try_into().expect("an index")),
             soc: frame[9..].to_vec(),

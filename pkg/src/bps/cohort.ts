@@ -27,8 +27,8 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
 
   /** @internal Use `openSubscriber`. */
   static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker): Promise<Subscriber> {
-    const { topic, owner, broker, identity, cursor } = options;
-    return new Subscriber(spawn, { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, identity, cursor }).start(options);
+    const { topic, owner, broker, bridgeRevision, identity, cursor } = options;
+    return new Subscriber(spawn, { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, bridgeRevision, identity, cursor }).start(options);
   }
 
   /**
@@ -73,10 +73,10 @@ export class Publisher extends CohortSource<PublisherStatus> {
 
   /** @internal Use `openPublisher`. */
   static async open(options: PublisherOptions, spawn: Spawn = spawnWorker): Promise<Publisher> {
-    const { topic, broker, key, nextIndex } = options;
+    const { topic, broker, bridgeRevision, key, nextIndex } = options;
     const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key?.owner }, { sign: key?.signer }];
     // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
-    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, nextIndex, ...named };
+    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named };
     const publisher = await new Publisher(spawn, opening, methods).start(options);
     publisher.#owner = await publisher.#worker.call("owner", []);
     return publisher;

@@ -16,6 +16,8 @@ interface BrokerOptions extends StorageOptions, DialOptions {
    * which takes the protobuf frames directly.
    */
   broker?: string;
+  /** The SWIP-74 revision of the node's bridge. Use 10 for a node that serves `/bps/feeds/subscribe/`. Default 8. Needs `broker`. */
+  bridgeRevision?: 8 | 10;
 }
 
 export interface SubscriberOptions extends BrokerOptions, Cohort {

@@ -49,6 +49,9 @@ pub fn auth() -> Broadcast {
 pub fn carried(transport: Transport, broadcast: &Broadcast) -> Vec<u8> {
     match transport {
         Transport::Direct => broadcast.to_bytes(),
+        Transport::FeedsBridge { .. } => {
+            [&[1][..], &cohort().admin.0, &broadcast.challenge, &broadcast.index.to_be_bytes(), &broadcast.soc].concat()
+        }
         Transport::Bridge { .. } => [&broadcast.challenge[..], &broadcast.index.to_be_bytes(), &broadcast.soc].concat(),
     }
 }

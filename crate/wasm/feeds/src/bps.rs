@@ -44,10 +44,13 @@ pub fn cohort(options: &JsValue) -> Result<Cohort, JsValue> {
 
 /// Through the bridge of a node to `broker`, or directly where none is named.
 fn transport(options: &JsValue) -> Result<Transport, JsValue> {
-    Ok(match optional_text(options, "broker")? {
-        Some(broker) => Transport::Bridge { broker: digest(&broker, "broker")? },
-        None => Transport::Direct,
-    })
+    let broker = optional_text(options, "broker")?.map(|broker| digest(&broker, "broker")).transpose()?;
+    match (broker, optional(options, "bridgeRevision").map(|revision| revision.as_f64())) {
+        (None, None) => Ok(Transport::Direct),
+        (Some(broker), None | Some(Some(8.0))) => Ok(Transport::Bridge { broker }),
+        (Some(broker), Some(Some(10.0))) => Ok(Transport::FeedsBridge { broker }),
+        _ => Err(bad_argument("`bridgeRevision` must be the number 8 or 10, and needs `broker`")),
+    }
 }
 
 fn broker_address(options: &JsValue) -> Result<BrokerAddress, JsValue> {
