@@ -16,7 +16,9 @@ use crate::{process, stamp};
 /// The modules that ship. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
 const SHIPPED: [&str; 8] = ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "verifier"];
 /// The modules that the demo pages import.
-const DEMO: [&str; 4] = ["client", "feeds", "inspect", "verifier"];
+const DEMO: [&str; 5] = ["client", "feeds", "inspect", "streaming", "verifier"];
+/// Also shipped, and always built alone: openmls enables features of shared crates that would enlarge the other modules.
+const MLS: &str = "mls";
 
 /// Which modules to build, and how.
 #[derive(Clone, Copy)]
@@ -31,6 +33,8 @@ pub enum Modules {
 
 /// Brings `pkg/generated` up to date.
 pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
+    let build = if matches!(modules, Modules::Release) { Build::Release } else { Build::Dev };
+    build_together(workspace, setup, build, &[MLS])?;
     match modules {
         Modules::Demo => build_together(workspace, setup, Build::Dev, &DEMO),
         Modules::Dev => build_together(workspace, setup, Build::Dev, &SHIPPED),
@@ -75,7 +79,7 @@ pub fn install(from: &Path, to: &Path) -> Result<()> {
 /// Prints the raw and gzipped sizes of everything generated.
 pub fn print_sizes(workspace: &Workspace) -> Result<()> {
     let mut files = Vec::new();
-    for folder in SHIPPED {
+    for folder in SHIPPED.into_iter().chain([MLS]) {
         files.extend(shipped_files(&generated(workspace).join(folder))?);
     }
     ensure!(!files.is_empty(), "nothing is built yet: run `cargo xtask wasm` first");

@@ -15,7 +15,7 @@ use super::invariants;
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 27] = [
+const MAY_NAME: [(&str, &[&str]); 28] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("verify", &["wire"]),
@@ -31,6 +31,7 @@ const MAY_NAME: [(&str, &[&str]); 27] = [
     ("wasm-example", &["remuda"]),
     ("wasm-js", &["wire", "position", "client", "web"]),
     ("wasm-client", &["wire", "verify", "position", "session", "client", "web", "registry", "remuda", "wasm-js"]),
+    ("wasm-mls", &[]),
     ("wasm-recovery", &["watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),

@@ -1,0 +1,10 @@
+//! MLS (RFC 9420) on openmls. A caller loads a group from bytes, applies one operation and stores the new bytes.
+//!
+//! Nothing is cached, so an operation whose transaction fails leaves no trace.
+
+mod group;
+mod installation;
+mod storage;
+
+pub use group::{Group, Member, Outgoing, Received};
+pub use installation::{Installation, Joined, NewKeyPackage};
