@@ -94,5 +94,6 @@ test("a sync with something left throws it, and says whether waiting helps", asy
 test("a topic has the length of its kind", () => {
   expect(topicOf("group", new Uint8Array(16).fill(0xab))).toBe(`00${"ab".repeat(16)}`);
   expect(topicOf("identity", "AB".repeat(32))).toBe(`02${"ab".repeat(32)}`);
-  for (const wrong of [new Uint8Array(32), "zz".repeat(16), ""]) expect(() => topicOf("group", wrong)).toThrow("16 bytes");
+  expect(topicOf("group", new Uint8Array(32))).toBe("00".repeat(33));
+  for (const wrong of [new Uint8Array(24), "zz".repeat(16), ""]) expect(() => topicOf("group", wrong)).toThrow("16 bytes");
 });

@@ -16,6 +16,8 @@ const MESSAGES: &str = "crate/streaming/src/generated/xmtp_backend_v1.rs";
 const DESCRIPTORS: &str = "crate/streaming/src/generated/xmtp_backend_v1.binpb";
 /// The traits that a server implements.
 const SERVICES: &str = "crate/dev-provider/src/backend/generated.rs";
+/// The clients that the browser calls.
+const CLIENTS: &str = "crate/wasm/streaming/src/grpc/generated.rs";
 /// What both generators call their output: the name of the package.
 const GENERATED: &str = "xmtp.backend.v1.rs";
 const NOTICE: &str = "// Written by `cargo xtask codegen` from crate/streaming/proto. Do not edit.\n";
@@ -47,7 +49,7 @@ fn main() -> Result<()> {
 }
 
 /// Every output, by its path relative to the workspace.
-fn generate(root: &Path) -> Result<[(&'static str, Vec<u8>); 3]> {
+fn generate(root: &Path) -> Result<[(&'static str, Vec<u8>); 4]> {
     let descriptors = protox::compile([PROTO], [root.join(PROTO_FOLDER)])?;
     let scratch = Scratch::new()?;
     let mut messages = prost_build::Config::new();
@@ -62,7 +64,17 @@ fn generate(root: &Path) -> Result<[(&'static str, Vec<u8>); 3]> {
         .out_dir(&scratch.0)
         .compile_fds(descriptors.clone())?;
     let services = scratch.take()?;
-    Ok([(MESSAGES, messages), (DESCRIPTORS, descriptors.encode_to_vec()), (SERVICES, services)])
+    // The clients carry encoded messages, because envelopes must be stored and resent byte for byte.
+    let mut clients = tonic_prost_build::configure()
+        .build_server(false)
+        .build_transport(false)
+        .extern_path(".xmtp.backend.v1", "::remuda_streaming::proto");
+    for message in descriptors.file.iter().flat_map(|file| &file.message_type) {
+        clients = clients.extern_path(format!(".xmtp.backend.v1.{}", message.name()), "::remuda_streaming::Bytes");
+    }
+    clients.codec_path("crate::grpc::codec::BytesCodec").out_dir(&scratch.0).compile_fds(descriptors.clone())?;
+    let clients = scratch.take()?;
+    Ok([(MESSAGES, messages), (DESCRIPTORS, descriptors.encode_to_vec()), (SERVICES, services), (CLIENTS, clients)])
 }
 
 /// A folder for what a generator writes, removed at the end.

@@ -71,6 +71,7 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
     let broker = Arc::clone(&site.exchange.broker);
     tokio::spawn(Arc::clone(&site).run(settings.block_ms, settings.writer));
     let backend = Backend::new(beside.backend, closing);
+    backend.rows.persist_in(&settings.data)?;
     let feeds = watchtower::open(&beside.watchtower, Clock::System)?.merge(bps::open(&beside.bps, Clock::System)?);
     let routes = router(Arc::clone(&site), websocket::loopback_routes(site, "/cbqs").merge(feeds), settings.control);
     let routes = match settings.pages.as_deref() {

@@ -89,7 +89,21 @@ pub(crate) fn hash_of(hash: Option<&proto::MessageHash>) -> Option<[u8; 32]> {
 /// The inner opaque bytes of a received `ServerEnvelope`: what is encrypted for a group, an installation, or the update itself.
 pub fn payload_of(envelope: &[u8]) -> Option<Bytes> {
     let envelope = ServerEnvelope::decode(Bytes::copy_from_slice(envelope)).ok()?;
-    Some(match envelope.envelope?.payload? {
+    inner_bytes(envelope.envelope?)
+}
+
+/// The `welcome_metadata` of a received `ServerEnvelope`, if it holds a welcome.
+pub fn welcome_metadata_of(envelope: &[u8]) -> Option<Bytes> {
+    let Payload::WelcomeMessage(message) = ServerEnvelope::decode(envelope).ok()?.envelope?.payload? else {
+        return None;
+    };
+    let welcome_message::Version::V1(welcome) = message.version? else { return None };
+    Some(welcome.welcome_metadata)
+}
+
+/// The opaque bytes that an envelope carries.
+pub fn inner_bytes(envelope: proto::ClientEnvelope) -> Option<Bytes> {
+    Some(match envelope.payload? {
         Payload::GroupMessage(message) => message.data,
         Payload::WelcomeMessage(message) => match message.version? {
             welcome_message::Version::V1(welcome) => welcome.data,
@@ -97,6 +111,6 @@ pub fn payload_of(envelope: &[u8]) -> Option<Bytes> {
         },
         Payload::KeyPackage(package) => package.key_package_tls_serialized,
         Payload::IdentityUpdate(update) => update,
-        Payload::CommitLogEntry(entry) => entry,
+        Payload::CommitLogEntry(entry) | Payload::SealedCommitLogEntry(entry) => entry,
     })
 }

@@ -114,6 +114,11 @@ impl GrpcWebBody {
         Ok(())
     }
 
+    /// Whether a message has begun and is not complete.
+    pub const fn is_inside_message(&self) -> bool {
+        matches!(self.reading, Reading::Frame { flag: DATA, .. })
+    }
+
     /// The next whole message.
     pub fn poll_message(&mut self) -> Option<Bytes> {
         self.messages.pop_front()

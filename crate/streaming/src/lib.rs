@@ -21,6 +21,7 @@
 extern crate alloc;
 
 pub mod bound;
+pub mod details;
 pub mod envelope;
 pub mod grpc_web;
 pub mod method;

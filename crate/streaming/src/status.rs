@@ -3,6 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::details::StatusDetails;
+
 macro_rules! codes {
     ($($variant:ident = $number:literal,)+) => {
         /// A code of gRPC; what it does not number is [`GrpcCode::Unknown`].
@@ -13,6 +15,11 @@ macro_rules! codes {
             /// By its number on the wire.
             pub const fn from_number(number: u32) -> Self {
                 match number { $($number => Self::$variant,)+ _ => Self::Unknown }
+            }
+
+            /// Its number on the wire.
+            pub const fn number(self) -> u32 {
+                match self { $(Self::$variant => $number,)+ }
             }
         }
     };
@@ -25,6 +32,18 @@ codes! {
 }
 
 impl GrpcCode {
+    /// Its name in the gRPC specification, such as `OUT_OF_RANGE`.
+    pub fn name(self) -> String {
+        let mut name = String::new();
+        for letter in alloc::format!("{self:?}").chars() {
+            if letter.is_ascii_uppercase() && !name.is_empty() {
+                name.push('_');
+            }
+            name.push(letter.to_ascii_uppercase());
+        }
+        name
+    }
+
     /// Whether a stream that ended with it is opened again from durable F (`STREAMING.md`, "Backend limits"). A clean end
     /// is one too: a static stream goes on until it is cancelled or fails (STR-051). Nothing that says that the request
     /// itself is wrong is repeated.
@@ -52,15 +71,65 @@ impl GrpcCode {
 }
 
 /// How an answer ended: a well-formed word of the backend, success or not.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GrpcStatus {
     /// `grpc-status`; 0 is success.
     pub number: u32,
     /// `grpc-message`, percent-decoded; empty when absent.
     pub message: String,
+    /// The decoded `grpc-status-details-bin`.
+    pub details: StatusDetails,
+    /// The HTTP status that the code was derived from, if the response had no `grpc-status`.
+    pub http_status: Option<u16>,
 }
 
 impl GrpcStatus {
+    /// A status without details.
+    pub fn new(code: GrpcCode, message: String) -> Self {
+        Self { number: code.number(), message, ..Self::default() }
+    }
+
+    /// The status of a response other than HTTP 200. An error in `grpc-status` takes precedence over gRPC's HTTP mapping.
+    pub fn from_http<'a>(http_status: u16, headers: impl Iterator<Item = (&'a str, &'a str)> + Clone) -> Self {
+        let code = match http_status {
+            400 => GrpcCode::Internal,
+            401 => GrpcCode::Unauthenticated,
+            403 => GrpcCode::PermissionDenied,
+            404 => GrpcCode::Unimplemented,
+            429 | 502..=504 => GrpcCode::Unavailable,
+            _ => GrpcCode::Unknown,
+        };
+        let mapped = Self { http_status: Some(http_status), ..Self::new(code, String::new()) };
+        Self::from_pairs(headers).filter(|status| status.number != 0).unwrap_or(mapped)
+    }
+
+    /// Whether the request or its response exceeded a size limit.
+    pub fn is_too_large(&self) -> bool {
+        // grpc-go, grpc-java and Connect use one code for size limits and rate limits. Only their text differs.
+        let names_size =
+            || ["larger than", "too large", "maximum size"].iter().any(|words| self.message.contains(words));
+        self.code() == GrpcCode::OutOfRange || self.http_status == Some(413) || (self.is_exhausted() && names_size())
+    }
+
+    /// Whether it is RESOURCE_EXHAUSTED without the details of a rate limit.
+    pub fn is_exhausted(&self) -> bool {
+        let StatusDetails { retry_after_ms, reason } = &self.details;
+        self.code() == GrpcCode::ResourceExhausted
+            && retry_after_ms.is_none()
+            && reason.as_deref() != Some("RATE_LIMITED")
+    }
+
+    /// Whether a smaller request might succeed. Backends report a count above their limit as INVALID_ARGUMENT.
+    pub fn suggests_splitting(&self) -> bool {
+        self.is_too_large() || self.code() == GrpcCode::InvalidArgument
+    }
+
+    /// Whether the same request can succeed later. A bare HTTP error comes from a proxy, so the backend has not judged it.
+    pub fn is_retryable(&self) -> bool {
+        let is_transient = self.code().reopens() || self.http_status.is_some() || self.details.retry_after_ms.is_some();
+        is_transient && !self.suggests_splitting()
+    }
+
     /// The code.
     pub const fn code(&self) -> GrpcCode {
         GrpcCode::from_number(self.number)
@@ -75,7 +144,8 @@ impl GrpcStatus {
             return None;
         }
         let message = find("grpc-message").map_or_else(String::new, percent_decoded);
-        Some(Self { number: digits.parse().ok()?, message })
+        let details = find("grpc-status-details-bin").map(StatusDetails::from_header).unwrap_or_default();
+        Some(Self { number: digits.parse().ok()?, message, details, http_status: None })
     }
 }
 

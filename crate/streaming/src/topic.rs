@@ -3,6 +3,7 @@
 //! ```text
 //! 00 group + 16    01 welcome + 32    02 identity + 32    03 key package + 32    04 commit log + 16
 //! ```
+//! Later backends use 32-byte identifiers for groups and commit logs. Both lengths are accepted.
 
 use remuda_wire::{Canonical, DecodeError, Reader, Writer};
 
@@ -51,10 +52,14 @@ kinds! {
 
 /// Bytes of the longest topic.
 const MAX_BYTES: usize = 33;
+/// Set in the stored kind byte of a 32-byte group or commit log, so that a stored topic determines its own length.
+const EXTENDED: u8 = 0x80;
 
 /// A topic. Small and copied: a client holds tens of thousands.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Topic {
+    /// First, so that topics sort as their stored forms do.
+    is_extended: bool,
     kind: TopicKind,
     /// Kind byte and identifier; zero behind the identifier.
     bytes: [u8; MAX_BYTES],
@@ -71,19 +76,28 @@ impl Topic {
         Self::new(*kind, identifier)
     }
 
+    /// Reads a topic as the streaming document defines it, without the later 32-byte group identifiers.
+    ///
+    /// # Errors
+    /// [`StreamRefused::Topic`].
+    pub fn from_original_bytes(bytes: &[u8]) -> Result<Self, StreamRefused> {
+        Self::from_bytes(bytes).ok().filter(|topic| !topic.is_extended).ok_or(StreamRefused::Topic)
+    }
+
     /// The topic of `kind` with this identifier.
     ///
     /// # Errors
     /// [`StreamRefused::Topic`] when the identifier is not as long as its kind's.
     pub fn new(kind: TopicKind, identifier: &[u8]) -> Result<Self, StreamRefused> {
-        if identifier.len() != kind.identifier_bytes() {
+        let is_extended = identifier.len() != kind.identifier_bytes();
+        if is_extended && identifier.len() != MAX_BYTES - 1 {
             return Err(StreamRefused::Topic);
         }
         let mut bytes = [0; MAX_BYTES];
         for (to, from) in bytes.iter_mut().zip([kind.tag()].iter().chain(identifier)) {
             *to = *from;
         }
-        Ok(Self { kind, bytes })
+        Ok(Self { is_extended, kind, bytes })
     }
 
     /// What it is about.
@@ -93,6 +107,9 @@ impl Topic {
 
     /// Kind byte and identifier.
     pub fn as_bytes(&self) -> &[u8] {
+        if self.is_extended {
+            return &self.bytes;
+        }
         self.bytes.get(..=self.kind.identifier_bytes()).unwrap_or_default()
     }
 
@@ -114,16 +131,19 @@ impl Canonical for Topic {
 
     fn read(reader: &mut Reader<'_>) -> Self {
         let tag = u8::read(reader);
+        let (is_extended, tag) = (tag & EXTENDED != 0, tag & !EXTENDED);
         let known = TopicKind::ALL.iter().copied().find(|kind| kind.tag() == tag);
+        let known = known.filter(|kind| !is_extended || kind.identifier_bytes() < MAX_BYTES - 1);
         reader.require(known.is_some(), DecodeError::UnknownTag);
         let kind = known.unwrap_or(TopicKind::Group);
-        let identifier = reader.take(kind.identifier_bytes());
+        let identifier = reader.take(if is_extended { MAX_BYTES - 1 } else { kind.identifier_bytes() });
         // Of another length only where the reader has failed, and then it is none.
-        Self::new(kind, identifier).unwrap_or(Self { kind, bytes: [0; MAX_BYTES] })
+        Self::new(kind, identifier).unwrap_or(Self { is_extended, kind, bytes: [0; MAX_BYTES] })
     }
 
     fn encode(&self, writer: &mut Writer) {
-        writer.raw(self.as_bytes());
+        writer.raw(&[self.kind.tag() | if self.is_extended { EXTENDED } else { 0 }]);
+        writer.raw(self.identifier());
     }
 }
 

@@ -148,14 +148,20 @@ pub async fn get(endpoint: &Endpoint, limits: ExchangeLimits) -> Result<Vec<u8>,
 }
 
 /// The headers and body of a POST.
-pub(crate) struct Upload {
+pub struct Upload {
     headers: Headers,
     body: Uint8Array,
     allowance_ms: u64,
 }
 
 impl Upload {
-    pub fn new<'a>(
+    /// The headers and body of a request that a library built.
+    pub fn from_parts(headers: web_sys::Headers, body: Uint8Array) -> Self {
+        let allowance_ms = upload_ms(usize::try_from(body.length()).unwrap_or(usize::MAX));
+        Self { headers: Headers::from_raw(headers), body, allowance_ms }
+    }
+
+    pub(crate) fn new<'a>(
         media_type: &'a str,
         more_headers: impl IntoIterator<Item = (&'a str, &'a str)>,
         body: &[u8],
@@ -204,7 +210,7 @@ async fn exchange(
 }
 
 /// An answer whose body is read piece by piece. Dropped before its end, it aborts the request.
-pub(crate) struct OpenAnswer {
+pub struct OpenAnswer {
     response: Response,
     reader: Option<ReadableStreamDefaultReader>,
     attempt: Attempt,
@@ -230,6 +236,11 @@ impl OpenAnswer {
         }
         let reader = response.body().map(|stream| stream.get_reader().unchecked_into());
         Ok(Self { response, reader, attempt, timeout_ms })
+    }
+
+    /// Aborts the request from outside, while a read is pending.
+    pub fn controller(&self) -> AbortController {
+        self.attempt.controller.clone()
     }
 
     /// Its status.

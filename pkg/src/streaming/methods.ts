@@ -3,6 +3,7 @@ import type { Topics } from "../../generated/streaming/remuda_streaming.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
+import { inOrder } from "./in-order.js";
 import type { Topic } from "./types.js";
 
 /** The consumer holds `consumerLock` beside its lease. A browser releases a dead tab's lock at once, while a lease only expires. */
@@ -22,9 +23,12 @@ export function topicsMethods(topics: Topics, consumerLock: string) {
       "prune",
       "usage",
       "confirmed",
+      "queued",
     ),
     once: {
-      ...bind(topics, "createGroup", "next", "setScope", "importMessages", "send"),
+      ...bind(topics, "createGroup", "next", "setScope", "importMessages"),
+      // Concurrent sends would compete for the same number.
+      send: inOrder((group: Topic, content: Uint8Array) => topics.send(group, content)),
       async consume(groups: readonly Topic[] | null, isRestart = false): Promise<void> {
         const held = new AbortController();
         // The browser may take a moment to release the lock of the worker that this one replaces.

@@ -36,7 +36,9 @@ export interface NewMessage {
  * at the head of its topic. A rejection may depend on the topic's prefix, the state and proofs alone, never on time or on what was sent.
  */
 export type Outcome =
-  | { outcome: "applied"; state: Uint8Array; epoch?: bigint; messages?: NewMessage[]; removesUs?: boolean }
+  | { outcome: "applied"; state: Uint8Array; epoch?: bigint; messages?: NewMessage[]; removesUs?: boolean;
+      /** For our own envelope: replaces `Prepared.followUp`, so that welcomes can name the position of their commit. */
+      followUp?: Uint8Array[] }
   /** Of a welcome: the group begins behind `anchor`, which only a group's initial state does without. */
   | { outcome: "joined"; group: Topic; anchor?: bigint; epoch: bigint; state: Uint8Array; messages?: NewMessage[] }
   /** Definitively invalid, for a reason of yours up to 65,535. */
@@ -61,6 +63,10 @@ export interface Prepared {
   data: Uint8Array;
   senderHmac?: Uint8Array;
   shouldPush?: boolean;
+  /** `GroupMessage.signature`, which later backends require. */
+  signature?: Uint8Array;
+  /** The group's new state, such as an advanced ratchet. It is stored with `data` before publishing, and is never rolled back. */
+  state?: Uint8Array;
   /** Given back as `own` when the message comes in order. */
   staged?: Uint8Array;
   /** Encoded `ClientEnvelope`s to publish once it is applied: the welcomes of a commit. */

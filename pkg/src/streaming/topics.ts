@@ -2,6 +2,9 @@
 import type { Abortable } from "../common/abort.js";
 import { toHex, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
+import type { Failure } from "../cbqs/types.js";
+import type { Methods } from "../runtime/rpc.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { Supervisor, WorkerLike } from "../runtime/supervisor.js";
@@ -15,6 +18,7 @@ import type {
   CancelledTopics,
   CatchUpSnapshot,
   DeliveryCursor,
+  GrpcStatus,
   Message,
   MessagesOptions,
   Rejection,
@@ -29,18 +33,20 @@ import type {
 /** How often a reader looks for what another tab wrote. */
 const POLL_MS = 250;
 
-const KINDS: Record<TopicKind, { tag: string; digits: number }> = {
-  group: { tag: "00", digits: 32 },
-  welcome: { tag: "01", digits: 64 },
-  identity: { tag: "02", digits: 64 },
+const KINDS: Record<TopicKind, { tag: string; lengths: number[] }> = {
+  group: { tag: "00", lengths: [16, 32] },
+  welcome: { tag: "01", lengths: [32] },
+  identity: { tag: "02", lengths: [32] },
 };
 
-/** The topic of a group (16 bytes), or of the welcomes or identity of an installation or inbox (32 bytes). Throws `client/invalid-argument`. */
+/** The topic of a group (16 or 32 bytes), or of the welcomes or identity of an installation or inbox (32 bytes). Throws `client/invalid-argument`. */
 export function topicOf(kind: TopicKind, identifier: Uint8Array | string): Topic {
-  const { tag, digits } = KINDS[kind];
-  const hex = typeof identifier === "string" ? toHex(identifier) : Array.from(identifier, (byte) => byte.toString(16).padStart(2, "0")).join("");
-  if (hex.length !== digits || !/^[0-9a-f]*$/.test(hex)) throw RemudaError.client("client/invalid-argument", `a ${kind} has ${digits / 2} bytes`);
-  return tag + hex;
+  const { tag, lengths } = KINDS[kind];
+  const hex = typeof identifier === "string" ? toHex(identifier) : bytesToHex(identifier);
+  const isHex = /^[0-9a-f]*$/.test(hex);
+  if (isHex && lengths.includes(hex.length / 2)) return tag + hex;
+  const actual = isHex ? `has ${hex.length / 2}` : "is not hexadecimal";
+  throw RemudaError.client("client/invalid-argument", `the id of this ${kind} topic must have ${lengths.join(" bytes or ")} bytes, but ${actual}`);
 }
 
 /** A sync ended with something left: what, and why. */
@@ -58,6 +64,7 @@ export class SyncIncompleteError extends RemudaError {
 
 /** The events of {@link Topics}, by name. */
 export interface TopicsEvents extends SourceEvents<TopicsStatus> {
+  failure: CustomEvent<Failure & { grpc?: GrpcStatus }>;
   cancelled: CustomEvent<CancelledTopics>;
 }
 
@@ -72,12 +79,18 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   #scope: readonly Topic[] | null = null;
 
   /** @internal Use `openTopics`. */
-  static async open({ worker, authorization, appVersion, ...options }: TopicsOptions): Promise<Topics> {
+  static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
     const spawn = (): WorkerLike => {
       if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
       return worker() as WorkerLike;
     };
-    return new Topics(spawn, { ...commonOptions(options), authorization, appVersion }).start(options);
+    const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
+    return new Topics(spawn, { ...commonOptions(options), ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods }).start(options);
+  }
+
+  /** @internal For processors that add methods to the worker. */
+  get worker(): Supervisor {
+    return this.supervisor;
   }
 
   /** Receives and processes these topics from now on. Groups that are joined or created are followed by themselves. */
@@ -219,6 +232,11 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    */
   confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
     return this.#worker.call("confirmed", [group, number, timeoutMs], abort.signal);
+  }
+
+  /** The sends of a group that are not applied or refused yet, in order. They survive a reload. */
+  queued(group: Topic, options: Abortable = {}): Promise<{ number: bigint; content: Uint8Array }[]> {
+    return this.#worker.call("queued", [group], options.signal);
   }
 
   /** Installs a group that this client made. Throws `store/conflict` when it is there already. */

@@ -10,10 +10,25 @@ export type TopicKind = "group" | "welcome" | "identity";
 export interface TopicsOptions extends StorageOptions, DialOptions {
   /** Makes the application's worker, which calls `serveTopics` of `remuda/streaming/worker`. */
   worker: () => Worker;
-  /** The header `authorization` of every request. */
-  authorization?: string;
+  /**
+   * The header `authorization` of every request, or a function that returns it.
+   * The function is called before the first request, and again whenever the backend answers UNAUTHENTICATED.
+   */
+  authorization?: string | (() => string | Promise<string>);
   /** The header `x-app-version` of every request. */
   appVersion?: string;
+}
+
+/** An error status of the backend, or of a proxy in front of it. */
+export interface GrpcStatus {
+  /** The gRPC code, such as `UNAUTHENTICATED`. */
+  code: string;
+  /** The HTTP status that `code` was derived from, if the response had no gRPC status. */
+  httpStatus: number | null;
+  /** The reason in the status details, such as `RATE_LIMITED`. */
+  reason: string | null;
+  /** The client waits at least this long before it repeats the call. */
+  retryAfterMs: number | null;
 }
 
 /** The scope in numbers. */
@@ -76,7 +91,7 @@ export interface UnfinishedTopic {
   processed: bigint | null;
   /** Welcomes up to the target that are neither installed nor rejected. */
   unresolved: bigint[];
-  cause: "deadline" | "cancelled" | "no-target" | "blocked";
+  cause: "deadline" | "cancelled" | "no-target" | "blocked" | "refused";
   block: Block | null;
 }
 

@@ -10,6 +10,7 @@ use remuda_streaming::query::{OrderedQuery, QueryPage};
 use remuda_streaming::{Bytes, SequenceId, StreamRefused, Topic};
 
 use super::inbox::Inbox;
+use super::CallFailure;
 
 /// Names a question that was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,6 +28,7 @@ struct Wanted {
 struct InFlight {
     query: OrderedQuery,
     topics: Vec<Topic>,
+    halvings: u32,
 }
 
 /// The topics that have to be fetched up to a place, and the questions that are in flight.
@@ -35,6 +37,8 @@ pub struct Fetches {
     wanted: BTreeMap<Topic, Wanted>,
     in_flight: BTreeMap<QueryId, InFlight>,
     last_id: u64,
+    /// How often the topic count and the row limit are halved. It resets when nothing is left to fetch.
+    halvings: u32,
     /// Whether the last query failed.
     pub is_failing: bool,
 }
@@ -44,6 +48,9 @@ impl Fetches {
     pub fn want(&mut self, topic: Topic, through: SequenceId, received: Received) {
         if received.sequence_id() >= through {
             return;
+        }
+        if self.wanted.is_empty() {
+            self.halvings = 0;
         }
         let wanted = self.wanted.entry(topic).or_insert(Wanted { through, in_flight: false, not_before_ms: 0 });
         wanted.through = wanted.through.max(through);
@@ -65,15 +72,18 @@ impl Fetches {
             .iter_mut()
             .filter(|(topic, wanted)| !wanted.in_flight && wanted.not_before_ms <= now_ms && !inbox.holds(topic));
         let mut topics = Vec::new();
-        for (topic, wanted) in due.take(MAX_QUERY_TOPICS) {
+        for (topic, wanted) in due.take((MAX_QUERY_TOPICS >> self.halvings).max(1)) {
             wanted.in_flight = true;
             topics.push((*topic, received.get(topic).copied().unwrap_or_default().sequence_id().get()));
         }
         // Topics of ours are unique and in range: only their absence refuses.
-        let query = OrderedQuery::new(&topics, MAX_QUERY_LIMIT).ok()?;
+        let query = OrderedQuery::new(&topics, MAX_QUERY_LIMIT >> self.halvings).ok()?;
         self.last_id = self.last_id.saturating_add(1);
         let (id, message) = (QueryId(self.last_id), query.to_bytes());
-        self.in_flight.insert(id, InFlight { query, topics: topics.into_iter().map(|(topic, _)| topic).collect() });
+        self.in_flight.insert(
+            id,
+            InFlight { query, topics: topics.into_iter().map(|(topic, _)| topic).collect(), halvings: self.halvings },
+        );
         Some((id, message))
     }
 
@@ -88,7 +98,7 @@ impl Fetches {
         message: Option<Bytes>,
         now_ms: u64,
     ) -> Result<QueryPage, StreamRefused> {
-        let Some(InFlight { query, topics }) = self.in_flight.remove(&id) else {
+        let Some(InFlight { query, topics, .. }) = self.in_flight.remove(&id) else {
             return Ok(QueryPage { prefixes: Vec::new(), has_more: false });
         };
         let page = message.ok_or(StreamRefused::NoStatus).and_then(|message| query.answer(message));
@@ -105,6 +115,27 @@ impl Fetches {
             }
         }
         page
+    }
+
+    /// A query failed. It is made smaller, repeated later or abandoned. Returns the abandoned topics,
+    /// or `None` if a smaller query follows.
+    pub fn handle_failure(&mut self, id: QueryId, failure: &CallFailure, now_ms: u64) -> Option<Vec<Topic>> {
+        let InFlight { topics, halvings, .. } = self.in_flight.remove(&id)?;
+        self.is_failing = true;
+        let shrinks = failure.suggests_splitting() && MAX_QUERY_LIMIT >> halvings > 1;
+        if shrinks {
+            self.halvings = self.halvings.max(halvings + 1);
+        } else if !failure.is_retryable() {
+            topics.iter().for_each(|topic| self.give_up(topic));
+            self.halvings = 0;
+            return Some(topics);
+        }
+        for topic in &topics {
+            let Some(wanted) = self.wanted.get_mut(topic) else { continue };
+            wanted.in_flight = false;
+            wanted.not_before_ms = if shrinks { 0 } else { now_ms.saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS) };
+        }
+        (!shrinks).then(Vec::new)
     }
 
     /// F moved, whoever moved it: what is received is not fetched again.

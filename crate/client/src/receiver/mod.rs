@@ -10,6 +10,7 @@
 //!
 //! The driver gives one input, drains [`Receiver::poll_output`] until it is empty, then sleeps until [`Receiver::wake_at`].
 
+mod call;
 mod fetches;
 mod inbox;
 mod streams;
@@ -24,6 +25,7 @@ use remuda_position::topic::receipt::{Receipt, ReceiptRefused};
 use remuda_streaming::query::QueryPage;
 use remuda_streaming::{Bytes, GrpcStatus, OrderedPrefix, SequenceId, StreamRefused, Target, Topic};
 
+pub use call::CallFailure;
 pub use fetches::{Fetches, QueryId};
 pub use inbox::Inbox;
 pub use streams::{StaticStreams, StreamEnd, StreamEvent, StreamId, StreamsConfig};
@@ -144,6 +146,28 @@ impl Receiver {
         self.run(now_ms);
     }
 
+    /// One message of a stream, from a transport that decodes gRPC-Web itself.
+    pub fn handle_message(&mut self, stream: StreamId, message: Bytes, now_ms: u64) {
+        self.streams.handle_message(stream, message, now_ms);
+        self.run(now_ms);
+    }
+
+    /// The end of a stream, from a transport that decodes gRPC-Web itself.
+    pub fn handle_close(&mut self, stream: StreamId, end: StreamEnd, now_ms: u64) {
+        self.streams.end(stream, end, now_ms);
+        self.run(now_ms);
+    }
+
+    /// A query failed. Returns as [`Fetches::handle_failure`].
+    pub fn handle_query_failure(&mut self, query: QueryId, failure: &CallFailure, now_ms: u64) -> Option<Vec<Topic>> {
+        let abandoned = self.fetches.handle_failure(query, failure, now_ms);
+        if let Some([topic]) = abandoned.as_deref() {
+            self.streams.handle_unreadable(*topic, failure);
+        }
+        self.run(now_ms);
+        abandoned
+    }
+
     /// Whether the last query failed. A dependency that cannot be asked for is not known to be missing.
     pub const fn are_queries_failing(&self) -> bool {
         self.fetches.is_failing
@@ -252,6 +276,15 @@ impl Receiver {
                 StreamEvent::Started(targets) => self.tell(ReceiverEvent::Started(targets)),
                 StreamEvent::Rows(prefixes) => self.inbox.offer(prefixes),
                 StreamEvent::Cancelled(stream) => self.outputs.push_back(Output::Cancel { stream }),
+                StreamEvent::Oversized(targets) => {
+                    for (topic, target) in targets {
+                        self.fetches.want(
+                            topic,
+                            target.through(),
+                            self.received.get(&topic).copied().unwrap_or_default(),
+                        );
+                    }
+                }
                 StreamEvent::Ended(end) => self.tell(ReceiverEvent::Reconnecting(end)),
                 StreamEvent::Failed(status) => self.tell(ReceiverEvent::Failed(status)),
             }

@@ -15,10 +15,18 @@ use remuda_session::Backoff;
 use remuda_streaming::bound::{DEFAULT_KEEPALIVE_INTERVAL_MS, MAX_MESSAGE_BYTES, MAX_STATIC_TOPICS, SILENT_INTERVALS};
 use remuda_streaming::grpc_web::GrpcWebBody;
 use remuda_streaming::static_stream::{StaticEvent, StaticRequest, StaticStream};
-use remuda_streaming::{GrpcStatus, OrderedPrefix, StreamRefused, Target, Topic};
+use remuda_streaming::{Bytes, GrpcStatus, OrderedPrefix, StreamRefused, Target, Topic};
+
+use super::CallFailure;
 
 /// Longest silence that a timer can count, in milliseconds.
 const MAX_SILENCE_MS: u64 = 0x7fff_ffff;
+/// Refused requests that may be halved without any stream starting. After that the size is not the cause.
+const MAX_SPLITS: u32 = 128;
+/// The time that queries get to pass an oversized message before its stream reopens, in milliseconds.
+const OVERSIZED_DELAY_MS: u64 = 1_000;
+/// A stream that ends sooner than this after `Started`, without another message, did not work. In milliseconds.
+const MIN_LIFETIME_MS: u64 = 1_000;
 
 /// Names a stream that was opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,6 +66,8 @@ pub enum StreamEvent {
     Cancelled(StreamId),
     /// A stream is over; its topics are opened again.
     Ended(StreamEnd),
+    /// A message was too large for the stream. Queries must fetch these targets, because their pages can shrink.
+    Oversized(Vec<(Topic, Target)>),
     /// The backend blames the request.
     Failed(GrpcStatus),
 }
@@ -68,6 +78,7 @@ struct Stream {
     machine: StaticStream,
     body: Option<GrpcWebBody>,
     started: bool,
+    targets: Vec<(Topic, Target)>,
     interval_ms: u32,
     /// When its request was sent or its last message came: the timer starts at the request.
     last_activity_ms: u64,
@@ -100,6 +111,11 @@ pub struct StaticStreams {
     /// Since the last plan nothing has changed that another one would answer.
     settled: bool,
     paused: bool,
+    splits: u32,
+    /// Consecutive streams that ended right after `Started`.
+    false_starts: u32,
+    /// The topics of the last stream that ended on an oversized message.
+    oversized: BTreeSet<Topic>,
     last_id: u64,
     /// Topics to open next, in requests of at most 10,000.
     to_open: VecDeque<Vec<Topic>>,
@@ -119,6 +135,9 @@ impl StaticStreams {
             failed: false,
             settled: true,
             paused: false,
+            splits: 0,
+            false_starts: 0,
+            oversized: BTreeSet::new(),
             last_id: 0,
             to_open: VecDeque::new(),
             events: VecDeque::new(),
@@ -128,7 +147,7 @@ impl StaticStreams {
     /// Replaces the topics that are wanted.
     pub fn set_interests(&mut self, topics: BTreeSet<Topic>) {
         if self.wanted != topics {
-            (self.wanted, self.failed, self.settled) = (topics, false, false);
+            (self.wanted, self.failed, self.settled, self.splits) = (topics, false, false, 0);
         }
     }
 
@@ -146,27 +165,53 @@ impl StaticStreams {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let Some(body) = stream.body.as_mut() else { return };
         let read = body.handle_chunk(chunk);
-        let mut told = Ok(());
-        while let (Ok(()), Some(message)) = (told, body.poll_message()) {
-            stream.last_activity_ms = now_ms;
-            told = match stream.machine.handle(message) {
-                Ok(StaticEvent::Started(started)) => {
-                    (stream.started, stream.interval_ms) = (true, started.keepalive_interval_ms);
-                    self.failures = 0;
-                    self.events.push_back(StreamEvent::Started(started.targets));
-                    Ok(())
-                }
-                Ok(StaticEvent::Rows(prefixes)) => {
-                    self.events.push_back(StreamEvent::Rows(prefixes));
-                    Ok(())
-                }
-                Ok(StaticEvent::Keepalive) => Ok(()),
-                Err(refused) => Err(refused),
-            };
+        for message in core::iter::from_fn(|| body.poll_message()).collect::<Vec<_>>() {
+            self.handle_message(id, message, now_ms);
         }
-        if let Err(refused) = told.and(read) {
+        if let Err(refused) = read {
             self.end(id, StreamEnd::Refused(refused), now_ms);
         }
+    }
+
+    /// One whole message.
+    pub fn handle_message(&mut self, id: StreamId, message: Bytes, now_ms: u64) {
+        let Some(stream) = self.streams.get_mut(&id) else { return };
+        stream.last_activity_ms = now_ms;
+        let event = stream.machine.handle(message);
+        if matches!(event, Ok(StaticEvent::Rows(_) | StaticEvent::Keepalive)) {
+            self.false_starts = 0;
+        }
+        match event {
+            Ok(StaticEvent::Started(started)) => {
+                (stream.started, stream.interval_ms) = (true, started.keepalive_interval_ms);
+                stream.targets.clone_from(&started.targets);
+                (self.failures, self.splits) = (0, 0);
+                self.events.push_back(StreamEvent::Started(started.targets));
+            }
+            Ok(StaticEvent::Rows(prefixes)) => self.events.push_back(StreamEvent::Rows(prefixes)),
+            Ok(StaticEvent::Keepalive) => {}
+            Err(refused) => self.end(id, StreamEnd::Refused(refused), now_ms),
+        }
+    }
+
+    /// No query can read the next row of `topic`. If its stream cannot either, the other topics continue without it.
+    pub(super) fn handle_unreadable(&mut self, topic: Topic, failure: &CallFailure) {
+        if self.oversized.remove(&topic) {
+            self.exclude(topic, GrpcStatus::new(failure.code(), "the next envelope is too large to read".into()));
+        }
+    }
+
+    /// Stops streaming a topic until the interests change, and regroups the others.
+    fn exclude(&mut self, topic: Topic, mut status: GrpcStatus) {
+        status.message = alloc::format!("topic {topic:?} is not streamed: {}", status.message);
+        self.wanted.remove(&topic);
+        self.events.extend(core::mem::take(&mut self.streams).into_keys().map(StreamEvent::Cancelled));
+        self.replaced.clear();
+        (self.settled, self.failed) = (false, self.wanted.is_empty());
+        self.events.push_back(match self.failed {
+            true => StreamEvent::Failed(status),
+            false => StreamEvent::Ended(StreamEnd::Status(status)),
+        });
     }
 
     /// A body has ended, or its connection broke.
@@ -214,6 +259,7 @@ impl StaticStreams {
             machine: request.open(),
             body: None,
             started: false,
+            targets: Vec::new(),
             interval_ms: 0,
             last_activity_ms: now_ms,
         };
@@ -243,25 +289,47 @@ impl StaticStreams {
         !self.to_open.is_empty() || self.streams.values().any(|stream| !stream.started)
     }
 
-    fn end(&mut self, id: StreamId, end: StreamEnd, now_ms: u64) {
+    pub(super) fn end(&mut self, id: StreamId, end: StreamEnd, now_ms: u64) {
         let Some(gone) = self.streams.remove(&id) else { return };
         self.replaced.remove(&id);
         self.settled = false;
         if matches!(end, StreamEnd::Refused(_)) {
             self.events.push_back(StreamEvent::Cancelled(id));
         }
+        match &end {
+            // Halving finds the backend's topic limit, or the one topic that it refuses.
+            StreamEnd::Status(status) if !gone.started && status.suggests_splitting() && self.splits < MAX_SPLITS => {
+                self.splits += 1;
+                return match Vec::from_iter(gone.topics).as_slice() {
+                    [topic] => self.exclude(*topic, status.clone()),
+                    topics => self.to_open.extend(topics.chunks(topics.len().div_ceil(2)).map(<[_]>::to_vec)),
+                };
+            }
+            _ => {}
+        }
         if !gone.started {
             // A replacement that is not ready replaces nothing: what it was for goes on.
             self.replaced.clear();
         }
-        if let StreamEnd::Status(status) = &end {
-            if !status.code().reopens() {
+        let is_oversized = match &end {
+            StreamEnd::Status(status) => status.is_too_large() || status.is_exhausted(),
+            other => *other == StreamEnd::Refused(StreamRefused::MessageTooLarge),
+        };
+        if gone.started && is_oversized {
+            self.oversized = gone.topics;
+            self.open_at_ms = self.open_at_ms.max(now_ms.saturating_add(OVERSIZED_DELAY_MS));
+            self.events.push_back(StreamEvent::Oversized(gone.targets));
+        } else if let StreamEnd::Status(status) = &end {
+            if !status.is_retryable() {
                 self.failed = true;
                 self.events.push_back(StreamEvent::Failed(status.clone()));
                 return;
             }
         }
-        let delay = self.config.backoff.delay_ms(self.failures, self.config.entropy.jitter());
+        let is_false_start = gone.started && now_ms < gone.last_activity_ms.saturating_add(MIN_LIFETIME_MS);
+        let attempt = self.failures.max(if is_false_start { self.false_starts } else { 0 });
+        self.false_starts = if is_false_start { self.false_starts.saturating_add(1) } else { 0 };
+        let delay = self.config.backoff.delay_ms(attempt, self.config.entropy.jitter());
         self.failures = self.failures.saturating_add(1);
         self.open_at_ms = self.open_at_ms.max(now_ms.saturating_add(delay));
         self.events.push_back(StreamEvent::Ended(end));

@@ -10,6 +10,8 @@ use remuda_streaming::bound::MAX_NEWEST_TOPICS;
 use remuda_streaming::query::NewestQuery;
 use remuda_streaming::{Bytes, StreamRefused, Target, Topic};
 
+use super::CallFailure;
+
 /// Why an obligation was not met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
@@ -21,6 +23,8 @@ pub enum Cause {
     Blocked(Block),
     /// Its target was never learned.
     NoTarget,
+    /// The backend refused even the smallest query for it.
+    Refused,
 }
 
 /// One obligation that was not met. What is pending of it stays pending.
@@ -56,6 +60,8 @@ struct Enrolled {
 pub struct SyncRun {
     enrolled: BTreeMap<Topic, Enrolled>,
     asked: BTreeSet<Topic>,
+    refused: BTreeSet<Topic>,
+    max_topics: usize,
     deadline_ms: u64,
 }
 
@@ -63,7 +69,13 @@ impl SyncRun {
     /// Starts a run over these topics, with the usual deadline or another.
     pub fn start(topics: impl IntoIterator<Item = Topic>, now_ms: u64, timeout_ms: Option<u64>) -> Self {
         let deadline_ms = now_ms.saturating_add(timeout_ms.unwrap_or(BARRIER_TIMEOUT_MS));
-        let mut run = Self { enrolled: BTreeMap::new(), asked: BTreeSet::new(), deadline_ms };
+        let mut run = Self {
+            enrolled: BTreeMap::new(),
+            asked: BTreeSet::new(),
+            refused: BTreeSet::new(),
+            max_topics: MAX_NEWEST_TOPICS,
+            deadline_ms,
+        };
         topics.into_iter().for_each(|topic| run.enroll(topic));
         run
     }
@@ -79,7 +91,7 @@ impl SyncRun {
         let without =
             |(topic, enrolled): &(&Topic, &Enrolled)| enrolled.target.is_none() && !self.asked.contains(*topic);
         let topics: Vec<_> =
-            self.enrolled.iter().filter(without).map(|(topic, _)| *topic).take(MAX_NEWEST_TOPICS).collect();
+            self.enrolled.iter().filter(without).map(|(topic, _)| *topic).take(self.max_topics).collect();
         let query = NewestQuery::new(&topics).ok()?;
         self.asked.extend(topics);
         Some(query)
@@ -104,6 +116,33 @@ impl SyncRun {
             }
         }
         Ok(targets)
+    }
+
+    /// A query for targets failed. Returns whether smaller queries follow.
+    pub fn handle_failure(&mut self, query: &NewestQuery, failure: &CallFailure) -> bool {
+        let count = query.topics().count();
+        let shrinks = failure.suggests_splitting() && count > 1;
+        if shrinks {
+            self.max_topics = self.max_topics.min(count.div_ceil(2));
+        }
+        for topic in query.topics() {
+            if shrinks || failure.is_retryable() {
+                self.asked.remove(&topic);
+            } else {
+                self.refuse(topic);
+            }
+        }
+        shrinks
+    }
+
+    /// Stops waiting for a topic that cannot be fetched.
+    pub fn refuse(&mut self, topic: Topic) {
+        self.refused.insert(topic);
+    }
+
+    /// The target of one topic, if it is known.
+    pub fn target(&self, topic: &Topic) -> Option<Target> {
+        self.enrolled.get(topic)?.target
     }
 
     /// The topics whose target is known and not reached, with it: what is to be measured.
@@ -131,7 +170,9 @@ impl SyncRun {
         if left.is_empty() {
             return Some(SyncOutcome::Complete);
         }
-        let all_blocked = left.iter().all(|unfinished| matches!(unfinished.cause, Cause::Blocked(_)));
+        let all_blocked = left.iter().all(|unfinished| {
+            matches!(unfinished.cause, Cause::Blocked(_)) || self.refused.contains(&unfinished.topic)
+        });
         (all_blocked || now_ms >= self.deadline_ms).then_some(SyncOutcome::Incomplete(left))
     }
 
@@ -156,6 +197,7 @@ impl SyncRun {
             cause: match (enrolled.target, enrolled.blocked) {
                 (None, _) if otherwise == Cause::Deadline => Cause::NoTarget,
                 (_, Some(block)) => Cause::Blocked(block),
+                _ if self.refused.contains(topic) => Cause::Refused,
                 _ => otherwise,
             },
         })

@@ -1,11 +1,11 @@
 //! What goes wrong with topics, as an application gets it.
 
-use alloc::string::ToString;
+use alloc::format;
 
 use remuda_position::topic::consumer::{DeliveryError, DeliveryRefused};
 use remuda_position::topic::receipt::ReceiptRefused;
-use remuda_position::topic::sending::SendRefused;
-use remuda_streaming::{GrpcStatus, StreamRefused};
+use remuda_position::topic::sending::{SendRefusal, SendRefused};
+use remuda_streaming::{GrpcCode, GrpcStatus, StreamRefused};
 use remuda_wire::Remedy;
 
 use super::CallFailure;
@@ -26,12 +26,51 @@ verdicts!(StreamRefused, ReceiptRefused, DeliveryRefused, SendRefused);
 
 impl From<&GrpcStatus> for Failure {
     fn from(status: &GrpcStatus) -> Self {
-        let remedy = if status.code().reopens() { Remedy::Retry } else { Remedy::FixRequest };
-        let meaning = match status.message.as_str() {
-            "" => alloc::format!("the backend ended it with gRPC status {}", status.number),
-            message => alloc::format!("the backend ended it with gRPC status {}: {message}", status.number),
+        let remedy = if status.code().reopens() && !status.is_too_large() { Remedy::Retry } else { Remedy::FixRequest };
+        let (name, fix) = (status.code().name(), fix(status));
+        if let Some(http) = status.http_status {
+            let meaning = format!("The endpoint returned HTTP {http} ({name}). {fix}");
+            return Self { remedy, meaning, ..StreamRefused::HttpStatus.into() };
+        }
+        let mut cause = format!("The backend returned gRPC status {} ({name})", status.number);
+        for part in status.details.reason.iter().chain([&status.message]).filter(|part| !part.is_empty()) {
+            cause = format!("{cause}: {part:.500}");
+        }
+        Self { code: "backend/status".into(), remedy, rule: "gRPC".into(), meaning: format!("{cause}. {fix}") }
+    }
+}
+
+fn fix(status: &GrpcStatus) -> &'static str {
+    match status.code() {
+        _ if status.is_too_large() => "Send less data, or raise the size limit of the backend and its proxy.",
+        GrpcCode::Unauthenticated => {
+            "Pass a valid token, or a function that fetches one, as `authorization`. Queued messages are kept."
+        }
+        GrpcCode::PermissionDenied => "Use a token that permits this call.",
+        GrpcCode::Unimplemented => "Check that `endpoint` serves xmtp.backend.v1 over gRPC-Web.",
+        _ if status.is_retryable() => "Try again later. Streams and queued messages do so automatically.",
+        _ => "Change the request, because it cannot succeed as it is.",
+    }
+}
+
+impl From<SendRefusal> for Failure {
+    fn from(refusal: SendRefusal) -> Self {
+        let SendRefusal::Backend(number) = refusal else { return SendRefused::Processor.into() };
+        let code = GrpcCode::from_number(number);
+        let fix = match code {
+            GrpcCode::Aborted => {
+                let meaning =
+                    "`process` rejected this client's own message repeatedly in one epoch. Check how it handles `own`.";
+                return Self { meaning: meaning.into(), ..SendRefused::Processor.into() };
+            }
+            GrpcCode::AlreadyExists => {
+                "It already has these bytes. Make `prepare` return distinct bytes for each message."
+            }
+            GrpcCode::OutOfRange | GrpcCode::ResourceExhausted => "Send a smaller message.",
+            _ => "The `failure` event has the backend's reason. Fix that and send again.",
         };
-        Self { code: "backend/status".into(), remedy, rule: "gRPC".to_string(), meaning }
+        let meaning = format!("The backend refused the message or one of its welcomes with {}. {fix}", code.name());
+        Self { meaning, ..SendRefused::Backend.into() }
     }
 }
 
@@ -69,11 +108,18 @@ impl From<&CallFailure> for Failure {
         match failure {
             CallFailure::Status(status) => status.into(),
             CallFailure::Refused(refused) => (*refused).into(),
+            CallFailure::ExtraMessage => Self {
+                code: "backend/status".into(),
+                remedy: Remedy::Halt,
+                rule: "gRPC".into(),
+                meaning: "A unary response had more than one message (UNIMPLEMENTED). Check the backend and its proxy."
+                    .into(),
+            },
             CallFailure::Unreachable => Self {
                 code: "backend/unreachable".into(),
                 remedy: Remedy::Retry,
                 rule: "".into(),
-                meaning: "the backend cannot be reached, or refuses this page".into(),
+                meaning: "The backend cannot be reached. Check the network and the backend's CORS settings.".into(),
             },
         }
     }

@@ -14,6 +14,7 @@
 mod catch_up;
 mod failure;
 mod processing;
+mod publication;
 mod sending;
 mod syncs;
 
@@ -32,11 +33,15 @@ use remuda_streaming::{Bytes, GrpcStatus, OrderedPrefix, SequenceId, StreamRefus
 
 use crate::receiver::{self, QueryId, Receiver, ReceiverEvent, StreamEnd, StreamId, StreamsConfig, SyncOutcome};
 
+pub use crate::receiver::CallFailure;
 pub use catch_up::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
 use processing::Work;
 use sending::Sends;
 pub use syncs::SyncId;
 use syncs::Syncs;
+
+/// The pause between stream replacements during a backlog of welcomes, in milliseconds per followed topic.
+const FOLLOW_PAUSE_MS: u64 = 4;
 
 /// What the driver sends, or no longer reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,17 +73,6 @@ pub enum Request {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CallId(u64);
 
-/// Why a unary request has no answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CallFailure {
-    /// The backend said so.
-    Status(GrpcStatus),
-    /// What came is none.
-    Refused(StreamRefused),
-    /// Nothing came.
-    Unreachable,
-}
-
 /// What happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicEvent {
@@ -99,6 +93,8 @@ pub enum TopicEvent {
     StreamFailed(GrpcStatus),
     /// An answer was not believed.
     AnswerRefused(StreamRefused),
+    /// A unary call failed.
+    CallFailed(CallFailure),
     /// Rows wait for room, or can never be taken.
     Capacity(Topic, ReceiptRefused),
     /// A sync is over.
@@ -110,7 +106,7 @@ pub enum TopicEvent {
 enum Asked {
     Page(QueryId),
     Targets(SyncId, remuda_streaming::query::NewestQuery),
-    Publish(Topic, remuda_position::topic::sending::ToPublish),
+    Publish(Topic),
 }
 
 /// What goes out of the engine.
@@ -177,6 +173,8 @@ pub struct TopicEngine<S, P> {
     /// What was last seen of the database.
     seen: Option<Changes>,
     check_at_ms: u64,
+    /// While welcomes are being installed, the interests are not read again before this time.
+    follow_at_ms: u64,
     /// Whose turn it was last.
     turn: Turn,
     /// Rows wait for room that processing makes.
@@ -200,6 +198,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             is_owner: true,
             seen: None,
             check_at_ms: 0,
+            follow_at_ms: 0,
             turn: Turn::Process,
             waits_for_room: false,
         }
@@ -228,6 +227,18 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         self.drain();
     }
 
+    /// One message of a stream, from a transport that decodes gRPC-Web itself.
+    pub fn handle_message(&mut self, stream: StreamId, message: Bytes, now_ms: u64) {
+        self.receiver.handle_message(stream, message, now_ms);
+        self.drain();
+    }
+
+    /// The end of a stream, from a transport that decodes gRPC-Web itself.
+    pub fn handle_close(&mut self, stream: StreamId, end: StreamEnd, now_ms: u64) {
+        self.receiver.handle_close(stream, end, now_ms);
+        self.drain();
+    }
+
     /// The answer to a unary request.
     ///
     /// # Errors
@@ -240,9 +251,12 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     ) -> Result<(), StoreError> {
         match self.out.calls.remove(&call) {
             None => {}
-            Some(Asked::Page(query)) => self.receiver.handle_page(query, answer.ok(), now_ms),
-            Some(Asked::Targets(sync, query)) => self.handle_targets(sync, query, answer.ok(), now_ms).await?,
-            Some(Asked::Publish(group, sent)) => self.handle_publication(group, &sent, answer, now_ms).await?,
+            Some(Asked::Page(query)) => match answer {
+                Ok(page) => self.receiver.handle_page(query, Some(page), now_ms),
+                Err(failure) => self.handle_query_failure(query, failure, now_ms),
+            },
+            Some(Asked::Targets(sync, query)) => self.handle_targets(sync, query, answer, now_ms).await?,
+            Some(Asked::Publish(group)) => self.handle_publication(group, answer, now_ms).await?,
         }
         self.drain();
         Ok(())
@@ -331,7 +345,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         if !self.is_owner {
             return self.look_at_syncs(now_ms).await;
         }
-        let now = changes(&self.store).await?;
+        let mut now = changes(&self.store).await?;
+        if let Some(seen) = self.seen.filter(|_| now_ms < self.follow_at_ms && self.work.is_joining(now_ms)) {
+            now.interests = seen.interests;
+        }
         let before = self.seen.replace(now);
         if before.map(|before| before.interests) != Some(now.interests) {
             self.follow(now_ms).await?;
@@ -342,7 +359,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             // Another tab received them, and may not have lived to process them (STR-078).
             self.wake_pending(&interests(&self.store).await?);
         }
-        if before.map(|before| before.sends) != Some(now.sends) {
+        // A group that was just joined or created may have sends that waited for it.
+        if before.map(|before| (before.sends, before.interests)) != Some((now.sends, now.interests)) {
             self.sends.learn(remuda_position::topic::sending::open_sends(&self.store).await?, now_ms);
         }
         self.look_at_syncs(now_ms).await
@@ -353,6 +371,9 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let topics = interests(&self.store).await?;
         let received: Vec<_> = topics.iter().map(|(topic, progress)| (*topic, progress.received)).collect();
         self.wake_pending(&topics);
+        // This work is linear in the topics. A pause of the same order keeps a backlog of welcomes linear too.
+        self.follow_at_ms =
+            now_ms.saturating_add(u64::try_from(topics.len()).unwrap_or(u64::MAX).saturating_mul(FOLLOW_PAUSE_MS));
         let generation = self.catch_up.generation();
         let cancelled = self.catch_up.set_scope(topics);
         if !cancelled.is_empty() {
@@ -396,7 +417,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     fn learn(&mut self, event: ReceiverEvent) {
         match event {
-            ReceiverEvent::Started(targets) => self.catch_up.handle_started(targets),
+            ReceiverEvent::Started(targets) => {
+                self.sends.handle_connected();
+                self.catch_up.handle_started(targets);
+            }
             ReceiverEvent::Received(topic, received) => {
                 self.catch_up.handle_received(&topic, received);
                 self.work.handle_received(topic, received);

@@ -10,7 +10,7 @@ use remuda_position::topic::processing::{process_all, progress, Step};
 use remuda_position::topic::processor::{Block, Processor};
 use remuda_position::topic::store::TopicStore;
 use remuda_position::topic::turns::ProcessingTurns;
-use remuda_position::topic::welcome::{process_welcome, unresolved};
+use remuda_position::topic::welcome::{process_welcomes, unresolved};
 use remuda_position::StoreError;
 use remuda_streaming::{SequenceId, Topic, TopicKind};
 
@@ -26,9 +26,16 @@ pub(super) struct Work {
     requested: Vec<Dependency>,
     /// The welcomes of each topic that this round has not attempted yet.
     rounds: BTreeMap<Topic, VecDeque<SequenceId>>,
+    joined_at_ms: u64,
 }
 
 impl Work {
+    /// Whether a welcome was installed so recently that more are likely to follow.
+    pub fn is_joining(&self, now_ms: u64) -> bool {
+        let has_more = self.rounds.values().any(|round| !round.is_empty());
+        now_ms.saturating_sub(self.joined_at_ms) < if has_more { 2_000 } else { 200 }
+    }
+
     /// Rows came: they are attempted, and who waited for them goes on.
     pub fn handle_received(&mut self, topic: Topic, received: Received) {
         self.turns.wake(topic);
@@ -75,8 +82,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             self.handle_steps(&topics, steps, now_ms).await?;
         }
         if let Some(topic) = welcomes {
-            let step = self.attempt_welcome(&topic, now_ms).await;
-            self.handle_steps(&[topic], step.map(|step| alloc::vec![alloc::vec![step]]), now_ms).await?;
+            let steps = self.attempt_welcomes(&topic, now_ms).await;
+            self.handle_steps(&[topic], steps.map(|steps| alloc::vec![steps]), now_ms).await?;
             if self.work.rounds.get(&topic).is_some_and(|round| !round.is_empty()) {
                 // Only the end of a round waits.
                 self.work.turns.wake(topic);
@@ -114,16 +121,19 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         }
     }
 
-    /// Attempts the next welcome of this round. One that waits hinders none behind it.
-    async fn attempt_welcome(&mut self, topic: &Topic, now_ms: u64) -> Result<Step, StoreError> {
+    /// Attempts the next welcomes of this round. One that waits hinders none behind it.
+    async fn attempt_welcomes(&mut self, topic: &Topic, now_ms: u64) -> Result<Vec<Step>, StoreError> {
         let round = self.work.rounds.entry(*topic).or_default();
         if round.is_empty() {
             let open = unresolved(&self.store, topic, SequenceId::MAX).await?;
             self.catch_up.handle_unresolved(topic, open.first().copied());
             round.extend(open);
         }
-        let Some(next) = round.pop_front() else { return Ok(Step::Idle) };
-        process_welcome(&self.store, &self.processor, topic, next, now_ms).await
+        let (Some(&first), Some(&last)) = (round.front(), round.back()) else { return Ok(alloc::vec![Step::Idle]) };
+        let steps = process_welcomes(&self.store, &self.processor, topic, first..=last, now_ms).await?;
+        let through = steps.last().map_or(last, |(at, _)| *at);
+        round.retain(|at| *at > through);
+        Ok(steps.into_iter().map(|(_, step)| step).collect())
     }
 
     async fn handle_step(&mut self, topic: Topic, step: &Step, now_ms: u64) -> Result<(), StoreError> {
@@ -145,6 +155,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.syncs.enroll(&topic, *sequence_id, *group);
                 // It is followed since, and may have rows already.
                 self.work.turns.wake(*group);
+                self.work.joined_at_ms = now_ms;
+                self.sends.wake(group, now_ms);
                 self.wake();
             }
             // A group that was left is followed no longer; one that is not joined waits for its welcome.

@@ -4,16 +4,20 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::topic::limits::RECEIVER_FALLBACK_INTERVAL_MS;
+use remuda_position::topic::processing::progress;
 use remuda_position::topic::processor::Processor;
 use remuda_position::topic::sending::{handle_published, handle_refused, next_send, NextSend, ToPublish};
+use remuda_position::topic::state::read_state;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::StoreError;
-use remuda_streaming::method::Method;
-use remuda_streaming::publish::{publish_answer, publish_request};
-use remuda_streaming::{Bytes, SequenceId, Topic};
+use remuda_streaming::{Bytes, GrpcCode, SequenceId, Topic};
 
+use super::publication::{Next, Publication};
 use super::{Asked, CallFailure, TopicEngine, TopicEvent};
 use crate::receiver::StreamsConfig;
+
+/// How often one send is prepared again in one epoch. A processor that always rejects its own envelope stops here.
+const MAX_REPLACEMENTS: u32 = 8;
 
 #[derive(Clone, Copy, Debug)]
 enum Sending {
@@ -31,13 +35,25 @@ enum Sending {
 #[derive(Debug)]
 pub(super) struct Sends {
     groups: BTreeMap<Topic, Sending>,
+    publications: BTreeMap<Topic, Publication>,
+    /// For each group: the number and epoch of the send that was last prepared again, and how often.
+    replacements: BTreeMap<Topic, ((u64, u64), u32)>,
+    /// Whether the last call got no response.
+    is_offline: bool,
     config: StreamsConfig,
     failures: u32,
 }
 
 impl Sends {
     pub const fn new(config: StreamsConfig) -> Self {
-        Self { groups: BTreeMap::new(), config, failures: 0 }
+        Self {
+            groups: BTreeMap::new(),
+            publications: BTreeMap::new(),
+            replacements: BTreeMap::new(),
+            is_offline: false,
+            config,
+            failures: 0,
+        }
     }
 
     /// The groups that have open sends now.
@@ -52,6 +68,14 @@ impl Sends {
         match self.groups.get_mut(group) {
             Some(Sending::InFlight) | None => {}
             Some(sending) => *sending = Sending::Due(now_ms),
+        }
+    }
+
+    /// A stream started, so sends that waited for the network go now.
+    pub fn handle_connected(&mut self) {
+        if core::mem::take(&mut self.is_offline) {
+            let waiting = self.groups.values_mut().filter(|sending| matches!(sending, Sending::Due(_)));
+            waiting.for_each(|sending| *sending = Sending::Due(0));
         }
     }
 
@@ -88,52 +112,74 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         match next {
             NextSend::None => {
                 self.sends.groups.remove(&group);
+                self.sends.publications.remove(&group);
+                self.sends.replacements.remove(&group);
             }
             NextSend::Published(through) => {
                 let fallback = now_ms.saturating_add(RECEIVER_FALLBACK_INTERVAL_MS);
                 self.sends.groups.insert(group, Sending::Awaited(through, fallback));
             }
-            NextSend::Publish(sent) => {
-                self.sends.groups.insert(group, Sending::InFlight);
-                let message = publish_request(&sent.envelopes);
-                self.out.call(Asked::Publish(group, sent), Method::Publish, message);
-            }
+            NextSend::Publish(sent) => self.publish(group, sent).await?,
         }
         Ok(())
+    }
+
+    async fn publish(&mut self, group: Topic, sent: ToPublish) -> Result<(), StoreError> {
+        let previous = self.sends.publications.remove(&group).filter(|previous| previous.sent.number == sent.number);
+        let publication = match previous {
+            Some(previous) if previous.sent == sent && !previous.is_done() => previous,
+            Some(_)
+                if sent.payload_id.is_some()
+                    && self.count_replacement(group, sent.number).await? > MAX_REPLACEMENTS =>
+            {
+                return handle_refused(&self.store, &group, &sent, GrpcCode::Aborted.number()).await;
+            }
+            _ => Publication::new(group, sent),
+        };
+        let (method, message) = publication.request();
+        self.sends.publications.insert(group, publication);
+        self.sends.groups.insert(group, Sending::InFlight);
+        self.out.call(Asked::Publish(group), method, message);
+        Ok(())
+    }
+
+    async fn count_replacement(&mut self, group: Topic, number: u64) -> Result<u32, StoreError> {
+        let send = (number, read_state(&self.store, &group).await?.epoch);
+        let counted = self.sends.replacements.get(&group).filter(|(counted, _)| *counted == send);
+        let count = counted.map_or(1, |(_, count)| count + 1);
+        self.sends.replacements.insert(group, (send, count));
+        Ok(count)
     }
 
     pub(super) async fn handle_publication(
         &mut self,
         group: Topic,
-        sent: &ToPublish,
         answer: Result<Bytes, CallFailure>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let published =
-            answer.and_then(|message| publish_answer(message, sent.envelopes.len()).map_err(CallFailure::Refused));
-        match published {
-            Ok(published) => {
+        self.sends.groups.insert(group, Sending::Due(now_ms));
+        let Some(publication) = self.sends.publications.get_mut(&group) else { return Ok(()) };
+        let processed = if answer.is_err() { progress(&self.store, &group).await?.processed } else { None };
+        match publication.handle(answer, processed.map_or(SequenceId::BEGINNING, |at| at.sequence_id())) {
+            Next::Continue => {}
+            Next::Done(Ok(published)) => {
                 self.sends.failures = 0;
-                self.sends.groups.insert(group, Sending::Due(now_ms));
-                match published.first() {
-                    Some(first) => handle_published(&self.store, &group, sent, first).await,
-                    None => Ok(()),
-                }
+                handle_published(&self.store, &group, &publication.sent, &published).await?;
             }
-            // What the backend will never take is known; everything else is not, and the same bytes go again.
-            Err(CallFailure::Status(status)) if !status.code().reopens() => {
-                self.sends.groups.insert(group, Sending::Due(now_ms));
-                handle_refused(&self.store, &group, sent, status.number).await
+            Next::Done(Err(failure)) => {
+                let is_too_large = matches!(&failure, CallFailure::Status(status) if status.http_status == Some(413));
+                let code = if is_too_large { GrpcCode::ResourceExhausted } else { failure.code() };
+                handle_refused(&self.store, &group, &publication.sent, code.number()).await?;
+                self.out.tell(TopicEvent::CallFailed(failure));
             }
-            Err(failure) => {
+            Next::Retry(failure) => {
                 let delay = self.sends.config.backoff.delay_ms(self.sends.failures, self.sends.config.entropy.jitter());
                 self.sends.failures = self.sends.failures.saturating_add(1);
+                self.sends.is_offline = failure == CallFailure::Unreachable;
                 self.sends.groups.insert(group, Sending::Due(now_ms.saturating_add(delay)));
-                if let CallFailure::Refused(refused) = failure {
-                    self.out.tell(TopicEvent::AnswerRefused(refused));
-                }
-                Ok(())
+                self.out.tell(TopicEvent::CallFailed(failure));
             }
         }
+        Ok(())
     }
 }

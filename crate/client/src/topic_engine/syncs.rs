@@ -12,8 +12,8 @@ use remuda_streaming::method::Method;
 use remuda_streaming::query::NewestQuery;
 use remuda_streaming::{Bytes, SequenceId, Topic};
 
-use super::{Asked, TopicEngine, TopicEvent};
-use crate::receiver::{SyncOutcome, SyncRun};
+use super::{Asked, CallFailure, TopicEngine, TopicEvent};
+use crate::receiver::{QueryId, SyncOutcome, SyncRun};
 
 /// Names a sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -37,7 +37,7 @@ impl Syncs {
     /// A welcome of `topic` at this place has joined a group: a sync through it waits for that as well (STR-041).
     pub fn enroll(&mut self, topic: &Topic, sequence_id: SequenceId, group: Topic) {
         for sync in self.runs.values_mut() {
-            if sync.run.targets().any(|(of, target)| of == *topic && target.through() >= sequence_id) {
+            if sync.run.target(topic).is_some_and(|target| target.through() >= sequence_id) {
                 sync.run.enroll(group);
             }
         }
@@ -66,11 +66,19 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         &mut self,
         id: SyncId,
         query: NewestQuery,
-        message: Option<Bytes>,
+        answer: Result<Bytes, CallFailure>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
         let Some(sync) = self.syncs.runs.get_mut(&id) else { return Ok(()) };
-        match sync.run.handle_newest(query, message) {
+        if let Err(failure) = answer {
+            if !sync.run.handle_failure(&query, &failure) {
+                sync.ask_at_ms = now_ms.saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS);
+                self.out.tell(TopicEvent::CallFailed(failure));
+            }
+            self.wake();
+            return Ok(());
+        }
+        match sync.run.handle_newest(query, answer.ok()) {
             Ok(targets) => {
                 let wanted: Vec<_> = targets.iter().map(|(topic, target)| (*topic, target.through())).collect();
                 self.fetch(&wanted, now_ms).await?;
@@ -82,6 +90,16 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
         }
         Ok(())
+    }
+
+    pub(super) fn handle_query_failure(&mut self, query: QueryId, failure: CallFailure, now_ms: u64) {
+        let Some(abandoned) = self.receiver.handle_query_failure(query, &failure, now_ms) else { return };
+        self.out.tell(TopicEvent::CallFailed(failure));
+        // A stream may still deliver what the query could not.
+        let streamed = self.receiver.active_topics();
+        for topic in abandoned.into_iter().filter(|topic| !streamed.contains(topic)) {
+            self.syncs.runs.values_mut().for_each(|sync| sync.run.refuse(topic));
+        }
     }
 
     /// Asks for targets, measures, and ends what is over.
@@ -115,7 +133,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         if let SyncOutcome::Incomplete(unfinished) = &outcome {
             // Another run that wants the same asks again.
             for topic in unfinished.iter().map(|unfinished| unfinished.topic) {
-                let is_wanted = self.syncs.runs.values().any(|sync| sync.run.targets().any(|(of, _)| of == topic));
+                let is_wanted = self.syncs.runs.values().any(|sync| sync.run.target(&topic).is_some());
                 if !is_wanted {
                     self.receiver.give_up(&topic);
                 }

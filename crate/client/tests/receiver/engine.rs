@@ -42,7 +42,9 @@ impl Processor for Letters {
         let mut state = attempt.state.map(<[u8]>::to_vec).unwrap_or_default();
         let id = keccak256(&payload);
         let letters = payload.get(16..).unwrap_or(&payload);
-        let applied = |state, removes_us, messages| Outcome::Applied(Applied { state, epoch: 0, messages, removes_us });
+        let applied = |state, removes_us, messages| {
+            Outcome::Applied(Applied { state, epoch: 0, messages, removes_us, follow_up: None })
+        };
         match letters {
             [b'r', ..] => return Outcome::Rejected(RejectionReason::Validation(1)),
             [b'x', ..] => return applied(state, true, Vec::new()),
@@ -199,7 +201,7 @@ impl World {
                 let answer = is_published.then(|| self.backend.publish_all(message, self.now_ms));
                 match status {
                     0 => answer.ok_or(CallFailure::Unreachable),
-                    number => Err(CallFailure::Status(GrpcStatus { number, message: String::new() })),
+                    number => Err(CallFailure::Status(GrpcStatus { number, ..GrpcStatus::default() })),
                 }
             }
         }
@@ -424,6 +426,20 @@ fn what_many_topics_cost_is_linear() {
     };
     let (few, many) = (commits(1_000), commits(10_000));
     assert!(many <= 12 * few && many < 400, "{few} steps of 1,000 topics, {many} of 10,000");
+}
+
+#[test]
+fn welcomes_share_transactions() {
+    let mut world = World::new(&[]);
+    let welcomes = Topic::new(TopicKind::Welcome, &[1; 32]).expect("an installation");
+    for number in 1..=250 {
+        let rows = prefix(&welcomes, u64::from(number) - 1, &[(number.into(), &[b'j', number])]);
+        now(receive(&world.store, &ReceiptLimits::default(), vec![rows])).expect("a store");
+    }
+    now(follow(&world.store, &[welcomes])).expect("a store");
+    world.advance(1_000);
+    assert_eq!(world.engine.catch_up().summary().complete, 251);
+    assert!(world.steps < 40, "{} steps for 250 welcomes", world.steps);
 }
 
 #[derive(Clone, Debug)]

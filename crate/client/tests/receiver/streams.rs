@@ -209,3 +209,21 @@ fn what_is_fetched_is_bounded_and_reading_pauses() {
     }
     assert!(received > 0 && !receiver.has_room());
 }
+
+#[test]
+fn streams_that_start_and_fail_at_once_back_off() {
+    let (mut receiver, mut stream) = one_stream(1_000);
+    let mut now_ms = 0;
+    for _ in 0..30 {
+        receiver.handle_end(stream, now_ms);
+        let mut opened = outputs(&mut receiver).opened;
+        if opened.is_empty() {
+            now_ms = receiver.wake_at().expect("a retry");
+            receiver.handle_time(now_ms);
+            opened = outputs(&mut receiver).opened;
+        }
+        stream = opened[0].0;
+        start(&mut receiver, stream, &[group(1)], 1_000, now_ms);
+    }
+    assert!(now_ms > 10_000, "30 attempts took only {now_ms} ms");
+}

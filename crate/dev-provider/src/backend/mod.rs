@@ -7,11 +7,12 @@
 //! | [`subscribe`], [`turns`] | static streams, in fair bounded turns (STR-016, STR-050 to STR-053) |
 //! | [`fault`], [`body`] | what it does wrong on request, in messages and below them |
 //!
-//! Rows live in memory. MLS is not parsed: the identifier of a topic is the first bytes of the payload
-//! ([`publish::topic_of`]).
+//! Rows are served from memory and stored in `topics.redb`. [`publish::topic_of`] derives their topics.
 
 pub mod body;
 pub mod fault;
+mod journal;
+mod mls;
 pub mod publish;
 pub mod query;
 pub mod rows;

@@ -2,6 +2,7 @@
 
 use prost::{Message, Name};
 use remuda_streaming::bound::MAX_ENVELOPE_BYTES;
+use remuda_streaming::details::{Any, RpcStatus};
 use remuda_streaming::proto::client_envelope::Payload;
 use remuda_streaming::proto::publish_error::Reason;
 use remuda_streaming::proto::{self, welcome_message};
@@ -9,10 +10,10 @@ use remuda_streaming::{Topic, TopicKind};
 use tonic::{Code, Request, Response, Status};
 
 use super::generated::publish_service_server::PublishService;
-use super::Backend;
+use super::{mls, Backend};
 
-/// Where an envelope belongs. MLS is not parsed here: the identifier is the installation key of a welcome, and of any
-/// other payload its first 16 or 32 bytes.
+/// The topic of an envelope: the group id in an MLS message, the signature key in a key package, or the installation key of a welcome.
+/// A payload that is not MLS names its topic in its first 16 or 32 bytes.
 ///
 /// # Errors
 /// When there is no payload, or not as many bytes.
@@ -25,8 +26,20 @@ pub fn topic_of(envelope: &proto::ClientEnvelope) -> Result<Topic, Reason> {
         },
         Payload::KeyPackage(package) => (TopicKind::KeyPackage, &package.key_package_tls_serialized),
         Payload::IdentityUpdate(update) => (TopicKind::Identity, update),
-        Payload::CommitLogEntry(entry) => (TopicKind::CommitLog, entry),
+        Payload::CommitLogEntry(entry) | Payload::SealedCommitLogEntry(entry) => (TopicKind::CommitLog, entry),
     };
+    let framed = match (kind, &**identifier) {
+        (TopicKind::Group, message) => mls::header(message).map(|header| header.group_id),
+        (TopicKind::KeyPackage, package) => mls::signature_key(package),
+        // Field 1 of a sealed entry is its 32-byte log id.
+        (_, [0x0a, 32, rest @ ..]) if matches!(envelope.payload, Some(Payload::SealedCommitLogEntry(_))) => {
+            rest.get(..32)
+        }
+        _ => None,
+    };
+    if let Some(Ok(topic)) = framed.map(|identifier| Topic::new(kind, identifier)) {
+        return Ok(topic);
+    }
     let identifier = identifier.get(..kind.identifier_bytes()).ok_or(Reason::MalformedPayload)?;
     Topic::new(kind, identifier).map_err(|_| Reason::MalformedPayload)
 }
@@ -41,8 +54,9 @@ impl PublishService for Backend {
         let envelopes = request.into_inner().envelopes;
         let judged: Result<Vec<_>, _> =
             (0u32..).zip(envelopes).map(|(index, envelope)| judge(index, envelope)).collect();
-        let published = judged?.into_iter().map(|(topic, envelope)| self.rows.publish(&topic, envelope));
-        Ok(Response::new(proto::PublishResponse { envelope_metas: published.collect() }))
+        let envelope_metas =
+            self.rows.publish_all(judged?).map_err(|error| Status::unavailable(format!("{error:#}")))?;
+        Ok(Response::new(proto::PublishResponse { envelope_metas }))
     }
 }
 
@@ -59,24 +73,4 @@ fn refused(index: u32, reason: Reason) -> Status {
     let detail = Any { type_url: proto::PublishError::type_url(), value: error.encode_to_vec() };
     let status = RpcStatus { code: Code::InvalidArgument.into(), message: message.clone(), details: vec![detail] };
     Status::with_details(Code::InvalidArgument, message, status.encode_to_vec().into())
-}
-
-/// `google.rpc.Status`, which `grpc-status-details-bin` carries.
-#[derive(Clone, PartialEq, prost::Message)]
-struct RpcStatus {
-    #[prost(int32, tag = "1")]
-    code: i32,
-    #[prost(string, tag = "2")]
-    message: String,
-    #[prost(message, repeated, tag = "3")]
-    details: Vec<Any>,
-}
-
-/// `google.protobuf.Any`.
-#[derive(Clone, PartialEq, prost::Message)]
-struct Any {
-    #[prost(string, tag = "1")]
-    type_url: String,
-    #[prost(bytes, tag = "2")]
-    value: Vec<u8>,
 }

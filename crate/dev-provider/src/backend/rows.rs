@@ -1,9 +1,11 @@
 //! Published rows: one global sequence with gaps, seen by readers only after the replica's lag.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use anyhow::Context;
 use prost::Message;
 use remuda_streaming::proto::{self, message_hash};
 use remuda_streaming::{Bytes, Topic};
@@ -11,6 +13,7 @@ use remuda_wire::preimage::keccak256;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::journal::Journal;
 use crate::time::Clock;
 
 /// One row.
@@ -42,6 +45,16 @@ struct Log {
     /// Indexes into `rows`, ascending.
     by_topic: HashMap<Topic, Vec<usize>>,
     last_sequence: u64,
+    journal: Option<Journal>,
+}
+
+impl Log {
+    fn push(&mut self, row: Row) -> proto::EnvelopeMeta {
+        let meta = row.envelope.meta.clone().unwrap_or_default();
+        self.by_topic.entry(row.topic).or_default().push(self.rows.len());
+        self.rows.push(Arc::new(row));
+        meta
+    }
 }
 
 /// How much one read may take.
@@ -67,9 +80,54 @@ impl Rows {
         Self { log: Mutex::default(), published: watch::channel(()).0, sequence_gap, lag }
     }
 
-    /// Publishes one row: allocates its sequence id and says what was stored.
+    /// Loads the rows that are stored in `folder`. [`Rows::publish_all`] stores later ones there.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn persist_in(&self, folder: &Path) -> anyhow::Result<()> {
+        let (journal, envelopes) = Journal::open(folder)?;
+        let mut log = self.lock();
+        for envelope in envelopes {
+            let meta = envelope.meta.clone().unwrap_or_default();
+            let topic = Topic::from_bytes(&meta.topic.unwrap_or_default().topic)
+                .ok()
+                .context("a stored envelope has no topic")?;
+            let sequence_id = meta.cursor.unwrap_or_default().sequence_id;
+            log.last_sequence = sequence_id;
+            log.push(Row { topic, sequence_id, bytes: envelope.encoded_len(), envelope, visible_at: Instant::now() });
+        }
+        log.journal = Some(journal);
+        Ok(())
+    }
+
+    /// Publishes all rows or none. They are stored before a reader sees them.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn publish_all(
+        &self,
+        envelopes: Vec<(Topic, proto::ClientEnvelope)>,
+    ) -> anyhow::Result<Vec<proto::EnvelopeMeta>> {
+        let mut log = self.lock();
+        let rows: Vec<_> =
+            envelopes.into_iter().map(|(topic, envelope)| self.number(&mut log, &topic, envelope)).collect();
+        if let Some(journal) = &mut log.journal {
+            journal.append(rows.iter().map(|row| (row.sequence_id, &row.envelope)))?;
+        }
+        self.published.send_replace(());
+        Ok(rows.into_iter().map(|row| log.push(row)).collect())
+    }
+
+    /// Publishes one row in memory only, for tests and injected faults.
     pub fn publish(&self, topic: &Topic, envelope: proto::ClientEnvelope) -> proto::EnvelopeMeta {
         let mut log = self.lock();
+        let row = self.number(&mut log, topic, envelope);
+        self.published.send_replace(());
+        log.push(row)
+    }
+
+    /// Allocates the next sequence id.
+    fn number(&self, log: &mut Log, topic: &Topic, envelope: proto::ClientEnvelope) -> Row {
         // Not in step with anything, and the same in every run.
         let skipped = log.last_sequence.wrapping_mul(7).wrapping_add(3) % self.sequence_gap.saturating_add(1);
         let sequence_id = log.last_sequence + 1 + skipped;
@@ -81,17 +139,12 @@ impl Rows {
             message_hash: Some(proto::MessageHash { hash: Some(message_hash::Hash::Sha256(hash)) }),
             topic: Some(wire_topic(topic)),
             expiry_ns: 0,
-            is_commit_or_proposal: false,
+            is_commit_or_proposal: super::mls::is_handshake(&envelope),
         };
-        let envelope = proto::ServerEnvelope { meta: Some(meta.clone()), envelope: Some(envelope) };
+        let envelope = proto::ServerEnvelope { meta: Some(meta), envelope: Some(envelope) };
         let bytes = envelope.encoded_len();
         let visible_at = Instant::now() + self.lag;
-        let index = log.rows.len();
-        log.rows.push(Arc::new(Row { topic: *topic, sequence_id, envelope, bytes, visible_at }));
-        log.by_topic.entry(*topic).or_default().push(index);
-        drop(log);
-        self.published.send_replace(());
-        meta
+        Row { topic: *topic, sequence_id, envelope, bytes, visible_at }
     }
 
     /// Changes with every publication, whether its row is visible yet or not.

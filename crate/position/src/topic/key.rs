@@ -3,12 +3,12 @@
 //! ```text
 //! table || topic (kind byte, identifier) || u64 big-endian
 //! ```
-//! A topic's length follows from its kind, so no key is a prefix of another topic's.
+//! A topic's length follows from its stored kind byte, so no key is a prefix of another topic's.
 
 use alloc::vec::Vec;
 
 use remuda_streaming::{SequenceId, Topic, TopicKind};
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Canonical};
 
 use super::limits::Limit;
 use super::place::DeliveryNumber;
@@ -70,7 +70,7 @@ impl Key {
     }
 
     pub(crate) fn topic(topic: &Topic) -> Self {
-        Self::of(&[&[TOPIC], topic.as_bytes()])
+        Self::of(&[&[TOPIC], &topic.to_bytes()])
     }
 
     pub(crate) fn kind(kind: TopicKind) -> Self {
@@ -78,7 +78,7 @@ impl Key {
     }
 
     pub(crate) fn state(topic: &Topic) -> Self {
-        Self::of(&[&[STATE], topic.as_bytes()])
+        Self::of(&[&[STATE], &topic.to_bytes()])
     }
 
     pub(crate) fn pending(topic: &Topic, place: SequenceId) -> Self {
@@ -102,15 +102,15 @@ impl Key {
     }
 
     pub(crate) fn delivered(group: &Topic) -> Self {
-        Self::of(&[&[DELIVERED], group.as_bytes()])
+        Self::of(&[&[DELIVERED], &group.to_bytes()])
     }
 
     pub(crate) fn discovered(group: &Topic) -> Self {
-        Self::of(&[&[DISCOVERED], group.as_bytes()])
+        Self::of(&[&[DISCOVERED], &group.to_bytes()])
     }
 
     pub(crate) fn followed(topic: &Topic) -> Self {
-        Self::of(&[&[FOLLOWED], topic.as_bytes()])
+        Self::of(&[&[FOLLOWED], &topic.to_bytes()])
     }
 
     pub(crate) fn interests() -> Self {
@@ -122,11 +122,11 @@ impl Key {
     }
 
     pub(crate) fn sending(group: &Topic) -> Self {
-        Self::of(&[&[SENDING], group.as_bytes()])
+        Self::of(&[&[SENDING], &group.to_bytes()])
     }
 
     pub(crate) fn send(group: &Topic, number: u64) -> Self {
-        Self::of(&[&[SEND], group.as_bytes(), &number.to_be_bytes()])
+        Self::of(&[&[SEND], &group.to_bytes(), &number.to_be_bytes()])
     }
 
     pub(crate) fn feed_cursor(source: &Bytes32) -> Self {
@@ -138,7 +138,7 @@ impl Key {
     }
 
     fn placed(table: u8, topic: &Topic, place: SequenceId) -> Self {
-        Self::of(&[&[table], topic.as_bytes(), &place.get().to_be_bytes()])
+        Self::of(&[&[table], &topic.to_bytes(), &place.get().to_be_bytes()])
     }
 
     /// Whether its row is the position of a topic or the budget of a kind: small, and compared by every commit that it decides.
@@ -153,7 +153,7 @@ impl Key {
 
     /// The topic behind the table byte.
     pub(crate) fn only_topic(&self) -> Option<Topic> {
-        Topic::from_bytes(self.0.get(1..)?).ok()
+        super::row::decode(self.0.get(1..)?).ok()
     }
 }
 

@@ -38,6 +38,7 @@ pub mod reader;
 pub mod receipt;
 pub(crate) mod row;
 pub mod sending;
+pub mod state;
 pub mod store;
 #[cfg(feature = "suite")]
 pub mod suite;

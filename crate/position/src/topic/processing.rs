@@ -264,11 +264,11 @@ async fn attempt(
     };
     let mut row = transaction.topic(topic)?;
     match outcome {
-        Outcome::Applied(applied) => {
+        Outcome::Applied(mut applied) => {
             row.processed = sequence_id.get();
             transaction.take_pending(topic, &mut row, key, pending.envelope.len())?;
             if let Some(own) = own {
-                own.applied(transaction, topic);
+                own.applied(transaction, topic, applied.follow_up.take());
             }
             let messages = apply(transaction, store, topic, row, applied).await?;
             Ok(Attempted { step: Step::Applied { sequence_id, messages: 0 }, messages })
@@ -336,6 +336,16 @@ pub async fn install_created_group(
     group: &Topic,
     created: Applied,
 ) -> Result<usize, StoreError> {
+    for _ in 0..ATTEMPTS {
+        match try_install(store, group, created.clone()).await {
+            Err(StoreError::Conflict) => {}
+            installed => return installed,
+        }
+    }
+    Err(StoreError::Conflict)
+}
+
+async fn try_install(store: &impl TopicStore, group: &Topic, created: Applied) -> Result<usize, StoreError> {
     let mut transaction = Transaction::default();
     transaction.load(store, &[Key::topic(group), Key::discovered(group)], &[]).await?;
     let mut row = transaction.topic(group)?;

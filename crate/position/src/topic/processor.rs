@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use remuda_streaming::publish::group_envelope;
+use remuda_streaming::publish::signed_group_envelope;
 use remuda_streaming::{SequenceId, Topic};
 
 use super::message::NewMessage;
@@ -28,7 +28,7 @@ pub struct Attempt<'a> {
     pub envelope: &'a [u8],
     /// The backend's hash of it.
     pub message_hash: &'a [u8; 32],
-    /// The state after everything before it; of a welcome, `None`.
+    /// The state after everything before it; of a welcome, the state that [`super::state::replace_state`] stored for its topic.
     pub state: Option<&'a [u8]>,
     /// The identity states that it asked for, by exact reference.
     pub identities: &'a [(IdentityReference, Vec<u8>)],
@@ -54,6 +54,8 @@ pub struct Applied {
     pub messages: Vec<NewMessage>,
     /// It removes this installation from the group (STR-086).
     pub removes_us: bool,
+    /// For our own envelope: replaces [`Prepared::follow_up`], so that welcomes can name the position of their commit.
+    pub follow_up: Option<Vec<Vec<u8>>>,
 }
 
 /// Where a joined group begins (STR-083).
@@ -147,6 +149,10 @@ pub struct Prepared {
     pub sender_hmac: Vec<u8>,
     /// `GroupMessage.should_push`.
     pub should_push: bool,
+    /// `GroupMessage.signature`.
+    pub signature: Vec<u8>,
+    /// The group's state after preparing, such as an advanced ratchet. It commits with `data` and is never rolled back.
+    pub state: Option<Vec<u8>>,
     /// Given back with [`Attempt::own`] when the message comes in order.
     pub staged: Vec<u8>,
     /// `ClientEnvelope`s that are published once it is applied: the welcomes of a commit.
@@ -155,7 +161,7 @@ pub struct Prepared {
 
 impl Prepared {
     pub(crate) fn envelope(&self) -> Vec<u8> {
-        group_envelope(&self.data, &self.sender_hmac, self.should_push)
+        signed_group_envelope(&self.data, &self.sender_hmac, self.should_push, &self.signature)
     }
 }
 

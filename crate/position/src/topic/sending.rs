@@ -13,12 +13,13 @@ use alloc::vec::Vec;
 
 use remuda_streaming::envelope::payload_of;
 use remuda_streaming::publish::Published;
-use remuda_streaming::{SequenceId, Topic};
+use remuda_streaming::{GrpcCode, SequenceId, Topic};
 use remuda_wire::codec::{Bytes, List, VersionOne};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::{object, union, Bytes32, Canonical};
 
 use super::key::{Key, KeyRange};
+use super::limits::Limit;
 use super::processor::{Preparation, PrepareRefused, Prepared, Processor};
 use super::row::{decode, NumberRow, Phase, MAX_VALUE_BYTES};
 use super::store::TopicStore;
@@ -26,7 +27,7 @@ use super::transaction::{Transaction, ATTEMPTS};
 use crate::store::StoreError;
 
 /// Envelopes that follow one send.
-const MAX_FOLLOW_UP: usize = 1_000;
+pub const MAX_FOLLOW_UP: usize = 1_000;
 
 object! {
     /// Which sends of a group are open: from `first` up to, and not including, `next`.
@@ -218,8 +219,22 @@ async fn try_next(
     let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(Some(NextSend::None)) };
     let number = sending.first;
     match row.state {
-        SendState::Prepared(PreparedRow { published: Some(published), .. }) => {
-            Ok(Some(NextSend::Published(SequenceId::new(published.sequence_id).map_err(|_| StoreError::Corrupt)?)))
+        SendState::Prepared(PreparedRow { published: Some(published), base_epoch, .. }) => {
+            transaction.load(store, &[Key::topic(group)], &[]).await?;
+            let topic = transaction.topic(group)?;
+            if published.sequence_id > topic.processed {
+                let at = SequenceId::new(published.sequence_id).map_err(|_| StoreError::Corrupt)?;
+                return Ok(Some(NextSend::Published(at)));
+            }
+            // Processing is past it, so it will never come back. Either a rejoin skipped it,
+            // or the backend deduplicated it against an earlier envelope with the same bytes.
+            if base_epoch == topic.epoch {
+                refuse(&mut transaction, group, sending, row, SendRefusal::Backend(GrpcCode::AlreadyExists.number()));
+            } else {
+                OwnAttempt { sending, row }.superseded(&mut transaction, group);
+            }
+            transaction.commit(store).await?;
+            Ok(None)
         }
         SendState::Prepared(attempt) => {
             let envelopes = alloc::vec![attempt.envelope.to_vec()];
@@ -240,9 +255,13 @@ async fn try_next(
             let state = beside.into_iter().flatten().next().map(|(_, state)| state);
             let preparation =
                 Preparation { group: *group, epoch: topic.epoch, state: state.as_deref(), content: &row.content };
-            match processor.prepare(&preparation) {
-                Ok(prepared) => {
-                    let (attempt, publish) = attempt(prepared, topic.epoch, number)?;
+            let prepared = processor.prepare(&preparation);
+            match prepared.and_then(|mut prepared| Ok((prepared.state.take(), attempt(prepared, topic.epoch, number)?)))
+            {
+                Ok((state, (attempt, publish))) => {
+                    if let Some(state) = state {
+                        transaction.put_state(group, state)?;
+                    }
                     let row = SendRow { state: SendState::Prepared(attempt), ..row };
                     transaction.put(Key::send(group, number), row.to_bytes());
                     transaction.commit(store).await?;
@@ -258,17 +277,20 @@ async fn try_next(
     }
 }
 
-fn attempt(prepared: Prepared, base_epoch: u64, number: u64) -> Result<(PreparedRow, ToPublish), StoreError> {
-    let bytes = |bytes: Vec<u8>| Bytes::new(bytes).map_err(|_| StoreError::Quota);
+fn bounded(envelopes: Vec<Vec<u8>>) -> Option<List<Bytes<MAX_VALUE_BYTES>, MAX_FOLLOW_UP>> {
+    List::new(envelopes.into_iter().map(Bytes::new).collect::<Result<Vec<_>, _>>().ok()?).ok()
+}
+
+fn attempt(prepared: Prepared, base_epoch: u64, number: u64) -> Result<(PreparedRow, ToPublish), PrepareRefused> {
+    let bytes = |bytes: Vec<u8>| Bytes::new(bytes).map_err(|_| PrepareRefused);
     let payload_id = payload_id(&prepared.data);
     let envelope = prepared.envelope();
-    let follow_up = prepared.follow_up.into_iter().map(bytes).collect::<Result<Vec<_>, _>>()?;
     let row = PreparedRow {
         payload_id,
         envelope: bytes(envelope.clone())?,
         staged: bytes(prepared.staged)?,
         base_epoch,
-        follow_up: List::new(follow_up).map_err(|_| StoreError::Quota)?,
+        follow_up: bounded(prepared.follow_up).ok_or(PrepareRefused)?,
         published: None,
     };
     Ok((row, ToPublish { number, payload_id: Some(payload_id), envelopes: alloc::vec![envelope] }))
@@ -358,6 +380,23 @@ pub async fn outcome(store: &impl TopicStore, group: &Topic, number: u64) -> Res
     })
 }
 
+/// The numbers and contents of a group's sends that are not applied or refused yet, in order.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn queued(store: &impl TopicStore, group: &Topic) -> Result<Vec<(u64, Vec<u8>)>, StoreError> {
+    let limit = Limit { rows: usize::MAX, bytes: usize::MAX };
+    let range = KeyRange { first: Key::send(group, 0), last: Key::send(group, u64::MAX), limit };
+    let mut queued = Vec::new();
+    for (key, value) in store.read(&[range]).await?.into_iter().flatten() {
+        let row: SendRow = decode(&value)?;
+        if matches!(row.state, SendState::Waiting | SendState::Prepared(_)) {
+            queued.push((key.last_number().ok_or(StoreError::Corrupt)?, row.content.to_vec()));
+        }
+    }
+    Ok(queued)
+}
+
 /// Forgets a refusal. What is still to be sent is not touched.
 ///
 /// # Errors
@@ -407,13 +446,15 @@ impl OwnAttempt {
     }
 
     /// It is applied: it is over, or what follows it comes next.
-    pub fn applied(self, transaction: &mut Transaction, group: &Topic) {
-        match self.row.state {
-            SendState::Prepared(attempt) if !attempt.follow_up.is_empty() => {
-                let state = SendState::FollowUp(attempt.follow_up);
+    pub fn applied(self, transaction: &mut Transaction, group: &Topic, replacement: Option<Vec<Vec<u8>>>) {
+        let SendState::Prepared(attempt) = &self.row.state else { return };
+        match replacement.map_or_else(|| Some(attempt.follow_up.clone()), bounded) {
+            Some(envelopes) if envelopes.is_empty() => finish(transaction, group, self.sending),
+            Some(envelopes) => {
+                let state = SendState::FollowUp(envelopes);
                 transaction.put(Key::send(group, self.sending.first), SendRow { state, ..self.row }.to_bytes());
             }
-            _ => finish(transaction, group, self.sending),
+            None => refuse(transaction, group, self.sending, self.row, SendRefusal::Processor),
         }
     }
 

@@ -80,6 +80,13 @@ impl Transaction {
         self.put(Key::topic(topic), row.to_bytes());
     }
 
+    /// Writes the state of a loaded topic. Its revision rises too, so a writer that read the old state cannot commit.
+    pub(crate) fn put_state(&mut self, topic: &Topic, state: Vec<u8>) -> Result<(), StoreError> {
+        self.put_topic(topic, self.topic(topic)?);
+        self.put(Key::state(topic), state);
+        Ok(())
+    }
+
     pub(crate) fn kind(&self, kind: TopicKind) -> Result<KindRow, StoreError> {
         Ok(self.decoded(&Key::kind(kind))?.unwrap_or(KindRow::EMPTY))
     }

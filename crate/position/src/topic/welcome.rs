@@ -1,13 +1,14 @@
 //! Welcomes: independent of each other, and joins that never rewind a group (STR-080 to STR-086, STR-115).
 
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use remuda_streaming::{SequenceId, Topic, TopicKind};
 use remuda_wire::Canonical;
 
 use super::interest::mark_changed;
 use super::key::{Key, KeyRange};
-use super::limits::WELCOME_RETENTION_MS;
+use super::limits::{MAX_ADMISSION, WELCOME_RETENTION_MS};
 use super::message::{load_numbers, number_messages, NewMessage};
 use super::processing::Step;
 use super::processor::{Attempt, Block, Join, JoinAnchor, Outcome, Processor, RejectionReason};
@@ -46,10 +47,27 @@ pub async fn process_welcome(
     sequence_id: SequenceId,
     now_ms: u64,
 ) -> Result<Step, StoreError> {
+    let mut steps = process_welcomes(store, processor, topic, sequence_id..=sequence_id, now_ms).await?;
+    Ok(steps.pop().map_or(Step::Idle, |(_, step)| step))
+}
+
+/// Attempts the first pending welcomes in `range` in one transaction, at most [`MAX_ADMISSION`].
+///
+/// # Errors
+/// As [`process_welcome`].
+pub async fn process_welcomes(
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    topic: &Topic,
+    range: RangeInclusive<SequenceId>,
+    now_ms: u64,
+) -> Result<Vec<(SequenceId, Step)>, StoreError> {
+    let (first, last) = (Key::pending(topic, *range.start()), Key::pending(topic, *range.end()));
+    let range = KeyRange { first, last, limit: MAX_ADMISSION };
     for _ in 0..ATTEMPTS {
-        match attempt(store, processor, topic, sequence_id, now_ms).await {
+        match attempt(store, processor, topic, range.clone(), now_ms).await {
             Err(StoreError::Conflict) => {}
-            step => return step,
+            steps => return steps,
         }
     }
     Err(StoreError::Conflict)
@@ -59,50 +77,73 @@ async fn attempt(
     store: &impl TopicStore,
     processor: &impl Processor,
     topic: &Topic,
-    sequence_id: SequenceId,
+    range: KeyRange,
+    now_ms: u64,
+) -> Result<Vec<(SequenceId, Step)>, StoreError> {
+    let mut transaction = Transaction::default();
+    let keys = [Key::topic(topic), Key::kind(topic.kind()), Key::state(topic)];
+    let mut judged = Vec::new();
+    for (key, value) in transaction.load(store, &keys, &[range]).await?.into_iter().flatten() {
+        let sequence_id = SequenceId::of_row(key.last_number().unwrap_or_default()).map_err(|_| StoreError::Corrupt)?;
+        let pending: PendingRow = decode(&value)?;
+        let outcome = processor.process(&Attempt {
+            topic: *topic,
+            sequence_id,
+            envelope: &pending.envelope,
+            message_hash: &pending.message_hash.0,
+            state: transaction.get(&Key::state(topic)),
+            identities: &[],
+            own: None,
+        });
+        judged.push((Welcome { topic, sequence_id, key, pending }, outcome));
+    }
+    // Two reads serve all the joins.
+    let joins = judged.iter().filter_map(|(_, outcome)| match outcome {
+        Outcome::Joined(join) => Some(join),
+        _ => None,
+    });
+    let groups: Vec<_> = joins.clone().map(|join| Key::topic(&join.group)).collect();
+    transaction.load(store, &groups, &[]).await?;
+    load_numbers(&mut transaction, store, joins.flat_map(|join| &join.messages)).await?;
+    let mut steps = Vec::with_capacity(judged.len());
+    for (welcome, outcome) in judged {
+        steps.push((welcome.sequence_id, settle(&mut transaction, store, &welcome, outcome, now_ms).await?));
+    }
+    transaction.commit(store).await?;
+    Ok(steps)
+}
+
+async fn settle(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    welcome: &Welcome<'_>,
+    outcome: Outcome,
     now_ms: u64,
 ) -> Result<Step, StoreError> {
-    let key = Key::pending(topic, sequence_id);
-    let mut transaction = Transaction::default();
-    let keys = [Key::topic(topic), Key::kind(topic.kind())];
-    let beside = transaction.load(store, &keys, &[KeyRange::one(key.clone())]).await?;
-    let Some((_, value)) = beside.into_iter().flatten().next() else { return Ok(Step::Idle) };
-    let pending: PendingRow = decode(&value)?;
-    let welcome = Welcome { topic, sequence_id, key, pending };
-    let outcome = processor.process(&Attempt {
-        topic: *topic,
-        sequence_id,
-        envelope: &welcome.pending.envelope,
-        message_hash: &welcome.pending.message_hash.0,
-        state: None,
-        identities: &[],
-        own: None,
-    });
+    let sequence_id = welcome.sequence_id;
     let settled = match outcome {
-        Outcome::Joined(join) => install(&mut transaction, store, &welcome, join).await?,
+        Outcome::Joined(join) => install(transaction, store, welcome, join).await?,
         Outcome::Rejected(reason) => Settled::Rejected(reason),
         Outcome::Blocked(block) => Settled::Waits(Step::Blocked { sequence_id, block }),
         // Nothing but a join applies a welcome.
         Outcome::Retry | Outcome::Applied(_) => Settled::Waits(Step::Retry { sequence_id }),
     };
-    let step = match settled {
+    Ok(match settled {
         Settled::Installed { group, messages } => {
-            welcome.complete(&mut transaction)?;
+            welcome.complete(transaction)?;
             Step::Joined { sequence_id, group, messages }
         }
-        Settled::Rejected(reason) => welcome.reject(&mut transaction, reason)?,
+        Settled::Rejected(reason) => welcome.reject(transaction, reason)?,
         Settled::Waits(step) => match welcome.pending.deadline_ms {
             // This was the one further attempt at or after the deadline.
-            Some(deadline) if now_ms >= deadline => welcome.reject(&mut transaction, RejectionReason::Expired)?,
-            Some(_) => return Ok(step),
+            Some(deadline) if now_ms >= deadline => welcome.reject(transaction, RejectionReason::Expired)?,
+            Some(_) => step,
             None => {
-                welcome.set_deadline(&mut transaction, now_ms.saturating_add(WELCOME_RETENTION_MS))?;
+                welcome.set_deadline(transaction, now_ms.saturating_add(WELCOME_RETENTION_MS))?;
                 step
             }
         },
-    };
-    transaction.commit(store).await?;
-    Ok(step)
+    })
 }
 
 /// A pending welcome.
@@ -155,9 +196,6 @@ async fn install(
         return Ok(Settled::Rejected(RejectionReason::InvalidAnchor));
     }
     let group = join.group;
-    let keys = [Key::topic(&group), Key::kind(TopicKind::Group), Key::discovered(&group)];
-    let covered = KeyRange::all_pending(&group, anchor);
-    let covered = transaction.load(store, &keys, &[covered]).await?;
     let mut row = transaction.topic(&group)?;
     match judge(&row, anchor, join.epoch) {
         Verdict::Install => {}
@@ -168,6 +206,8 @@ async fn install(
         }
     }
     // What the anchor covers is not processed again; what lies above it waits for the joined state.
+    let covered = (row.pending_rows > 0).then(|| KeyRange::all_pending(&group, anchor));
+    let covered = transaction.load(store, &[Key::kind(TopicKind::Group)], covered.as_slice()).await?;
     for (key, value) in covered.into_iter().flatten() {
         let bytes = decode::<PendingRow>(&value)?.envelope.len();
         transaction.take_pending(&group, &mut row, key, bytes)?;
@@ -183,7 +223,6 @@ async fn install(
     transaction.remove(Key::followed(&group));
     mark_changed(transaction, store).await?;
     let messages: Vec<NewMessage> = join.messages.into_iter().filter(|message| message.group == group).collect();
-    load_numbers(transaction, store, &messages).await?;
     Ok(Settled::Installed { group, messages: number_messages(transaction, messages)? })
 }
 

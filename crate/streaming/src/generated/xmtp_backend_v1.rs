@@ -107,6 +107,9 @@ pub struct GroupMessage {
     pub sender_hmac: ::prost::bytes::Bytes,
     #[prost(bool, tag = "3")]
     pub should_push: bool,
+    /// Required by later backends.
+    #[prost(bytes = "bytes", tag = "4")]
+    pub signature: ::prost::bytes::Bytes,
 }
 impl ::prost::Name for GroupMessage {
     const NAME: &'static str = "GroupMessage";
@@ -204,7 +207,7 @@ impl ::prost::Name for KeyPackage {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ClientEnvelope {
-    #[prost(oneof = "client_envelope::Payload", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "client_envelope::Payload", tags = "1, 2, 3, 4, 5, 6")]
     pub payload: ::core::option::Option<client_envelope::Payload>,
 }
 /// Nested message and enum types in `ClientEnvelope`.
@@ -221,6 +224,9 @@ pub mod client_envelope {
         IdentityUpdate(::prost::bytes::Bytes),
         #[prost(bytes, tag = "5")]
         CommitLogEntry(::prost::bytes::Bytes),
+        /// Replaces `commit_log_entry` in later backends.
+        #[prost(bytes, tag = "6")]
+        SealedCommitLogEntry(::prost::bytes::Bytes),
     }
 }
 impl ::prost::Name for ClientEnvelope {
@@ -604,7 +610,7 @@ impl WelcomeWrapperAlgorithm {
 #[repr(i32)]
 pub enum WelcomePointerWrapperAlgorithm {
     Unspecified = 0,
-    XwingMlkem768Draft6 = 1,
+    XwingMlkem768Draft6 = 2,
 }
 impl WelcomePointerWrapperAlgorithm {
     /// String value of the enum field names used in the ProtoBuf definition.

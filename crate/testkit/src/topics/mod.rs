@@ -133,7 +133,7 @@ impl Processor for Script {
             let mut state = if before.is_empty() { vec![0] } else { before.clone() };
             state[0] = epoch;
             state.extend(attempt.sequence_id.get().to_be_bytes());
-            Outcome::Applied(Applied { state, epoch: epoch.into(), messages, removes_us })
+            Outcome::Applied(Applied { state, epoch: epoch.into(), messages, removes_us, follow_up: None })
         };
         let our_message = || vec![message(&attempt.topic, attempt.sequence_id.get(), &data)];
         let (command, rest) = data.split_first().expect("a command");

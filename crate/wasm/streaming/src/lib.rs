@@ -3,6 +3,8 @@
 
 mod delivery;
 mod from_js;
+mod grpc;
+mod keys;
 mod processor;
 mod sends;
 mod to_js;

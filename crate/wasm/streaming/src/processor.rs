@@ -6,6 +6,7 @@ use remuda_position::topic::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
 };
+use remuda_position::topic::sending::MAX_FOLLOW_UP;
 use remuda_streaming::envelope::payload_of;
 use remuda_streaming::SequenceId;
 use remuda_wasm_js::object::{Builder, ToJs};
@@ -95,6 +96,7 @@ fn outcome(answer: &JsValue, attempt: &Attempt<'_>) -> Result<Outcome, JsValue> 
             epoch: epoch()?,
             messages: messages(answer, Some(attempt.topic), default_id)?,
             removes_us: flag(answer, "removesUs"),
+            follow_up: follow_up(answer)?,
         }),
         "joined" => {
             let group = topic(&text(answer, "group")?)?;
@@ -132,15 +134,20 @@ fn place(answer: &JsValue, name: &str) -> Result<SequenceId, JsValue> {
 
 fn prepared(answer: &JsValue) -> Result<Prepared, JsValue> {
     let optional_bytes = |name| optional(answer, name).map_or(Ok(Vec::new()), |_| bytes(answer, name));
-    let follow_up: Array = match optional(answer, "followUp") {
-        Some(list) => list.dyn_into().map_err(|_| bad_argument("`followUp` is a list of ClientEnvelopes"))?,
-        None => Array::new(),
-    };
     Ok(Prepared {
         data: bytes(answer, "data")?,
         sender_hmac: optional_bytes("senderHmac")?,
         should_push: flag(answer, "shouldPush"),
         staged: optional_bytes("staged")?,
-        follow_up: follow_up.iter().map(|envelope| js_sys::Uint8Array::new(&envelope).to_vec()).collect(),
+        signature: optional_bytes("signature")?,
+        state: optional(answer, "state").map(|_| bytes(answer, "state")).transpose()?,
+        follow_up: follow_up(answer)?.unwrap_or_default(),
     })
+}
+
+fn follow_up(answer: &JsValue) -> Result<Option<Vec<Vec<u8>>>, JsValue> {
+    let Some(list) = optional(answer, "followUp") else { return Ok(None) };
+    let list = list.dyn_into::<Array>().ok().filter(|list| list.iter().len() <= MAX_FOLLOW_UP);
+    let list = list.ok_or_else(|| bad_argument("`followUp` must be an array of at most 1,000 ClientEnvelopes"))?;
+    Ok(Some(list.iter().map(|envelope| js_sys::Uint8Array::new(&envelope).to_vec()).collect()))
 }

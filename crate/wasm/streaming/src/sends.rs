@@ -2,7 +2,8 @@
 
 use remuda_client::Failure;
 use remuda_position::topic::limits::{ACTIVE_DATABASE_POLL_INTERVAL_MS, BARRIER_TIMEOUT_MS};
-use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
+use remuda_position::topic::sending::{dismiss, enqueue, outcome, queued, SendOutcome, SendRefused};
+use remuda_wasm_js::object::Builder;
 use remuda_wasm_js::thrown::{store_error, thrown};
 use remuda_web::clock::{now_ms, sleep_until};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -23,6 +24,18 @@ impl Topics {
         Ok(number)
     }
 
+    /// The sends of a group that are not applied or refused yet: `[{ number, content }]`.
+    ///
+    /// # Errors
+    /// Throws `streaming/topic`; a `store/…`.
+    pub async fn queued(&self, group: &str) -> Result<js_sys::Array, JsValue> {
+        let queued = queued(&self.store, &topic(group)?).await.map_err(|error| store_error(&error))?;
+        Ok(queued
+            .iter()
+            .map(|(number, content)| Builder::new().with("number", number).with("content", content.as_slice()).build())
+            .collect())
+    }
+
     /// Waits until a message came back in order and was applied, and what follows it is published.
     ///
     /// # Errors
@@ -36,7 +49,7 @@ impl Topics {
                 SendOutcome::Confirmed => return Ok(()),
                 SendOutcome::Refused(refusal) => {
                     dismiss(&self.store, &group, number).await.map_err(|error| store_error(&error))?;
-                    SendRefused::from(refusal)
+                    return Err(thrown(&refusal.into()));
                 }
                 SendOutcome::Open(published) if now_ms() >= deadline_ms => match published {
                     Some(_) => SendRefused::PublishedUnconfirmed,

@@ -1,14 +1,14 @@
 //! Topics, their progress, messages and outcomes as JavaScript gets them.
 
 use js_sys::Array;
-use remuda_client::receiver::{Cause, SyncOutcome, Unfinished};
+use remuda_client::receiver::{CallFailure, Cause, StreamEnd, SyncOutcome, Unfinished};
 use remuda_client::topic_engine::{CatchUp, ConnectionState, Processing, TopicEvent, TopicStatus};
 use remuda_client::Failure;
 use remuda_position::topic::consumer::Delivery;
 use remuda_position::topic::message::MessageKind;
 use remuda_position::topic::obligation::Obligation;
 use remuda_position::topic::processor::Block;
-use remuda_streaming::{SequenceId, Topic};
+use remuda_streaming::{GrpcStatus, SequenceId, Topic};
 use remuda_wasm_js::object::{number, time_ms, Builder, ToJs};
 use remuda_wasm_js::source::failure_event;
 use remuda_wasm_js::thrown::failure_object;
@@ -133,12 +133,32 @@ pub fn event(event: &TopicEvent) -> Option<JsValue> {
                 .with_value("topics", &cancelled.collect::<Array>());
             return Some(cancelled.build());
         }
+        TopicEvent::StreamEnded(StreamEnd::Status(status))
+        | TopicEvent::StreamFailed(status)
+        | TopicEvent::CallFailed(CallFailure::Status(status)) => return Some(status_event(status)),
         TopicEvent::StreamEnded(end) => end.into(),
-        TopicEvent::StreamFailed(status) => status.into(),
+        TopicEvent::CallFailed(failure) => failure.into(),
         TopicEvent::AnswerRefused(refused) => (*refused).into(),
         TopicEvent::Capacity(_, refused) => (*refused).into(),
     };
     Some(failure_event(&failure))
+}
+
+/// A failure event whose `grpc` member has the decoded status.
+fn status_event(status: &GrpcStatus) -> JsValue {
+    let grpc = Builder::new()
+        .with("code", &status.code().name())
+        .with("reason", &status.details.reason)
+        .with_value("httpStatus", &status.http_status.map_or(JsValue::NULL, number))
+        .with_value(
+            "retryAfterMs",
+            &status.details.retry_after_ms.map_or(JsValue::NULL, |ms| number(u32::try_from(ms).unwrap_or(u32::MAX))),
+        )
+        .build();
+    let failure = js_sys::Object::from(failure_object(&status.into(), now_ms()));
+    let failure =
+        js_sys::Object::assign(&failure, &js_sys::Object::from(Builder::new().with_value("grpc", &grpc).build()));
+    Builder::new().with("type", "failure").with_value("failure", &failure).build()
 }
 
 /// What a sync left; an empty list is success.
@@ -154,6 +174,7 @@ fn unfinished(left: &Unfinished) -> JsValue {
     let (cause, on) = match &left.cause {
         Cause::Deadline => ("deadline", JsValue::NULL),
         Cause::Cancelled => ("cancelled", JsValue::NULL),
+        Cause::Refused => ("refused", JsValue::NULL),
         Cause::NoTarget => ("no-target", JsValue::NULL),
         Cause::Blocked(on) => ("blocked", block(on)),
     };

@@ -16,8 +16,8 @@ use remuda_position::topic::prune;
 use remuda_session::ApiMisuse;
 use remuda_streaming::Topic;
 use remuda_wasm_js::object::{number, Builder};
-use remuda_wasm_js::options::{bytes, function, optional, optional_text, text, unsigned};
-use remuda_wasm_js::source::{plain, store, tell};
+use remuda_wasm_js::options::{bytes, function, optional, unsigned};
+use remuda_wasm_js::source::{store, tell};
 use remuda_wasm_js::storage::{undated_retention, usage};
 use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::random_bytes;
@@ -30,6 +30,7 @@ use wasm_bindgen::JsValue;
 
 use crate::delivery::DefaultConsumer;
 use crate::from_js::{messages, topic, topics};
+use crate::grpc::GrpcBackend;
 use crate::processor::JsProcessor;
 use crate::to_js;
 
@@ -39,7 +40,7 @@ pub struct Topics {
     pub(crate) store: Rc<OrderedStore>,
     pub(crate) consumer: DefaultConsumer,
     processor: JsProcessor,
-    backend: Backend,
+    pub(crate) backend: Rc<dyn Backend>,
     commands: TopicsCommands,
     status: Rc<RefCell<TopicsStatus>>,
     on_event: Function,
@@ -56,13 +57,7 @@ impl Topics {
     /// # Errors
     /// Throws `misuse/argument`; a `store/…`.
     pub async fn open(options: JsValue) -> Result<Topics, JsValue> {
-        let backend = Backend {
-            endpoint: text(&options, "endpoint")?,
-            plain: plain(&options),
-            authorization: optional_text(&options, "authorization")?,
-            app_version: optional_text(&options, "appVersion")?,
-        };
-        backend.admit().map_err(|fault| bad_argument(&format!("`endpoint`: {fault}")))?;
+        let backend: Rc<dyn Backend> = Rc::new(GrpcBackend::new(&options)?);
         let processor = JsProcessor::new(&options)?;
         let on_event = function(&options, "onEvent")?;
         let store = store(&options).await?;
@@ -194,7 +189,7 @@ impl Topics {
             state: bytes(&created, "state")?,
             epoch: optional(&created, "epoch").map_or(Ok(0), |_| unsigned(&created, "epoch"))?,
             messages: messages(&created, Some(group), None)?,
-            removes_us: false,
+            ..Applied::default()
         };
         self.written(install_created_group(&self.store, &group, created).await.map(drop))
     }

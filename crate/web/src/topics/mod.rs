@@ -27,7 +27,6 @@ use remuda_client::Failure;
 use remuda_position::topic::processor::Processor;
 use remuda_session::entropy::Entropy;
 use remuda_session::{ApiMisuse, Backoff};
-use remuda_streaming::method::Method;
 use remuda_streaming::{Bytes, Topic};
 
 use self::backend::{Backend, StreamPart};
@@ -92,7 +91,7 @@ pub struct TopicsStatus {
 /// Drives the topics of one database.
 pub struct TopicsDriver<P> {
     engine: TopicEngine<Rc<OrderedStore>, P>,
-    backend: Backend,
+    backend: Rc<dyn Backend>,
     commands: TopicsCommands,
     inputs: SelectAll<LocalBoxStream<'static, Input>>,
     bodies: SelectAll<LocalBoxStream<'static, Input>>,
@@ -105,16 +104,16 @@ pub struct TopicsDriver<P> {
 
 impl<P: Processor> TopicsDriver<P> {
     /// Topics of `store`, over `backend`.
-    pub fn new(store: Rc<OrderedStore>, processor: P, backend: Backend) -> Self {
+    pub fn new(store: Rc<OrderedStore>, processor: P, backend: Rc<dyn Backend>) -> Self {
         Self::of(TopicEngine::new(store, processor, streams_config(), now_ms()), backend)
     }
 
     /// For syncs alone, while another tab has the streams.
-    pub fn for_syncs(store: Rc<OrderedStore>, processor: P, backend: Backend) -> Self {
+    pub fn for_syncs(store: Rc<OrderedStore>, processor: P, backend: Rc<dyn Backend>) -> Self {
         Self::of(TopicEngine::for_syncs(store, processor, streams_config(), now_ms()), backend)
     }
 
-    fn of(engine: TopicEngine<Rc<OrderedStore>, P>, backend: Backend) -> Self {
+    fn of(engine: TopicEngine<Rc<OrderedStore>, P>, backend: Rc<dyn Backend>) -> Self {
         let (sender, receiver) = unbounded();
         let mut inputs = SelectAll::new();
         inputs.push(receiver.map(Input::Command).boxed_local());
@@ -222,7 +221,7 @@ impl<P: Processor> TopicsDriver<P> {
     fn send(&mut self, request: Request) {
         match request {
             Request::Open { stream, message } => {
-                let parts = self.backend.clone().open(Method::SubscribeStatic, message);
+                let parts = self.backend.subscribe(message.into());
                 let (parts, handle) = abortable(parts);
                 self.open.insert(stream, handle);
                 self.bodies.push(parts.map(move |part| Input::Stream(stream, part)).boxed_local());
@@ -233,8 +232,8 @@ impl<P: Processor> TopicsDriver<P> {
                 }
             }
             Request::Call { call, method, message } => {
-                let backend = self.backend.clone();
-                let answer = async move { Input::Answer(call, backend.call(method, &message).await) };
+                let response = self.backend.call(method, message.into());
+                let answer = async move { Input::Answer(call, response.await) };
                 self.inputs.push(once(answer).boxed_local());
             }
         }
@@ -255,14 +254,10 @@ impl<P: Processor> TopicsDriver<P> {
 
     fn handle_part(&mut self, stream: StreamId, part: StreamPart) {
         match part {
-            StreamPart::Head(status, headers) => {
-                let headers: Vec<_> = headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
-                self.engine.handle_head(stream, status, &headers, now_ms());
-            }
-            StreamPart::Chunk(chunk) => self.engine.handle_chunk(stream, &chunk, now_ms()),
-            StreamPart::End => {
+            StreamPart::Message(message) => self.engine.handle_message(stream, message, now_ms()),
+            StreamPart::End(end) => {
                 self.open.remove(&stream);
-                self.engine.handle_end(stream, now_ms());
+                self.engine.handle_close(stream, end, now_ms());
             }
         }
     }

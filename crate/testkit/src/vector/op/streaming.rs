@@ -10,7 +10,7 @@ use crate::vector::Answer;
 
 /// One topic.
 pub fn topic(input: &Input<'_>) -> Answer {
-    let topic = Topic::from_bytes(&input.at("topic").bytes()?)?;
+    let topic = Topic::from_original_bytes(&input.at("topic").bytes()?)?;
     Ok(json!({ "kind": topic.kind().name(), "identifier": hex::encode(topic.identifier()) }))
 }
 

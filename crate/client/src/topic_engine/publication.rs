@@ -1,0 +1,149 @@
+//! The calls that publish one attempt or its follow-up envelopes.
+//!
+//! A refused batch is halved. A failure that may have followed a commit is resolved by reading the topic.
+
+use alloc::vec::Vec;
+
+use remuda_position::topic::sending::ToPublish;
+use remuda_streaming::bound::{MAX_ENVELOPE_BYTES, MAX_QUERY_LIMIT};
+use remuda_streaming::envelope::payload_of;
+use remuda_streaming::method::Method;
+use remuda_streaming::publish::{destination, publish_answer, publish_request, Published};
+use remuda_streaming::query::OrderedQuery;
+use remuda_streaming::{Bytes, GrpcCode, OrderedPrefix, SequenceId, StreamRefused, Topic};
+
+use super::CallFailure;
+
+/// A search for one envelope whose outcome is unknown.
+#[derive(Debug)]
+struct Search {
+    topic: Topic,
+    payload: Bytes,
+    after: SequenceId,
+    limit: u32,
+    /// Reported if the envelope is not found.
+    cause: CallFailure,
+}
+
+impl Search {
+    fn query(&self) -> Result<OrderedQuery, StreamRefused> {
+        OrderedQuery::new(&[(self.topic, self.after.get())], self.limit)
+    }
+}
+
+/// What follows a response.
+pub(super) enum Next {
+    /// Make the next call now.
+    Continue,
+    /// Repeat the call after a delay.
+    Retry(CallFailure),
+    /// Every envelope is stored or refused. The error is the first refusal.
+    Done(Result<Published, CallFailure>),
+}
+
+/// Progress is kept in memory. After a restart the backend deduplicates envelopes that are sent again.
+#[derive(Debug)]
+pub(super) struct Publication {
+    pub sent: ToPublish,
+    group: Topic,
+    settled: usize,
+    batch_size: usize,
+    search: Option<Search>,
+    refusal: Option<CallFailure>,
+}
+
+impl Publication {
+    pub fn new(group: Topic, sent: ToPublish) -> Self {
+        Self { batch_size: sent.envelopes.len(), sent, group, settled: 0, search: None, refusal: None }
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.settled == self.sent.envelopes.len()
+    }
+
+    fn batch(&self) -> &[Vec<u8>] {
+        let rest = self.sent.envelopes.get(self.settled..).unwrap_or_default();
+        rest.get(..self.batch_size).unwrap_or(rest)
+    }
+
+    pub fn request(&self) -> (Method, Vec<u8>) {
+        match self.search.as_ref().map(Search::query) {
+            Some(Ok(query)) => (Method::Query, query.to_bytes()),
+            _ => (Method::Publish, publish_request(self.batch())),
+        }
+    }
+
+    /// Takes the response to [`Self::request`]. A search of the group starts after `processed`.
+    pub fn handle(&mut self, answer: Result<Bytes, CallFailure>, processed: SequenceId) -> Next {
+        if let Some(search) = self.search.take() {
+            return self.handle_page(search, answer);
+        }
+        let published = answer.and_then(|message| {
+            let all = publish_answer(message, self.batch().len()).map_err(CallFailure::Refused)?;
+            all.first().copied().ok_or(CallFailure::Refused(StreamRefused::EnvelopeShape))
+        });
+        let Err(failure) = published else { return self.settle(published) };
+        // An expired token says nothing about the message.
+        if failure.code() == GrpcCode::Unauthenticated {
+            return Next::Retry(failure);
+        }
+        let may_be_stored = !matches!(&failure, CallFailure::Status(status) if !status.is_too_large());
+        match self.batch() {
+            batch @ [_, _, ..] if failure.suggests_splitting() || failure == CallFailure::ExtraMessage => {
+                self.batch_size = batch.len().div_ceil(2);
+                Next::Continue
+            }
+            [envelope] if failure.suggests_splitting() && !may_be_stored && envelope.len() > MAX_ENVELOPE_BYTES => {
+                self.settle(Err(failure))
+            }
+            _ if failure.is_retryable() => Next::Retry(failure),
+            [envelope] if may_be_stored => {
+                let Some((topic, payload)) = destination(envelope, self.group) else {
+                    return self.settle(Err(failure));
+                };
+                let is_attempt = self.sent.payload_id.is_some();
+                let after = if is_attempt { processed } else { SequenceId::BEGINNING };
+                self.search = Some(Search { topic, payload, after, limit: MAX_QUERY_LIMIT, cause: failure });
+                Next::Continue
+            }
+            _ => self.settle(Err(failure)),
+        }
+    }
+
+    fn handle_page(&mut self, mut search: Search, answer: Result<Bytes, CallFailure>) -> Next {
+        let page =
+            answer.and_then(|page| search.query().and_then(|query| query.answer(page)).map_err(CallFailure::Refused));
+        let next = match page {
+            Ok(page) => {
+                let rows = page.prefixes.first().map(OrderedPrefix::rows).unwrap_or_default();
+                if let Some(row) = rows.iter().find(|row| payload_of(row.bytes()).as_ref() == Some(&search.payload)) {
+                    return self
+                        .settle(Ok(Published { sequence_id: row.sequence_id(), message_hash: *row.message_hash() }));
+                }
+                let Some(last) = rows.last().filter(|_| page.has_more) else { return self.settle(Err(search.cause)) };
+                search.after = last.sequence_id();
+                Next::Continue
+            }
+            Err(failure) if failure.suggests_splitting() && search.limit > 1 => {
+                search.limit /= 2;
+                Next::Continue
+            }
+            Err(failure) if failure.is_retryable() || failure.code() == GrpcCode::Unauthenticated => {
+                Next::Retry(failure)
+            }
+            Err(failure) => return self.settle(Err(failure)),
+        };
+        self.search = Some(search);
+        next
+    }
+
+    fn settle(&mut self, outcome: Result<Published, CallFailure>) -> Next {
+        self.settled += self.batch().len();
+        let outcome = self.refusal.take().map_or(outcome, Err);
+        if self.is_done() {
+            return Next::Done(outcome);
+        }
+        self.refusal = outcome.err();
+        Next::Continue
+    }
+}
