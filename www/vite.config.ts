@@ -13,6 +13,6 @@ export default defineConfig({
     // A strict policy allows no data: URLs.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    rollupOptions: { input: { lanes: "index.html", watchtower: "watchtower.html", bps: "bps.html", audit: "audit.html", wiki: "wiki.html" } },
+    rollupOptions: { input: { lanes: "index.html", watchtower: "watchtower.html", bps: "bps.html", chat: "chat.html", audit: "audit.html", wiki: "wiki.html" } },
   },
 });

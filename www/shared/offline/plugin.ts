@@ -8,7 +8,7 @@ const TEMPLATE = new URL("./service-worker.js", import.meta.url);
 const NAME = "offline.js";
 
 /** Of other pages. */
-const LEFT_OUT = /^(?!(audit|wiki)\.html$).*\.html$|^offline\.js$/;
+const LEFT_OUT = /^(?!(audit|chat|wiki)\.html$).*\.html$|^offline\.js$/;
 
 function files(folder: string, from = folder): string[] {
   return readdirSync(folder).flatMap((name) => {

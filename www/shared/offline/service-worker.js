@@ -4,11 +4,20 @@ const FILES = __FILES__;
 const CACHE = `remuda-audit-${VERSION}`;
 const kept = new Set(FILES.map((file) => new URL(file, self.registration.scope).href));
 
+// The chat's WebAssembly is large, so its files are stored only when that page asks.
+const CHAT = /\/chat[.-]|remuda_(mls|streaming)/;
+const requests = (isChat) => FILES.filter((file) => CHAT.test(file) === isChat).map((file) => new Request(file, { cache: "no-cache" }));
+
+self.addEventListener("message", (event) => {
+  const stored = caches.open(CACHE).then(async (cache) => (await cache.match("./chat.html")) ?? cache.addAll(requests(true)));
+  event.waitUntil(stored.then(() => true, () => false).then((isStored) => event.ports[0].postMessage(isStored)));
+});
+
 self.addEventListener("install", (event) => {
   event.waitUntil(
     caches
       .open(CACHE)
-      .then((cache) => cache.addAll(FILES.map((file) => new Request(file, { cache: "no-cache" }))))
+      .then((cache) => cache.addAll(requests(false)))
       .then(() => self.skipWaiting()),
   );
 });
