@@ -9,7 +9,7 @@ const GROUP_BYTES = 16;
 export const group = (number: number): string => `00${number.toString(16).padStart(2, "0").repeat(GROUP_BYTES)}`;
 
 /** A protobuf field of bytes. */
-function field(tag: number, bytes: Uint8Array): Buffer {
+export function field(tag: number, bytes: Uint8Array): Buffer {
   const length: number[] = [];
   for (let left = bytes.length; ; left >>>= 7) {
     length.push(left > 127 ? (left & 127) | 128 : left);
@@ -19,7 +19,7 @@ function field(tag: number, bytes: Uint8Array): Buffer {
 }
 
 /** Publishes `ClientEnvelope`s in one request. */
-async function publishAll(url: string, envelopes: readonly Uint8Array[]): Promise<void> {
+export async function publishAll(url: string, envelopes: readonly Uint8Array[]): Promise<void> {
   const message = Buffer.concat(envelopes.map((envelope) => field(1, envelope)));
   const header = Buffer.alloc(5);
   header.writeUInt32BE(message.length, 1);
@@ -36,6 +36,9 @@ async function publishAll(url: string, envelopes: readonly Uint8Array[]): Promis
 export async function publish(url: string, number: number, texts: readonly string[]): Promise<void> {
   await publishAll(url, texts.map((text) => field(1, field(1, Buffer.concat([Buffer.alloc(GROUP_BYTES, number), Buffer.from(text)])))));
 }
+
+/** A `ClientEnvelope` with a welcome for the installation whose key is `number` throughout. */
+export const welcome = (number: number, data: Uint8Array): Buffer => field(2, field(1, Buffer.concat([field(1, Buffer.alloc(32, number)), field(2, data)])));
 
 /** Publishes one update of each of `count` identities, whose identifiers are their numbers. */
 export async function publishIdentities(url: string, count: number): Promise<void> {
@@ -70,25 +73,28 @@ const WORKER = `
   });`;
 
 /** A page with open topics as \`topics\`, over the package as an application has it. */
-export async function openTopics(page: Page, packageUrl: string, endpoint: string, groups: number[]): Promise<void> {
+export async function openTopics(page: Page, packageUrl: string, endpoint: string, groups: number[], { worker = WORKER, authorization = undefined as string | undefined } = {}): Promise<void> {
   await page.goto(packageUrl);
   await page.evaluate(
-    async ({ endpoint, groups, worker }) => {
+    async ({ endpoint, groups, worker, authorization }) => {
       const path = "/pkg/dist/streaming.js";
       const { openTopics } = (await import(path)) as typeof import("../../../pkg/src/streaming.js");
       const source = `import { serveTopics } from "${location.origin}/pkg/dist/streaming-worker.js";${worker}`;
       const url = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
-      const topics = await openTopics({ endpoint, allowLoopback: true, worker: () => new Worker(url, { type: "module" }) });
+      // A test may expose a function `token`.
+      const topics = await openTopics({ endpoint, authorization: authorization ?? (window as { token?: () => Promise<string> }).token, allowLoopback: true, worker: () => new Worker(url, { type: "module" }) });
       const failures: string[] = [];
       topics.addEventListener("failure", ({ detail }) => failures.push(detail.code));
+      const statuses: unknown[] = [];
+      topics.addEventListener("failure", ({ detail }) => statuses.push(detail.grpc));
       for (const group of groups) {
         await topics.createGroup(group, { state: new Uint8Array(4) }).catch((error: { code: string }) => {
           if (error.code !== "store/conflict") throw error;
         });
       }
-      Object.assign(window, { topics, failures });
+      Object.assign(window, { topics, failures, statuses });
     },
-    { endpoint, groups: groups.map(group), worker: WORKER },
+    { endpoint, groups: groups.map(group), worker, authorization },
   );
 }
 
@@ -96,4 +102,5 @@ export async function openTopics(page: Page, packageUrl: string, endpoint: strin
 export interface TopicsWindow {
   topics: Topics;
   failures: string[];
+  statuses: unknown[];
 }

@@ -15,7 +15,7 @@ const FILES = {
   "supplied.js": `
     const join = (one, other) => Uint8Array.from([...one, ...other]);
     const decrypt = (payload, state) => ({ state, text: payload.slice(state.length) });
-    Object.assign(self, { decrypt, encrypt: (content, state) => join(state, content) });
+    Object.assign(self, { decrypt, encrypt: (content, state) => ({ state, data: join(state, content) }), isCertified: () => true });
   `,
 };
 

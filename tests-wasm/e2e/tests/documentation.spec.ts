@@ -27,6 +27,7 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   feeds: { blocks: ["docs-watchtower-1"] },
   broadcasts: { blocks: ["docs-bps-1"] },
   topics: { blocks: ["docs-streaming-1", "docs-streaming-2", "docs-streaming-3"] },
+  mls: { blocks: ["docs-mls-1", "docs-mls-2"] },
   errors: { blocks: ["docs-errors-1"], more: ["--max-lanes", "12"] },
   loading: { blocks: ["docs-install-3", "docs-install-4"] },
   auditing: { blocks: ["docs-auditing-1", "docs-auditing-2", "docs-auditing-3"], more: ["--class", "standard"] },

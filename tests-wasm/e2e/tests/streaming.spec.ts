@@ -6,7 +6,7 @@ import type { TopicsWindow } from "../support/backend.js";
 import { group, openTopics, publish } from "../support/backend.js";
 import { MortalBrowser } from "../support/browser.js";
 import { servePackage } from "../support/package.js";
-import { expect, test } from "../support/test.js";
+import { BACKENDS, expect, test } from "../support/topic-test.js";
 
 declare const window: Window & TopicsWindow;
 
@@ -83,121 +83,136 @@ test("topics are caught up, and a killed browser goes on without a loss or a rep
   }
 });
 
-test("what is out of scope is kept, what was done is not repeated, and there is one default consumer", async ({ page, context, provide }) => {
-  const provider = await provide({ writer: 0 });
-  await publish(provider.url, 1, ["A1"]);
-  await openTopics(page, served.url, provider.url, [1, 2]);
-  expect(await take(page, 1)).toEqual(["A1"]);
-  await publish(provider.url, 2, ["B1"]);
-  expect(await take(page, 2), "what was not acknowledged comes again").toEqual(["A1", "B1"]);
-  await publish(provider.url, 1, ["A2"]);
-  // B1 was handed over and not acknowledged.
-  expect(await take(page, 2)).toEqual(["B1", "A2"]);
-  await publish(provider.url, 2, ["B2"]);
-  await publish(provider.url, 1, ["A3"]);
-  expect(await take(page, 2, [1]), "A alone").toEqual(["A2", "A3"]);
-  expect(await take(page, 2), "and everything again").toEqual(["B2", "A3"]);
+for (const kind of BACKENDS) test.describe(kind, () => {
+  test("what is out of scope is kept, what was done is not repeated, and there is one default consumer", async ({ page, context, startBackend }) => {
+    const provider = await startBackend(kind);
+    await publish(provider.url, 1, ["A1"]);
+    await openTopics(page, served.url, provider.endpoint, [1, 2]);
+    expect(await take(page, 1)).toEqual(["A1"]);
+    await publish(provider.url, 2, ["B1"]);
+    expect(await take(page, 2), "what was not acknowledged comes again").toEqual(["A1", "B1"]);
+    await publish(provider.url, 1, ["A2"]);
+    // B1 was handed over and not acknowledged.
+    expect(await take(page, 2)).toEqual(["B1", "A2"]);
+    await publish(provider.url, 2, ["B2"]);
+    await publish(provider.url, 1, ["A3"]);
+    expect(await take(page, 2, [1]), "A alone").toEqual(["A2", "A3"]);
+    expect(await take(page, 2), "and everything again").toEqual(["B2", "A3"]);
 
-  const other = await context.newPage();
-  await openTopics(other, served.url, provider.url, [1, 2]);
-  const refused = await page.evaluate(async () => {
-    const first = window.topics.messages();
-    await first.next();
-    const code = await window.topics.messages().next().then(() => null, (error: { code: string }) => error.code);
-    Object.assign(window, { first });
-    return code;
+    const other = await context.newPage();
+    await openTopics(other, served.url, provider.endpoint, [1, 2]);
+    const refused = await page.evaluate(async () => {
+      const first = window.topics.messages();
+      await first.next();
+      const code = await window.topics.messages().next().then(() => null, (error: { code: string }) => error.code);
+      Object.assign(window, { first });
+      return code;
+    });
+    expect(refused).toBe("delivery/already-active");
+    const elsewhere = () => other.evaluate(() => window.topics.messages().next().then(() => null, (error: { code: string }) => error.code));
+    expect(await elsewhere()).toBe("delivery/already-active");
+    await page.evaluate(() => (window as unknown as { first: AsyncGenerator }).first.return(undefined));
+    expect(await elsewhere()).toBeNull();
   });
-  expect(refused).toBe("delivery/already-active");
-  const elsewhere = () => other.evaluate(() => window.topics.messages().next().then(() => null, (error: { code: string }) => error.code));
-  expect(await elsewhere()).toBe("delivery/already-active");
-  await page.evaluate(() => (window as unknown as { first: AsyncGenerator }).first.return(undefined));
-  expect(await elsewhere()).toBeNull();
-});
 
-test("a reader of history and replay has a cursor of its own", async ({ page, provide }) => {
-  const provider = await provide({ writer: 0 });
-  await publish(provider.url, 1, ["one", "reject this", "two", "three"]);
-  await openTopics(page, served.url, provider.url, [1]);
-  await page.evaluate(() => window.topics.sync());
-  const read = await page.evaluate(async () => {
-    const text = ({ content }: { content: Uint8Array }) => new TextDecoder().decode(content);
-    const { topics } = window;
-    const { messages, cursor } = await topics.history();
-    const history: string[] = [];
-    let second;
-    for await (const message of messages) {
-      history.push(text(message));
-      if (history.length === 2) second = message;
-    }
-    await topics.deleteMessage(second!.id);
-    const replayed: string[] = [];
-    for await (const message of topics.replay({ filter: (message) => text(message) !== "one" })) {
-      replayed.push(text(message));
-      break;
-    }
-    const wrong = { databaseId: "00".repeat(32), deliverySequence: 1n };
-    const codes = [];
-    for (const from of [wrong, { ...cursor, deliverySequence: 99n }]) {
-      codes.push(await topics.replay({ from }).next().then(() => null, (error: { code: string }) => error.code));
-    }
-    const [rejection] = await topics.rejections(`00${"01".repeat(16)}`);
-    return { history, replayed, codes, reason: rejection!.reason, number: rejection!.number, behind: cursor.deliverySequence };
+  test("a reader of history and replay has a cursor of its own", async ({ page, startBackend }) => {
+    const provider = await startBackend(kind);
+    await publish(provider.url, 1, ["one", "reject this", "two", "three"]);
+    await openTopics(page, served.url, provider.endpoint, [1]);
+    await page.evaluate(() => window.topics.sync());
+    const read = await page.evaluate(async () => {
+      const text = ({ content }: { content: Uint8Array }) => new TextDecoder().decode(content);
+      const { topics } = window;
+      const { messages, cursor } = await topics.history();
+      const history: string[] = [];
+      let second;
+      for await (const message of messages) {
+        history.push(text(message));
+        if (history.length === 2) second = message;
+      }
+      await topics.deleteMessage(second!.id);
+      const replayed: string[] = [];
+      for await (const message of topics.replay({ filter: (message) => text(message) !== "one" })) {
+        replayed.push(text(message));
+        break;
+      }
+      const wrong = { databaseId: "00".repeat(32), deliverySequence: 1n };
+      const codes = [];
+      for (const from of [wrong, { ...cursor, deliverySequence: 99n }]) {
+        codes.push(await topics.replay({ from }).next().then(() => null, (error: { code: string }) => error.code));
+      }
+      const [rejection] = await topics.rejections(`00${"01".repeat(16)}`);
+      return { history, replayed, codes, reason: rejection!.reason, number: rejection!.number, behind: cursor.deliverySequence };
+    });
+    expect(read).toEqual({
+      history: ["one", "two", "three"],
+      replayed: ["three"],
+      codes: ["delivery/cursor-database", "delivery/cursor-range"],
+      reason: "validation",
+      number: 7,
+      behind: 3n,
+    });
+    expect(await take(page, 2), "a replay acknowledges nothing").toEqual(["one", "three"]);
   });
-  expect(read).toEqual({
-    history: ["one", "two", "three"],
-    replayed: ["three"],
-    codes: ["delivery/cursor-database", "delivery/cursor-range"],
-    reason: "validation",
-    number: 7,
-    behind: 3n,
+
+  test("of two tabs one has the streams; the other syncs, sends, and takes over", async ({ page, context, startBackend }) => {
+    const provider = await startBackend(kind);
+    await publish(provider.url, 1, texts("a", 5));
+    await openTopics(page, served.url, provider.endpoint, [1]);
+    await expect.poll(async () => (await status(page)).isCaughtUp).toBe(true);
+    const other = await context.newPage();
+    await openTopics(other, served.url, provider.endpoint, [1]);
+    expect(await other.evaluate(() => window.topics.role)).toBe("follower");
+    await publish(provider.url, 1, ["later"]);
+    await other.evaluate(() => window.topics.sync());
+    expect(await take(other, 7 - 1)).toEqual([...texts("a", 5), "later"]);
+
+    const sent = await other.evaluate(async () => {
+      const { topics } = window;
+      const group = `00${"01".repeat(16)}`;
+      const { number } = await topics.send(group, new TextEncoder().encode("from the other tab"));
+      await topics.confirmed(group, number);
+      return String(number);
+    });
+    expect(sent).toBe("1");
+    expect((await take(other, 2))[1]).toBe("from the other tab");
+    await page.close();
+    await expect.poll(() => other.evaluate(() => window.topics.role)).toBe("owner");
+    await publish(provider.url, 1, ["to the new owner"]);
+    expect((await take(other, 2))[1]).toBe("to the new owner");
   });
-  expect(await take(page, 2), "a replay acknowledges nothing").toEqual(["one", "three"]);
-});
 
-test("of two tabs one has the streams; the other syncs, sends, and takes over", async ({ page, context, provide }) => {
-  const provider = await provide({ writer: 0 });
-  await publish(provider.url, 1, texts("a", 5));
-  await openTopics(page, served.url, provider.url, [1]);
-  await expect.poll(async () => (await status(page)).isCaughtUp).toBe(true);
-  const other = await context.newPage();
-  await openTopics(other, served.url, provider.url, [1]);
-  expect(await other.evaluate(() => window.topics.role)).toBe("follower");
-  await publish(provider.url, 1, ["later"]);
-  await other.evaluate(() => window.topics.sync());
-  expect(await take(other, 7 - 1)).toEqual([...texts("a", 5), "later"]);
-
-  const sent = await other.evaluate(async () => {
-    const { topics } = window;
-    const group = `00${"01".repeat(16)}`;
-    const { number } = await topics.send(group, new TextEncoder().encode("from the other tab"));
-    await topics.confirmed(group, number);
-    return String(number);
+  test("the largest envelopes are sent and received", async ({ page, startBackend }) => {
+    const { url, endpoint } = await startBackend(kind);
+    // The group's id and the protobuf framing take 24 bytes. Five envelopes exceed tonic's default limit of 4 MiB.
+    const length = 2 ** 20 - 24;
+    await publish(url, 1, [..."abcde"].map((letter) => letter.repeat(length)));
+    await openTopics(page, served.url, endpoint, [1]);
+    const seen = await page.evaluate(async ({ topic, length }) => {
+      await window.topics.confirmed(topic, (await window.topics.send(topic, new Uint8Array(length))).number);
+      return [(await window.topics.usage()).items, window.failures];
+    }, { topic: group(1), length });
+    expect(seen).toEqual([6, []]);
   });
-  expect(sent).toBe("1");
-  expect((await take(other, 2))[1]).toBe("from the other tab");
-  await page.close();
-  await expect.poll(() => other.evaluate(() => window.topics.role)).toBe("owner");
-  await publish(provider.url, 1, ["to the new owner"]);
-  expect((await take(other, 2))[1]).toBe("to the new owner");
-});
 
-test("a sync that cannot end says what is left, and why", async ({ page, provide }) => {
-  const provider = await provide({ writer: 0 });
-  await publish(provider.url, 1, ["one", "throw at it", "two"]);
-  await publish(provider.url, 2, ["one"]);
-  await openTopics(page, served.url, provider.url, [1, 2]);
-  const left = await page.evaluate(() =>
-    window.topics.sync({ timeoutMs: 1_500 }).then(
-      () => null,
-      ({ code, unfinished }: { code: string; unfinished: { topic: string; cause: string; received: bigint; processed: bigint }[] }) => ({
-        code,
-        causes: unfinished.map(({ topic, cause, received, processed }) => [topic, cause, received > processed]),
-      }),
-    ),
-  );
-  expect(left).toEqual({ code: "sync/incomplete", causes: [[group(1), "deadline", true]] });
-  expect(await page.evaluate(() => window.failures)).toContain("processor/failed");
-  expect(await take(page, 2), "what is before it and beside it is there").toHaveLength(2);
+  test("a sync that cannot end says what is left, and why", async ({ page, startBackend }) => {
+    const provider = await startBackend(kind);
+    await publish(provider.url, 1, ["one", "throw at it", "two"]);
+    await publish(provider.url, 2, ["one"]);
+    await openTopics(page, served.url, provider.endpoint, [1, 2]);
+    const left = await page.evaluate(() =>
+      window.topics.sync({ timeoutMs: 1_500 }).then(
+        () => null,
+        ({ code, unfinished }: { code: string; unfinished: { topic: string; cause: string; received: bigint; processed: bigint }[] }) => ({
+          code,
+          causes: unfinished.map(({ topic, cause, received, processed }) => [topic, cause, received > processed]),
+        }),
+      ),
+    );
+    expect(left).toEqual({ code: "sync/incomplete", causes: [[group(1), "deadline", true]] });
+    expect(await page.evaluate(() => window.failures)).toContain("processor/failed");
+    expect(await take(page, 2), "what is before it and beside it is there").toHaveLength(2);
+  });
 });
 
 test("a send that does not come back says whether it was published, and stays the one that is sent", async ({ page, provide }) => {

@@ -47,6 +47,13 @@ export const sources = {
     await reader.called("log", (_, __, payload) => text(payload) === "heard");
   },
 
+  async mls(reader: Reader) {
+    reader.supply({ show: reader.noted("show") });
+    await reader.runs("docs-mls-2");
+    await reader.called("show", (shown) => shown === "hello");
+    reader.ran.push("docs-mls-1");
+  },
+
   async topics(reader: Reader) {
     const [installation, inbox] = ["11".repeat(32), "22".repeat(32)];
     const state = crypto.getRandomValues(new Uint8Array(16));

@@ -1,0 +1,5 @@
+import * as mls from "remuda/streaming/mls";
+import { noted, place } from "../place.js";
+
+export const openMls = (options: mls.MlsOptions) =>
+  noted(mls.openMls({ ...options, endpoint: place(options.endpoint), allowLoopback: true }));

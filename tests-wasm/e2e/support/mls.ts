@@ -1,0 +1,87 @@
+/** A group member in a page, through the public API. */
+import type { Page } from "@playwright/test";
+import type { MlsClient, MlsMessage } from "../../../pkg/src/streaming-mls.js";
+
+declare const mls: MlsClient;
+declare const log: MlsMessage[];
+
+const POLICY = `{
+  checkCredential: ({ identity }) => new TextDecoder().decode(identity) !== "mallory",
+  checkChange: ({ sender }) => new TextDecoder().decode(sender.identity) !== "guest",
+}`;
+
+export class BrowserMember {
+  installation: string;
+
+  private constructor(readonly page: Page) {}
+
+  static async open(
+    page: Page,
+    site: string,
+    endpoint: string,
+    identity: string,
+    { user = identity, policy = POLICY } = {},
+  ): Promise<BrowserMember> {
+    await page.goto(site);
+    const member = new BrowserMember(page);
+    member.installation = await page.evaluate(
+      async ({ policy, ...options }) => {
+        const { openMls } = await import(`${location.origin}/pkg/dist/streaming-mls.js`);
+        const source = `import { serveMls } from "${location.origin}/pkg/dist/streaming-mls-worker.js"; serveMls(${policy});`;
+        const url = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
+        Object.assign(window, {
+          log: [],
+          mls: await openMls({ ...options, allowLoopback: true, worker: () => new Worker(url, { type: "module" }) }),
+        });
+        void (async () => {
+          for await (const message of mls.replay()) log.push(message);
+        })();
+        await mls.publishKeyPackage();
+        return (await mls.self()).installation;
+      },
+      { endpoint, identity, user, policy },
+    );
+    return member;
+  }
+
+  /** Calls a method of the client. An error's message starts with its code. */
+  call(method: keyof MlsClient, ...args: unknown[]) {
+    return this.page.evaluate(
+      ({ method, args }) =>
+        mls[method as string](...args).catch(({ code, message }) => Promise.reject(new Error(`${code} ${message}`))),
+      { method, args },
+    );
+  }
+
+  /** Queues a send and waits for its confirmation. */
+  async confirm(method: keyof MlsClient, group: string, ...args: unknown[]): Promise<void> {
+    await this.call("confirmed", group, (await this.call(method, group, ...args)).number);
+  }
+
+  sync(): Promise<void> {
+    return this.page.evaluate(() => mls.topics.sync());
+  }
+
+  async rejections(topic: string): Promise<(number | string)[]> {
+    await this.sync();
+    return this.page.evaluate(
+      async (topic) => (await mls.topics.rejections(topic)).map(({ number, reason }) => number ?? reason),
+      topic,
+    );
+  }
+
+  /** How many members each change added and removed. */
+  changes(): Promise<string[]> {
+    return this.page.evaluate(() =>
+      log.flatMap((message) =>
+        message.kind === "application" ? [] : [`+${message.added.length} -${message.removed.length}`],
+      ),
+    );
+  }
+
+  texts(): Promise<string[]> {
+    return this.page.evaluate(() =>
+      log.flatMap((message) => (message.kind === "application" ? [new TextDecoder().decode(message.content)] : [])),
+    );
+  }
+}
