@@ -5,14 +5,9 @@ import { join } from "node:path";
 import type { TopicsWindow } from "../support/backend.js";
 import { group, openTopics, publish } from "../support/backend.js";
 import { MortalBrowser } from "../support/browser.js";
-import { servePackage } from "../support/package.js";
 import { BACKENDS, expect, test } from "../support/topic-test.js";
 
 declare const window: Window & TopicsWindow;
-
-let served: Awaited<ReturnType<typeof servePackage>>;
-test.beforeAll(async () => void (served = await servePackage()));
-test.afterAll(() => served.close());
 
 const texts = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name} ${index}`);
 
@@ -33,7 +28,7 @@ const take = (page: Page, count: number, groups?: number[]) =>
 
 const status = (page: Page) => page.evaluate(() => window.topics.status);
 
-test("topics are caught up, and a killed browser goes on without a loss or a repetition", async ({ provide, watch }) => {
+test("topics are caught up, and a killed browser goes on without a loss or a repetition", async ({ site, provide, watch }) => {
   test.setTimeout(180_000);
   const provider = await provide({ writer: 0, more: ["--backend-gap", "5"] });
   const profile = mkdtempSync(join(tmpdir(), "remuda-profile-"));
@@ -58,7 +53,7 @@ test("topics are caught up, and a killed browser goes on without a loss or a rep
         delivered.push(text);
         heard += 1;
       });
-      await openTopics(page, served.url, provider.url, [1, 2, 3]);
+      await openTopics(page, site, provider.url, [1, 2, 3]);
       void page
         .evaluate(async () => {
           const { hear } = window as unknown as { hear(text: string): Promise<void> };
@@ -84,10 +79,10 @@ test("topics are caught up, and a killed browser goes on without a loss or a rep
 });
 
 for (const kind of BACKENDS) test.describe(kind, () => {
-  test("what is out of scope is kept, what was done is not repeated, and there is one default consumer", async ({ page, context, startBackend }) => {
+  test("what is out of scope is kept, what was done is not repeated, and there is one default consumer", async ({ page, site, context, startBackend }) => {
     const provider = await startBackend(kind);
     await publish(provider.url, 1, ["A1"]);
-    await openTopics(page, served.url, provider.endpoint, [1, 2]);
+    await openTopics(page, site, provider.endpoint, [1, 2]);
     expect(await take(page, 1)).toEqual(["A1"]);
     await publish(provider.url, 2, ["B1"]);
     expect(await take(page, 2), "what was not acknowledged comes again").toEqual(["A1", "B1"]);
@@ -100,7 +95,7 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     expect(await take(page, 2), "and everything again").toEqual(["B2", "A3"]);
 
     const other = await context.newPage();
-    await openTopics(other, served.url, provider.endpoint, [1, 2]);
+    await openTopics(other, site, provider.endpoint, [1, 2]);
     const refused = await page.evaluate(async () => {
       const first = window.topics.messages();
       await first.next();
@@ -115,10 +110,10 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     expect(await elsewhere()).toBeNull();
   });
 
-  test("a reader of history and replay has a cursor of its own", async ({ page, startBackend }) => {
+  test("a reader of history and replay has a cursor of its own", async ({ page, site, startBackend }) => {
     const provider = await startBackend(kind);
     await publish(provider.url, 1, ["one", "reject this", "two", "three"]);
-    await openTopics(page, served.url, provider.endpoint, [1]);
+    await openTopics(page, site, provider.endpoint, [1]);
     await page.evaluate(() => window.topics.sync());
     const read = await page.evaluate(async () => {
       const text = ({ content }: { content: Uint8Array }) => new TextDecoder().decode(content);
@@ -155,13 +150,13 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     expect(await take(page, 2), "a replay acknowledges nothing").toEqual(["one", "three"]);
   });
 
-  test("of two tabs one has the streams; the other syncs, sends, and takes over", async ({ page, context, startBackend }) => {
+  test("of two tabs one has the streams; the other syncs, sends, and takes over", async ({ page, site, context, startBackend }) => {
     const provider = await startBackend(kind);
     await publish(provider.url, 1, texts("a", 5));
-    await openTopics(page, served.url, provider.endpoint, [1]);
+    await openTopics(page, site, provider.endpoint, [1]);
     await expect.poll(async () => (await status(page)).isCaughtUp).toBe(true);
     const other = await context.newPage();
-    await openTopics(other, served.url, provider.endpoint, [1]);
+    await openTopics(other, site, provider.endpoint, [1]);
     expect(await other.evaluate(() => window.topics.role)).toBe("follower");
     await publish(provider.url, 1, ["later"]);
     await other.evaluate(() => window.topics.sync());
@@ -182,12 +177,12 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     expect((await take(other, 2))[1]).toBe("to the new owner");
   });
 
-  test("the largest envelopes are sent and received", async ({ page, startBackend }) => {
+  test("the largest envelopes are sent and received", async ({ page, site, startBackend }) => {
     const { url, endpoint } = await startBackend(kind);
     // The group's id and the protobuf framing take 24 bytes. Five envelopes exceed tonic's default limit of 4 MiB.
     const length = 2 ** 20 - 24;
     await publish(url, 1, [..."abcde"].map((letter) => letter.repeat(length)));
-    await openTopics(page, served.url, endpoint, [1]);
+    await openTopics(page, site, endpoint, [1]);
     const seen = await page.evaluate(async ({ topic, length }) => {
       await window.topics.confirmed(topic, (await window.topics.send(topic, new Uint8Array(length))).number);
       return [(await window.topics.usage()).items, window.failures];
@@ -195,12 +190,12 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     expect(seen).toEqual([6, []]);
   });
 
-  test("a sync that cannot end says what is left, and why", async ({ page, startBackend }) => {
+  test("a sync that cannot end says what is left, and why", async ({ page, site, startBackend }) => {
     const provider = await startBackend(kind);
     await publish(provider.url, 1, ["one", "throw at it", "two"]);
     await publish(provider.url, 2, ["one"]);
-    await openTopics(page, served.url, provider.endpoint, [1, 2]);
-    const left = await page.evaluate(() =>
+    await openTopics(page, site, provider.endpoint, [1, 2]);
+    const left = () => page.evaluate(() =>
       window.topics.sync({ timeoutMs: 1_500 }).then(
         () => null,
         ({ code, unfinished }: { code: string; unfinished: { topic: string; cause: string; received: bigint; processed: bigint }[] }) => ({
@@ -209,16 +204,16 @@ for (const kind of BACKENDS) test.describe(kind, () => {
         }),
       ),
     );
-    expect(left).toEqual({ code: "sync/incomplete", causes: [[group(1), "deadline", true]] });
+    await expect.poll(left).toEqual({ code: "sync/incomplete", causes: [[group(1), "deadline", true]] });
     expect(await page.evaluate(() => window.failures)).toContain("processor/failed");
     expect(await take(page, 2), "what is before it and beside it is there").toHaveLength(2);
   });
 });
 
-test("a send that does not come back says whether it was published, and stays the one that is sent", async ({ page, provide }) => {
+test("a send that does not come back says whether it was published, and stays the one that is sent", async ({ page, site, provide }) => {
   // Nobody sees for an hour what is published now.
   const provider = await provide({ writer: 0, more: ["--backend-lag-ms", "3600000"] });
-  await openTopics(page, served.url, provider.url, [1, 2]);
+  await openTopics(page, site, provider.url, [1, 2]);
   const send = (number: number) =>
     page.evaluate(async (group) => String((await window.topics.send(group, new TextEncoder().encode("hello"))).number), group(number));
   const code = (number: number, sent: string) =>
@@ -246,14 +241,14 @@ const FAULTS: Record<string, string> = {
   silence: "backend/silent",
 };
 
-test("every fault of a stream is told, survived, and loses nothing", async ({ page, provide }) => {
+test("every fault of a stream is told, survived, and loses nothing", async ({ page, site, provide }) => {
   test.setTimeout(120_000);
   for (const [fault, code] of Object.entries(FAULTS)) {
     const provider = await provide({ writer: 0, more: ["--backend-fault", fault, "--backend-faulty-streams", "1", "--backend-keepalive-ms", "300"] });
     await publish(provider.url, 1, texts(fault, 6));
-    await page.goto(served.url);
+    await page.goto(site);
     await page.evaluate(() => new Promise((resolve) => (indexedDB.deleteDatabase("remuda").onsuccess = resolve)));
-    await openTopics(page, served.url, provider.url, [1]);
+    await openTopics(page, site, provider.url, [1]);
     expect(await take(page, 6), fault).toEqual(texts(fault, 6));
     await expect.poll(() => page.evaluate(() => window.failures), { message: fault }).toContain(code);
     await page.evaluate(() => window.topics.close());
@@ -261,22 +256,22 @@ test("every fault of a stream is told, survived, and loses nothing", async ({ pa
   }
 });
 
-test("what is stored is delivered without a backend", async ({ page, provide }) => {
+test("what is stored is delivered without a backend", async ({ page, site, provide }) => {
   const provider = await provide({ writer: 0 });
   await publish(provider.url, 1, texts("kept", 3));
-  await openTopics(page, served.url, provider.url, [1]);
+  await openTopics(page, site, provider.url, [1]);
   await page.evaluate(() => window.topics.sync());
   await provider.end("SIGKILL");
-  await openTopics(page, served.url, provider.url, [1]);
+  await openTopics(page, site, provider.url, [1]);
   expect(await take(page, 3)).toEqual(texts("kept", 3));
   expect((await status(page)).isCaughtUp).toBe(false);
 });
 
-test("topics retry a proxy's page, continue with a new worker, and prune", async ({ page, context, provide }) => {
+test("topics retry a proxy's page, continue with a new worker, and prune", async ({ page, site, context, provide }) => {
   const provider = await provide({ writer: 0 });
   await publish(provider.url, 1, ["one", "two"]);
   await context.route(`${provider.url}/**`, (route) => route.fulfill({ contentType: "text/html", body: "<h1>Sign in</h1>" }));
-  await openTopics(page, served.url, provider.url, [1]);
+  await openTopics(page, site, provider.url, [1]);
   await expect.poll(async () => (await status(page)).state).toBe("reconnecting");
   await context.unrouteAll();
   const seen = await page.evaluate(async () => {
