@@ -13,6 +13,7 @@ mod lanes;
 mod network;
 mod outbox;
 mod peer;
+mod read_ahead;
 mod recording;
 mod snapshot_draft;
 mod stall;
@@ -186,6 +187,8 @@ pub struct Engine {
     /// Bytes of the bodies that `work` came in, since it was last empty.
     work_bytes: usize,
     waiting: Waiting,
+    /// The views that are being read for `work`.
+    reading: Vec<FinalizedView>,
     /// Where each position stood lately, also while nobody subscribes to it.
     receipts: BTreeMap<PositionKey, DurableReceipts>,
     /// By the position that is to begin with them.
@@ -245,6 +248,7 @@ impl Engine {
             work: VecDeque::new(),
             work_bytes: 0,
             waiting: Waiting::Nothing,
+            reading: Vec::new(),
             receipts: BTreeMap::new(),
             hydrations: BTreeMap::new(),
             requests: BTreeMap::new(),

@@ -53,9 +53,9 @@ impl Engine {
                 self.work.push_front(Work::Adopt(subscription_id, held));
                 continue;
             }
-            if let Some(view) = work.served_at().find(|view| !self.keys.knows(view)) {
-                let view = view.clone();
-                self.outputs.push_back(Output::ReadChain { view: Some(view.clone()) });
+            let unread = work.served_at().find(|view| !self.keys.knows(view)).cloned();
+            if let Some(view) = unread {
+                self.read_ahead();
                 self.waiting = Waiting::Key { view, retry_at_ms: None };
                 return;
             }

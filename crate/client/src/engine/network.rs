@@ -108,6 +108,7 @@ impl Engine {
     ) {
         let sealing = |engine: &Self| engine.stream().map(|it| (it.encryption_generation, it.rotation_key));
         let sealing_before = sealing(self);
+        self.reading.retain(|asked| Some(asked) != view);
         self.note_version(answer.unwrap_or_default());
         match answer {
             Ok(bytes) => match self.check_pinned_key(bytes).and_then(|()| Ok(self.keys.handle_read(bytes, view)?)) {
@@ -458,6 +459,7 @@ impl Engine {
         if matches!(self.waiting, Waiting::Key { .. }) {
             self.waiting = Waiting::Nothing;
         }
+        self.reading.clear();
         self.routes.clear();
         self.opening.clear();
         self.detach_tails(now_ms);

@@ -16,6 +16,7 @@ mod member_keys;
 mod outbox;
 mod provider;
 mod random;
+mod read_ahead;
 mod recordings;
 mod remedies;
 mod resume;
