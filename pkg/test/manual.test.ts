@@ -21,7 +21,10 @@ const anchors = (path: string) =>
         .replaceAll(" ", "-"),
     );
 
-test.each(FILES.filter((path) => path.endsWith(".md")))("the links of %s lead somewhere", (page) => {
+// The head of the error page is checked where it is included.
+const PAGES = FILES.filter((path) => path.endsWith(".md") && !path.endsWith("errors-head.md"));
+
+test.each(PAGES)("the links of %s lead somewhere", (page) => {
   const links = [
     ...prose(page)
       .replace(/`.*?`/g, "")

@@ -67,13 +67,15 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
 }
 
 /** Lets clients back into a stream whose migration failed while copying. */
-export function cancelMigration(from: StreamAdmin): Promise<void> {
-  return from.state.update((state, save) => {
-    if (state.migration && state.migration.step !== "copy")
-      throw invalid("from", "still copying", `at the step ${state.migration.step}`);
-    delete state.migration;
-    return save();
-  });
+export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Promise<void> {
+  return abortable(options, () =>
+    from.state.update((state, save) => {
+      if (state.migration && state.migration.step !== "copy")
+        throw invalid("from", "still copying", `at the step ${state.migration.step}`);
+      delete state.migration;
+      return save();
+    }),
+  );
 }
 
 async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions): Promise<void> {

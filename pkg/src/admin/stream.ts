@@ -1,6 +1,8 @@
 /** One stream, as its owner manages it. */
 import type { AccessAnswer } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Abortable } from "../common/abort.js";
+import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import type { ConfigChanges } from "./config.js";
@@ -10,7 +12,7 @@ import type { GrantRequest, Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, memberOf, revoke, settle } from "./members.js";
 import type { Owner } from "./owner.js";
-import type { Member, StateFile } from "./state.js";
+import type { Member, Save, StateFile, StreamState } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
 
 /** A user whom the application admits. */
@@ -38,20 +40,22 @@ export class StreamAdmin {
   }
 
   /** The stream's configuration and status, and its provider. */
-  read(): Promise<BrokerState> {
-    return this.owner.read();
+  read(options: Abortable = {}): Promise<BrokerState> {
+    return abortable(options, () => this.owner.read());
   }
 
   /** Signs a grant, without regard to the member list. */
-  async issueGrant(request: GrantRequest): Promise<Uint8Array> {
-    if ((await this.state.load()).migration) throw adminError("admin/migrating");
-    return this.owner.grant((await this.read()).stream, request);
+  issueGrant(request: GrantRequest & Abortable): Promise<Uint8Array> {
+    return abortable(request, async () => {
+      if ((await this.state.load()).migration) throw adminError("admin/migrating");
+      return this.owner.grant((await this.read()).stream, request);
+    });
   }
 
   /** The answer of an access endpoint. It adds a new user or device, and refuses a removed member. */
-  access(request: Admission & GrantRequest): Promise<AccessAnswer> {
+  access(request: Admission & GrantRequest & Abortable): Promise<AccessAnswer> {
     const { owner, context, streamId } = this;
-    return this.state.update(async (state, save) => {
+    return this.#update(request, async (state, save) => {
       const count = state.members.length;
       const member = memberOf(state, request.user);
       if (member.isRemoved) throw adminError("admin/member-removed");
@@ -83,13 +87,17 @@ export class StreamAdmin {
   }
 
   /** Every user who was ever admitted or removed. */
-  async members(): Promise<Member[]> {
-    return (await this.state.load()).members;
+  members(options: Abortable = {}): Promise<Member[]> {
+    return abortable(options, async () => (await this.state.load()).members);
   }
 
   /** Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream. */
-  addMember({ user, memberKey }: { user: string; memberKey?: string | Uint8Array }): Promise<void> {
-    return this.state.update(async (state, save) => {
+  addMember({
+    user,
+    memberKey,
+    ...options
+  }: { user: string; memberKey?: string | Uint8Array } & Abortable): Promise<void> {
+    return this.#update(options, async (state, save) => {
       const { stream } = await settle(this.owner, state, save);
       const member = memberOf(state, user);
       if (memberKey) await addDevice(this.owner, stream, member, publicKeyHex(memberKey, "memberKey"));
@@ -102,8 +110,8 @@ export class StreamAdmin {
    * Voids every grant and rotates the data key. The other members renew by themselves.
    * The removed user keeps what they have already received. If this throws, call it again.
    */
-  removeMember(user: string): Promise<void> {
-    return this.state.update(async (state, save) => {
+  removeMember(user: string, options: Abortable = {}): Promise<void> {
+    return this.#update(options, async (state, save) => {
       if (!this.state.isDurable) throw invalid("state", "set, so that a removal outlasts this process", undefined);
       // A mistyped name must not look like a removal.
       if (!state.members.some((member) => member.user === user)) throw invalid("user", "one of `members()`", user);
@@ -113,28 +121,39 @@ export class StreamAdmin {
   }
 
   /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
-  revokeGrants(): Promise<void> {
-    return this.state.update((state, save) => revoke(this.owner, state, save));
+  revokeGrants(options: Abortable = {}): Promise<void> {
+    return this.#update(options, (state, save) => revoke(this.owner, state, save));
   }
 
   /** Changes fields of the configuration. */
-  async configure(changes: ConfigChanges): Promise<void> {
-    const config = changeConfig((await this.read()).stream.config, changes);
-    await this.submit({ type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false });
+  async configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
+    const config = changeConfig((await this.read(options)).stream.config, changes);
+    await this.submit(
+      { type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false },
+      options,
+    );
   }
 
   /** Closes the stream for good. Nobody can read or append afterwards. */
-  closeStream(): Promise<void> {
-    return this.submit({ type: "CloseStream", streamId: this.streamId });
+  closeStream(options: Abortable = {}): Promise<void> {
+    return this.submit({ type: "CloseStream", streamId: this.streamId }, options);
   }
 
   /** Encodes any instruction and submits it as the owner. */
-  submit(instruction: Instruction): Promise<void> {
-    return this.owner.submit(instruction);
+  submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
+    return abortable(options, () => this.owner.submit(instruction));
   }
 
   /** A client with memory storage, every verb and every data key. Close it when you are done. */
-  connect(): Promise<Remuda> {
-    return this.owner.connect();
+  connect(options: Abortable = {}): Promise<Remuda> {
+    return abortable(options, async () => {
+      const client = await this.owner.connect();
+      if (options.signal?.aborted) await client.close();
+      return client;
+    });
+  }
+
+  #update<T>(options: Abortable, task: (state: StreamState, save: Save) => Promise<T>): Promise<T> {
+    return abortable(options, () => this.state.update(task));
   }
 }
