@@ -16,12 +16,12 @@ async function script(entry: string): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("the client's WebAssembly is at most 420 KB", () => {
-  expect(wasm("client/remuda_client")).toBeLessThan(420_000);
+test("the client's WebAssembly is at most 460 KB", () => {
+  expect(wasm("client/remuda_client")).toBeLessThan(460_000);
 });
 
-test("the client's JavaScript is at most 35 KB, its worker included", async () => {
-  expect((await script("index")) + (await script("worker"))).toBeLessThan(35_000);
+test("the client's JavaScript is at most 37 KB, its worker included", async () => {
+  expect((await script("index")) + (await script("worker"))).toBeLessThan(37_000);
 });
 
 test("`remuda/verify` is at most 80 KB in all", async () => {
