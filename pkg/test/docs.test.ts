@@ -17,6 +17,7 @@ declare global {
   const remuda: Remuda;
   const subscription: Subscription;
   const options: ConnectOptions;
+  const process: { env: Record<string, string> };
 }
 `;
 /** What a bundler's file loader makes of it. */

@@ -193,7 +193,8 @@ impl Provider {
 
     /// Opens a WebSocket: `told` is given each message, and at last the code that it closes with. Undefined while it does
     /// not run or accepts none.
-    pub fn connect(&self, told: Function, path: &str, origin: Option<String>) -> Option<Connection> {
+    pub fn connect(&self, told: Function, path: Option<String>, origin: Option<String>) -> Option<Connection> {
+        let path = path.unwrap_or_else(|| "/cbqs".into());
         let running = self.running.as_ref().filter(|running| !running.site.exchange.faults.is_offline())?;
         if origin.is_some_and(|origin| !origin.parse().is_ok_and(|origin| is_loopback(&origin))) {
             return None;
