@@ -46,7 +46,7 @@ test("one of three chain nodes lies and is outvoted; one of two is a disagreemen
     await expect(lanes.part("failure")).toBeHidden();
 
     await page.goto(`${provider.url}/?database=two&chain-node=${liar.url}`);
-    await expect(page.getByText("too few of the chain nodes gave the same answer").first()).toBeVisible();
+    await expect(page.getByText("Too few chain nodes agree").first()).toBeVisible();
     expect(await lanes.item()).toBe(0);
   } finally {
     honest.server.close();
