@@ -453,14 +453,16 @@ impl MemberKeys {
         };
         let generation = batch.encryption_generation;
         let opened = open_agreed(&envelope, &batch, &agreed).map_err(|refusal| Failure::from(Refusal::from(refusal)));
-        match opened.and_then(|key| keyring.insert(generation, key)) {
+        let event = match opened.and_then(|key| keyring.insert(generation, key)) {
             Ok(()) => {
                 self.opened.insert(generation);
-                self.tell(MemberKeyEvent::Opened { generation });
+                MemberKeyEvent::Opened { generation }
             }
-            Err(failure) => self.tell(MemberKeyEvent::NotOpened { generation, failure }),
-        }
+            Err(failure) => MemberKeyEvent::NotOpened { generation, failure },
+        };
+        // A key that the application has heard of must survive a crash.
         self.keep(keyring);
+        self.tell(event);
     }
 
     /// Has everything up to here kept, unless an envelope of the last batch is still being opened.
