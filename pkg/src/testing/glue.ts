@@ -18,7 +18,7 @@ export interface MemoryBroker {
   /** Undefined while it does not run. */
   answer(method: string, path: string, headers: string[], body: Uint8Array): Promise<MemoryAnswer | undefined>;
   /** `told` is given each message, and at last the code that the connection closes with. Undefined where none is accepted. */
-  connect(told: (what: Uint8Array | number) => void, path: string): MemoryConnection | undefined;
+  connect(told: (what: Uint8Array | number) => void, path?: string): MemoryConnection | undefined;
   free(): void;
 }
 
