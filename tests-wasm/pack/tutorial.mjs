@@ -28,7 +28,7 @@ export async function tutorial(tarball) {
   });
   const browser = await chromium.launch(LAUNCH_OPTIONS);
   try {
-    await expect.poll(() => output, { timeout: 180_000 }).toMatch(/bob: |error/i);
+    await expect.poll(() => output, { timeout: 180_000 }).toMatch(/bob: |^(npm )?\w*error/im);
     const [alice, bob] = [await browser.newPage(), await browser.newPage()];
     const links = output.match(/http\S+#\S+/g) ?? assert.fail(output);
     await Promise.all([alice.goto(links[0]), bob.goto(links[1])]);
