@@ -1,6 +1,5 @@
 //! The crate's integration tests, linked as one binary.
 
-mod attacks;
 mod backend;
 mod edge_signatures;
 mod envelopes;

@@ -1,5 +1,6 @@
 //! The crate's integration tests, linked as one binary.
 
+mod attacks;
 mod audit_details;
 mod folding;
 mod vectors;

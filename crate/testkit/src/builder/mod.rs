@@ -5,6 +5,7 @@ mod batch;
 mod full_frame;
 mod group;
 mod provider;
+#[cfg(feature = "full")]
 pub mod rows;
 
 pub use audit_file::AuditFile;

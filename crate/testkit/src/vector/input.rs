@@ -2,7 +2,6 @@
 
 use remuda_bps::BpsRefusal;
 use remuda_streaming::StreamRefused;
-use remuda_watchtower::WatchtowerRefusal;
 use remuda_wire::verdict::{AdmissionRefused, EndpointRefused, VerifyError};
 use remuda_wire::{Bytes32, Canonical, DecodeError, Refusal};
 use serde_json::Value;
@@ -26,16 +25,9 @@ macro_rules! from_plane {
     )+};
 }
 
-from_plane!(
-    Refusal,
-    DecodeError,
-    VerifyError,
-    AdmissionRefused,
-    EndpointRefused,
-    StreamRefused,
-    WatchtowerRefusal,
-    BpsRefusal
-);
+from_plane!(Refusal, DecodeError, VerifyError, AdmissionRefused, EndpointRefused, StreamRefused, BpsRefusal);
+#[cfg(feature = "full")]
+from_plane!(remuda_watchtower::WatchtowerRefusal);
 
 /// The `in` of a vector, or a part of it.
 #[derive(Clone, Copy, Debug)]

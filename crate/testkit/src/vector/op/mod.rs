@@ -2,6 +2,7 @@
 
 mod append;
 pub mod audit;
+#[cfg(feature = "full")]
 mod bps;
 mod chain;
 mod common;
@@ -19,8 +20,10 @@ mod retention;
 mod session;
 mod signature;
 mod snapshot;
+#[cfg(feature = "full")]
 mod streaming;
 mod tree;
+#[cfg(feature = "full")]
 pub mod watchtower;
 
 use super::input::Input;
@@ -29,7 +32,7 @@ use super::Answer;
 /// One operation.
 pub type Operation = fn(&Input<'_>) -> Answer;
 
-/// Every operation that this runner knows.
+/// The operations of CBQS.
 const OPERATIONS: &[(&str, Operation)] = &[
     ("audit", audit::audit),
     ("append_chain", append::append_chain),
@@ -63,6 +66,11 @@ const OPERATIONS: &[(&str, Operation)] = &[
     ("credit", session::credit),
     ("response", response::response),
     ("group_config", response::group_config),
+];
+
+/// The operations of the other protocols.
+#[cfg(feature = "full")]
+const OTHER_PROTOCOLS: &[(&str, Operation)] = &[
     ("watchtower_cbor", watchtower::cbor),
     ("watchtower_signing_bytes", watchtower::signing_bytes),
     ("watchtower_aad", watchtower::aad),
@@ -88,5 +96,10 @@ const OPERATIONS: &[(&str, Operation)] = &[
 
 /// The operation called `name`.
 pub fn find(name: &str) -> Option<Operation> {
-    OPERATIONS.iter().find(|(known, _)| *known == name).map(|(_, operation)| *operation)
+    let tables = [
+        OPERATIONS,
+        #[cfg(feature = "full")]
+        OTHER_PROTOCOLS,
+    ];
+    tables.into_iter().flatten().find(|(known, _)| *known == name).map(|(_, operation)| *operation)
 }
