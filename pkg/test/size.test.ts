@@ -16,14 +16,14 @@ async function script(entry: string): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("the client's WebAssembly is at most 460 KB", () => {
-  expect(wasm("client/remuda_client")).toBeLessThan(460_000);
+test("the client's WebAssembly is at most 490 KB", () => {
+  expect(wasm("client/remuda_client")).toBeLessThan(490_000);
 });
 
-test("the client's JavaScript is at most 37 KB, its worker included", async () => {
-  expect((await script("index")) + (await script("worker"))).toBeLessThan(37_000);
+test("the client's JavaScript is at most 45 KB, its worker and the SIMD kernels included", async () => {
+  expect((await script("index")) + (await script("worker"))).toBeLessThan(45_000);
 });
 
-test("`remuda/verify` is at most 80 KB in all", async () => {
-  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(80_000);
+test("`remuda/verify` is at most 100 KB in all", async () => {
+  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(100_000);
 });

@@ -35,9 +35,9 @@ function streamOf(file: Uint8Array, size: number): ReadableStream<Uint8Array> {
 describe("the artefact", () => {
   const file = (name: string) => readFileSync(new URL(`../generated/verifier/${name}`, import.meta.url));
 
-  test("needs nothing of its host: it can throw, and it has a table of its own", () => {
+  test("needs nothing of its host: it can throw, call the kernels, and has a table of its own", () => {
     const imports = WebAssembly.Module.imports(new WebAssembly.Module(file("remuda_verifier_bg.wasm")));
-    for (const { name } of imports) expect(name).toMatch(/^(__wbg___wbindgen_throw_\w+|__wbindgen_init_externref_table)$/);
+    for (const { name } of imports) expect(name).toMatch(/^(__wbg___wbindgen_throw_\w+|__wbg_run_\w+|__wbindgen_init_externref_table)$/);
   });
 });
 

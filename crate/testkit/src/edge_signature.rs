@@ -191,15 +191,15 @@ pub struct Comparison {
     pub cases: u32,
     /// How many hold.
     pub accepted: u32,
-    /// Those that a new key, or one with its large table, judges otherwise than [`is_strictly_valid`].
+    /// Those that a new key, or one with its table, judges otherwise than [`is_strictly_valid`].
     pub differing: Vec<EdgeCase>,
 }
 
 impl Comparison {
-    /// Judges `cases` strictly, by a new key, and by one with its large table.
+    /// Judges `cases` strictly, by a new key, and by one with its table.
     pub fn of(cases: impl Iterator<Item = EdgeCase>) -> Self {
         let mut prepared: HashMap<Bytes32, Option<PublicKey>> = HashMap::new();
-        let mut comparison = Self::default();
+        let (mut comparison, mut previous) = (Self::default(), None);
         for case in cases {
             let reference = is_strictly_valid(&case.key, &case.message, &case.signature);
             let by_new_key = verify_signature(&case.key, &case.message, &case.signature).is_ok();
@@ -208,7 +208,10 @@ impl Comparison {
                 key.prepare();
                 Some(key)
             });
-            let judged = key.as_ref().is_some_and(|key| key.verify(&case.message, &case.signature).is_ok());
+            // The table alone, since the library would hide a false rejection. It shares its inversion with another case.
+            let signed = (Bytes32(case.message), case.signature);
+            let both = [previous.replace(signed).unwrap_or(signed), signed];
+            let judged = key.as_ref().is_some_and(|key| key.verify_ahead(&both)[1].is_some());
             comparison.cases += 1;
             comparison.accepted += u32::from(reference);
             if [by_new_key, judged] != [reference; 2] {

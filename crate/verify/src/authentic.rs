@@ -10,7 +10,7 @@ use remuda_wire::signed::{digest, ProviderSigned};
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
-use crate::signature::PublicKey;
+use crate::signature::{PublicKey, ValidSignature};
 
 /// Where provider keys come from: the stream record read at a receipt's own `served_at`.
 pub trait KeySource {
@@ -21,6 +21,11 @@ pub trait KeySource {
     /// which is not the same as a key that is not known.
     fn is_read_at(&self, view: &FinalizedView) -> bool {
         self.key_at(view).is_some()
+    }
+
+    /// Signatures that need no second check. Each counts only for its own key and digest.
+    fn verified_ahead(&self) -> &[ValidSignature] {
+        &[]
     }
 }
 
@@ -151,7 +156,13 @@ impl<K: KeySource + ?Sized> Authority<'_, K> {
             if self.keys.is_read_at(served_at) { VerifyError::Signature } else { VerifyError::KeyUnresolved };
         let key = self.keys.key_at(served_at).ok_or(unusable)?;
         let digest = digest(object);
-        key.verify_digest(object, &digest)?;
+        if !self.keys.verified_ahead().contains(&ValidSignature {
+            digest,
+            signature: *object.signature(),
+            key: key.bytes(),
+        }) {
+            key.verify_digest(object, &digest)?;
+        }
         Ok(digest)
     }
 }

@@ -5,22 +5,17 @@
 
 use alloc::vec::Vec;
 
-use remuda_wire::preimage::merkle_node;
+use remuda_wire::preimage::bulk::merkle_level;
 use remuda_wire::Bytes32;
 
 /// The root of `leaves`, or `None` for no leaf: an empty list has no root.
-pub fn merkle_root(mut leaves: Vec<Bytes32>) -> Option<Bytes32> {
-    while leaves.len() > 1 {
-        let mut written = 0;
-        for read in (0..leaves.len()).step_by(2) {
-            // A trailing odd node is promoted unchanged, never duplicated.
-            leaves[written] = match leaves.get(read + 1) {
-                Some(right) => merkle_node(&leaves[read], right),
-                None => leaves[read],
-            };
-            written += 1;
-        }
-        leaves.truncate(written);
+pub fn merkle_root(leaves: Vec<Bytes32>) -> Option<Bytes32> {
+    let mut level: Vec<_> = leaves.into_iter().map(|leaf| leaf.0).collect();
+    while level.len() > 1 {
+        let pairs = level.len() / 2;
+        merkle_level(&mut level);
+        // A trailing odd node is promoted unchanged, never duplicated.
+        level.drain(pairs..2 * pairs);
     }
-    leaves.pop()
+    level.pop().map(Bytes32)
 }

@@ -1,5 +1,7 @@
 //! Payloads under their headers (§9.1): sealed by whoever holds the data key of their generation.
 
+mod accelerated;
+
 use alloc::vec::Vec;
 
 use chacha20poly1305::aead::{Aead as _, KeyInit, Payload};
@@ -15,8 +17,11 @@ use crate::secret::SecretBytes;
 /// # Errors
 /// [`VerifyError::Aead`].
 pub fn open_payload(data_key: &SecretBytes, header: &RecordHeader, payload: &[u8]) -> Result<Vec<u8>, VerifyError> {
-    let cipher = XChaCha20Poly1305::new(data_key.expose().into());
     let associated_data = aead_associated_data(header);
+    if let Some(plaintext) = accelerated::open(data_key, &header.nonce, &associated_data, payload) {
+        return Ok(plaintext);
+    }
+    let cipher = XChaCha20Poly1305::new(data_key.expose().into());
     let sealed = Payload { msg: payload, aad: &associated_data };
     cipher.decrypt(XNonce::from_slice(&header.nonce.0), sealed).map_err(|_| VerifyError::Aead)
 }

@@ -2,67 +2,53 @@
 //!
 //! Browsers disagree on Ed25519's edge cases, so verification is never left to the platform.
 
-mod comb;
+mod table;
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::fmt;
 use core::sync::atomic::{AtomicU32, Ordering};
 
-use curve25519_dalek::edwards::CompressedEdwardsY;
-use curve25519_dalek::{EdwardsPoint, Scalar};
+use ed25519_dalek::VerifyingKey;
 use once_cell::race::OnceBox;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::{Bytes32, Signature, Signed};
-use sha2::{Digest, Sha512};
 
-use comb::{Comb, Size};
+use table::KeyTable;
 
-/// How many signatures of a key are judged before its large table is computed, which costs as much as six or, the first
-/// time, twelve.
-const SIGNATURES_BEFORE_TABLE: u32 = 16;
+/// A key gets its table once the library has spent about as long on its signatures as the table takes to compute.
+const SIGNATURES_BEFORE_TABLE: u32 = 48;
 
 /// A public key that is a canonical point, parsed once for all the signatures of its owner.
 ///
-/// Its clones share what it learns: after a few signatures it computes a table of 113 KB, and judges the rest faster.
-///
-/// ```text
-/// accept  <=>  A not of small order,  S < l,  compress(S B - k A) = R bytes,  S B - k A not of small order
-/// ```
-/// where `k = SHA-512(R || A || M) mod l`. This is `ed25519-dalek`'s `verify_strict` exactly: it decodes `R` only to refuse
-/// an `R` of small order, and compares the compressed point with `R`'s bytes. Bytes equal to a compressed point are
-/// canonical and decode to it, so the order of the point that was computed is the order of `R`.
+/// `ed25519-dalek`'s `verify_strict` judges its first signatures, and confirms every rejection. Later valid signatures are
+/// accepted faster with a table of 480 KiB, which the key's clones share.
 #[derive(Clone)]
 pub struct PublicKey(Arc<Parsed>);
 
 struct Parsed {
-    /// Its canonical bytes.
-    encoded: Bytes32,
-    point: EdwardsPoint,
-    /// A key of small order verifies nothing.
-    is_small_order: bool,
+    key: VerifyingKey,
     judged: AtomicU32,
-    small: OnceBox<Comb>,
-    large: OnceBox<Comb>,
+    table: OnceBox<KeyTable>,
+}
+
+/// A signature that [`PublicKey::verify_ahead`] found valid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ValidSignature {
+    pub(crate) digest: Bytes32,
+    pub(crate) signature: Signature,
+    pub(crate) key: Bytes32,
 }
 
 impl PublicKey {
     /// Parses 32 bytes. `None` when they are no point, or not the canonical bytes of one: such a key verifies nothing.
     pub fn parse(bytes: &Bytes32) -> Option<Self> {
-        let point = CompressedEdwardsY(bytes.0).decompress()?;
+        let key = VerifyingKey::from_bytes(&bytes.0).ok()?;
         // Decompression reduces an over-long coordinate silently; admitting it would give one key several names.
-        let canonical = point.compress().to_bytes() == bytes.0;
-        canonical.then(|| {
-            Self(Arc::new(Parsed {
-                encoded: *bytes,
-                is_small_order: point.is_small_order(),
-                point,
-                judged: AtomicU32::new(0),
-                small: OnceBox::new(),
-                large: OnceBox::new(),
-            }))
-        })
+        let canonical = key.to_edwards().compress().to_bytes() == bytes.0;
+        canonical.then(|| Self(Arc::new(Parsed { key, judged: AtomicU32::new(0), table: OnceBox::new() })))
     }
 
     /// Parses a tagged key.
@@ -72,13 +58,12 @@ impl PublicKey {
 
     /// Its bytes.
     pub fn bytes(&self) -> Bytes32 {
-        self.0.encoded
+        Bytes32(self.0.key.to_bytes())
     }
 
-    /// Computes the large table now, which a key otherwise does by itself once it has judged a few signatures. Verdicts
-    /// are the same before and after.
+    /// Computes the table now. Verdicts are the same before and after.
     pub fn prepare(&self) {
-        self.table(Size::Large);
+        self.0.table.get_or_init(|| Box::new(KeyTable::new(&self.0.key)));
     }
 
     /// How many signatures it has judged, its clones included: for tests that none is judged twice.
@@ -86,39 +71,33 @@ impl PublicKey {
         self.0.judged.load(Ordering::Relaxed)
     }
 
-    fn table(&self, size: Size) -> &Comb {
-        let table = match size {
-            Size::Small => &self.0.small,
-            Size::Large => &self.0.large,
-        };
-        table.get_or_init(|| Box::new(Comb::new(self.0.point, size)))
-    }
-
     /// Judges a signature over `message` itself.
     ///
     /// # Errors
     /// [`VerifyError::Signature`], for whatever reason: `ed25519-dalek`'s `verify_strict` says no.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
-        let Parsed { encoded, is_small_order, judged, large, .. } = &*self.0;
-        let before = judged.fetch_add(1, Ordering::Relaxed);
-        let few = large.get().is_none() && before < SIGNATURES_BEFORE_TABLE;
-        let (commitment, response) = signature.0.split_at(32);
-        let mut wide = [0; 64];
-        wide[..32].copy_from_slice(response);
-        // What reducing changes is not below l.
-        let reduced = Scalar::from_bytes_mod_order_wide(&wide);
-        if *is_small_order || reduced.as_bytes() != response {
-            return Err(VerifyError::Signature);
+        if self.accepts(&[(message, signature)]) == [true] {
+            return Ok(());
         }
-        let hash = Sha512::new().chain_update(commitment).chain_update(encoded.0).chain_update(message);
-        let challenge = Scalar::from_bytes_mod_order_wide(&hash.finalize().into());
-        let size = if few { Size::Small } else { Size::Large };
-        let point = comb::difference(&reduced, &challenge, self.table(size));
-        if point.compress().as_bytes() == commitment && !point.is_small_order() {
-            Ok(())
-        } else {
-            Err(VerifyError::Signature)
+        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
+        self.0.key.verify_strict(message, &signature).map_err(|_| VerifyError::Signature)
+    }
+
+    /// Checks many signatures over digests at about two thirds of the cost of checking each. A [`crate::authentic::KeySource`]
+    /// can offer the valid ones. `None` is no verdict: the signature still needs [`Self::verify`].
+    pub fn verify_ahead(&self, signed: &[(Bytes32, Signature)]) -> Vec<Option<ValidSignature>> {
+        let messages: Vec<_> = signed.iter().map(|(digest, signature)| (&digest.0[..], signature)).collect();
+        let valid = signed.iter().map(|&(digest, signature)| ValidSignature { digest, signature, key: self.bytes() });
+        self.accepts(&messages).into_iter().zip(valid).map(|(is_valid, valid)| is_valid.then_some(valid)).collect()
+    }
+
+    /// Without a table it accepts nothing.
+    fn accepts(&self, signed: &[(&[u8], &Signature)]) -> Vec<bool> {
+        self.0.judged.fetch_add(u32::try_from(signed.len()).unwrap_or(0), Ordering::Relaxed);
+        if self.judged() > SIGNATURES_BEFORE_TABLE && KeyTable::has_room() {
+            self.prepare();
         }
+        self.0.table.get().map_or_else(|| alloc::vec![false; signed.len()], |table| table.accepts(signed))
     }
 
     /// Judges a signed object over its already computed digest.
@@ -132,7 +111,7 @@ impl PublicKey {
 
 impl PartialEq for PublicKey {
     fn eq(&self, other: &Self) -> bool {
-        self.0.encoded == other.0.encoded
+        self.0.key == other.0.key
     }
 }
 

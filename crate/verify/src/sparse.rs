@@ -10,6 +10,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_wire::checkpoint::{bit, check_siblings, set_bits};
+use remuda_wire::preimage::bulk::{raise, subtree_roots, LoneLeaf};
 use remuda_wire::preimage::{empty_subtree, merkle_node};
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::Bytes32;
@@ -85,18 +86,16 @@ impl Path {
     }
 
     /// Begins at the leaf of `proof`: an absent lane is an empty subtree of a known constant below its deepest sibling.
-    fn start(&mut self, proof: &Proof<'_>) {
-        self.depth = match proof.leaf {
-            Some(_) => 256,
-            None => set_bits(proof.bitmap).last().map_or(0, |deepest| u16::from(deepest) + 1),
-        };
+    /// `present` is a depth and the node there, at or below the deepest sibling.
+    fn start(&mut self, proof: &Proof<'_>, present: Option<(u16, Bytes32)>) {
+        self.depth = present.map_or_else(|| below_siblings(proof), |(depth, _)| depth);
         for (below, sibling) in (1..=self.depth).zip(&mut self.siblings) {
             *sibling = empty_subtree(below);
         }
         for (depth, sibling) in set_bits(proof.bitmap).zip(proof.siblings) {
             self.siblings[usize::from(depth)] = *sibling;
         }
-        self.nodes[usize::from(self.depth)] = proof.leaf.unwrap_or_else(|| empty_subtree(self.depth));
+        self.nodes[usize::from(self.depth)] = present.map_or_else(|| empty_subtree(self.depth), |(_, node)| node);
     }
 
     /// Computes the nodes from just above `from` up to `to`. Answers how many.
@@ -148,13 +147,37 @@ impl Folder {
     /// # Errors
     /// [`VerifyError::PresenceEmptyLeaf`]: admitting it would let presence and absence collapse into each other.
     pub fn fold(&mut self, proof: &Proof<'_>) -> Result<Bytes32, VerifyError> {
+        self.fold_from(proof, proof.leaf.map(|leaf| (LEAF_DEPTH, leaf)))
+    }
+
+    /// [`Self::fold`] of each proof, with the long empty stretch above every leaf hashed in bulk.
+    pub fn fold_all(proofs: &[Proof<'_>]) -> Vec<Result<Bytes32, VerifyError>> {
+        // A fold compares a path with the one before it where their keys part, so it must start at or below that depth.
+        let subtree = |(at, proof): (usize, &Proof<'_>)| {
+            let leaf = proof.leaf?;
+            let neighbours = [at.wrapping_sub(1), at + 1].map(|at| proofs.get(at).map(|other| other.key));
+            Some(LoneLeaf {
+                key: *proof.key,
+                leaf,
+                depth: alone_from(proof.key, neighbours).max(below_siblings(proof)),
+            })
+        };
+        let subtrees: Vec<_> = proofs.iter().enumerate().filter_map(subtree).collect();
+        let mut starts = subtrees.iter().map(|subtree| subtree.depth).zip(subtree_roots(&subtrees));
+        let mut folder = Self::new();
+        proofs.iter().map(|proof| folder.fold_from(proof, proof.leaf.and_then(|_| starts.next()))).collect()
+    }
+
+    fn fold_from(&mut self, proof: &Proof<'_>, present: Option<(u16, Bytes32)>) -> Result<Bytes32, VerifyError> {
         if proof.leaf == Some(empty_subtree(256)) {
+            // The next proof is not a neighbour of the last path.
+            self.key = None;
             return Err(VerifyError::PresenceEmptyLeaf);
         }
         let Self { key, path, next, hashes } = self;
         let parting = key.and_then(|last| parting_depth(&last, proof.key));
         *key = Some(*proof.key);
-        next.start(proof);
+        next.start(proof, present);
         let bottom = next.depth;
         let mut reached = bottom;
         if let Some(parting) = parting {
@@ -180,6 +203,17 @@ impl Folder {
         core::mem::swap(path, next);
         Ok(path.nodes[0])
     }
+}
+
+/// The depth from which a proof has only empty siblings.
+fn below_siblings(proof: &Proof<'_>) -> u16 {
+    set_bits(proof.bitmap).last().map_or(0, |deepest| u16::from(deepest) + 1)
+}
+
+/// The depth from which the path of `key` has parted from both neighbours.
+fn alone_from(key: &Bytes32, neighbours: [Option<&Bytes32>; 2]) -> u16 {
+    let partings = neighbours.into_iter().filter_map(|other| parting_depth(key, other?));
+    partings.max().map_or(0, |depth| u16::from(depth) + 1)
 }
 
 /// The depth at which two keys take different sides; `None` for equal keys.
@@ -214,7 +248,13 @@ impl SparseMap {
 
     /// `sparse_root_v1`; the root of the empty map is `EMPTY[0]`.
     pub fn root(&self) -> Bytes32 {
-        subtree_root(&self.entries, 0)
+        let subtree = |(at, (key, leaf)): (usize, &(Bytes32, Bytes32))| {
+            let neighbours = [at.wrapping_sub(1), at + 1].map(|at| self.entries.get(at).map(|(other, _)| other));
+            LoneLeaf { key: *key, leaf: *leaf, depth: alone_from(key, neighbours) }
+        };
+        let subtrees: Vec<_> = self.entries.iter().enumerate().map(subtree).collect();
+        let raised: Vec<_> = subtrees.iter().map(|subtree| subtree.key).zip(subtree_roots(&subtrees)).collect();
+        subtree_root(&raised, 0)
     }
 
     /// The canonical proof at `key`, present or absent. For many of them make a [`SparseTree`] once.
@@ -231,23 +271,11 @@ fn split(entries: &[(Bytes32, Bytes32)], depth: u8) -> [&[(Bytes32, Bytes32)]; 2
 /// The depth of the leaves.
 const LEAF_DEPTH: u16 = 256;
 
-/// The root at `top` of what has `node` at `bottom` on the path of `key`, and nothing beside it.
-fn raise(node: Bytes32, key: &Bytes32, bottom: u16, top: u16) -> Bytes32 {
-    (top..bottom).rev().fold(node, |node, depth| {
-        let sibling = empty_subtree(depth + 1);
-        if u8::try_from(depth).is_ok_and(|depth| bit(key, depth)) {
-            merkle_node(&sibling, &node)
-        } else {
-            merkle_node(&node, &sibling)
-        }
-    })
-}
-
+/// Each entry holds the root of the largest subtree in which its key is alone.
 fn subtree_root(entries: &[(Bytes32, Bytes32)], depth: u16) -> Bytes32 {
     match (entries, u8::try_from(depth)) {
         ([], _) => empty_subtree(depth),
-        ([(_, leaf), ..], Err(_)) => *leaf,
-        ([(key, leaf)], Ok(_)) => raise(*leaf, key, LEAF_DEPTH, depth),
+        ([(_, root), ..], Err(_)) | ([(_, root)], _) => *root,
         (_, Ok(at)) => {
             let [left, right] = split(entries, at);
             merkle_node(&subtree_root(left, depth + 1), &subtree_root(right, depth + 1))
@@ -288,7 +316,7 @@ mod tests {
         for _ in 0..150 {
             let leaves: Vec<_> = (0..random.below(6)).map(|_| (random.key(), Bytes32([7; 32]))).collect();
             let map = SparseMap::new(leaves.clone());
-            let mut folder = Folder::new();
+            let (mut folder, mut all) = (Folder::new(), Vec::new());
             for _ in 0..12 {
                 let present = leaves.get(random.below(leaves.len() + 2)).map(|(key, _)| *key);
                 let key = present.unwrap_or_else(|| random.key());
@@ -301,18 +329,24 @@ mod tests {
                         proof.siblings[at].0[0] ^= 1;
                     }
                     2 => proof.leaf = None,
+                    3 => all.push((random.key(), OwnedProof { leaf: Some(empty_subtree(256)), ..proof.clone() }, None)),
                     _ => {}
                 }
                 let OwnedProof { leaf, bitmap, siblings } = &proof;
-                let proof = Proof { key: &key, leaf: *leaf, bitmap, siblings };
+                let (owned, proof) = (proof.clone(), Proof { key: &key, leaf: *leaf, bitmap, siblings });
                 let alone = root_from_proof(&proof).expect("a proof of canonical shape");
                 assert_eq!(folder.fold(&proof), Ok(alone));
+                all.push((key, owned, Some(alone)));
                 if alone == map.root() {
                     same += 1;
                 } else {
                     other += 1;
                 }
             }
+            let proofs =
+                all.iter().map(|(key, it, _)| Proof { key, leaf: it.leaf, bitmap: &it.bitmap, siblings: &it.siblings });
+            let roots = Folder::fold_all(&proofs.collect::<Vec<_>>());
+            assert!(roots.into_iter().map(Result::ok).eq(all.iter().map(|(.., root)| *root)));
         }
         assert!(same > 400 && other > 200, "{same} proofs are of the map, {other} are not");
     }

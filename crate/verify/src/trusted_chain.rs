@@ -7,7 +7,7 @@ use remuda_wire::Bytes32;
 
 use crate::authentic::KeySource;
 use crate::chain_view::ChainView;
-use crate::signature::PublicKey;
+use crate::signature::{PublicKey, ValidSignature};
 use crate::sorted::SortedMap;
 
 /// Consistent reads of one stream, by height.
@@ -23,6 +23,7 @@ pub struct TrustedChain {
     /// Immutable for a stream (§4.3), so parsed once.
     provider_key: Option<PublicKey>,
     resolves_unread: bool,
+    pub(crate) verified_ahead: Option<ValidSignature>,
 }
 
 impl TrustedChain {
@@ -35,6 +36,7 @@ impl TrustedChain {
             streams: SortedMap::new(),
             provider_key: None,
             resolves_unread: false,
+            verified_ahead: None,
         }
     }
 
@@ -85,6 +87,10 @@ impl KeySource for TrustedChain {
     fn key_at(&self, view: &FinalizedView) -> Option<&PublicKey> {
         let is_unread = || self.resolves_unread && self.blocks.get(&view.height).is_none();
         self.provider_key.as_ref().filter(|_| self.at(view).is_some() || is_unread())
+    }
+
+    fn verified_ahead(&self) -> &[ValidSignature] {
+        self.verified_ahead.as_slice()
     }
 
     fn is_read_at(&self, view: &FinalizedView) -> bool {

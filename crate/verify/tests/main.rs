@@ -3,4 +3,6 @@
 mod attacks;
 mod audit_details;
 mod folding;
+mod lookahead;
+mod signatures;
 mod vectors;

@@ -26,6 +26,7 @@ extern crate alloc;
 #[macro_use]
 mod macros;
 
+pub mod accelerator;
 pub mod archive;
 pub mod audit;
 pub mod backoff;

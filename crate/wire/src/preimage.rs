@@ -2,12 +2,15 @@
 //!
 //! A domain separator is its ASCII bytes, with no length prefix and no terminator. `provider_epoch` is eight zero bytes.
 
+pub mod bulk;
+
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use once_cell::race::OnceBox;
 use tiny_keccak::{Hasher, Keccak};
 
+use crate::accelerator::NODE_DOMAIN_BYTES;
 use crate::bytes::{Address, Bytes32};
 use crate::checkpoint::LanePayload;
 use crate::codec::{Canonical, ProviderEpoch};
@@ -20,6 +23,10 @@ use crate::price::BaseRateSchedule;
 use crate::record::{FastRecordId, RecordHeader, StandardRecordId};
 use crate::request::RequestBody;
 use crate::writer::Writer;
+
+const FAST_RECORD: &str = "cbqs/fast-record/v1";
+const LANE_LEAF: &str = "cbqs/fast-lane-leaf/v1";
+const MERKLE_NODE: &[u8; NODE_DOMAIN_BYTES] = b"cbqs/merkle-node/v1";
 
 /// How many hashes this process has computed: for tests that nothing is computed twice.
 #[cfg(feature = "count-hashes")]
@@ -180,12 +187,12 @@ pub fn fast_record_digest(
     header: &RecordHeader,
     payload: &[u8],
 ) -> Bytes32 {
-    Preimage::new("cbqs/fast-record/v1").put(context).put(record_id).put(header).put(&keccak256(payload)).digest()
+    Preimage::new(FAST_RECORD).put(context).put(record_id).put(header).put(&keccak256(payload)).digest()
 }
 
 /// §12.2: a leaf of a lane's ordered list.
 pub fn lane_leaf_digest(record_digest: &Bytes32) -> Bytes32 {
-    Preimage::new("cbqs/fast-lane-leaf/v1").put(record_digest).digest()
+    Preimage::new(LANE_LEAF).put(record_digest).digest()
 }
 
 /// §12.2: a leaf of the lane map. `lane_id` is always the key being proven, never one carried beside the payload:
@@ -196,9 +203,8 @@ pub fn lane_payload_digest(lane_id: &Bytes32, payload: &LanePayload) -> Bytes32 
 
 /// §12.2: an inner node, of ordered lists and of the sparse map alike.
 pub fn merkle_node(left: &Bytes32, right: &Bytes32) -> Bytes32 {
-    const DOMAIN: &[u8; 19] = b"cbqs/merkle-node/v1";
-    let mut bytes = [0; DOMAIN.len() + 64];
-    bytes[..19].copy_from_slice(DOMAIN);
+    let mut bytes = [0; NODE_DOMAIN_BYTES + 64];
+    bytes[..19].copy_from_slice(MERKLE_NODE);
     bytes[19..51].copy_from_slice(&left.0);
     bytes[51..].copy_from_slice(&right.0);
     keccak256(&bytes)

@@ -81,8 +81,13 @@ fn all() -> Vec<Bounded> {
 /// The bounds that the sources name where they read a length.
 fn bounds_in_sources() -> Vec<String> {
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src")).expect("sources") {
-        let text = std::fs::read_to_string(entry.expect("a file").path()).expect("a source");
+    let mut paths = vec![std::path::PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(path.read_dir().expect("sources").map(|entry| entry.expect("a file").path()));
+            continue;
+        }
+        let text = std::fs::read_to_string(path).expect("a source");
         let reading = ["List<", "Bytes<", "Text<", "reader.length("];
         for line in text.lines().filter(|line| reading.iter().any(|word| line.contains(word))) {
             let Some((_, after)) = line.split_once("bound::") else { continue };

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{ensure, Context, Result};
+use base64::prelude::{Engine as _, BASE64_STANDARD};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
@@ -14,9 +15,10 @@ use crate::workspace::Workspace;
 use crate::{process, stamp};
 
 /// The modules that ship. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
-const SHIPPED: [&str; 8] = ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "verifier"];
+const SHIPPED: [&str; 9] =
+    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "simd", "verifier"];
 /// The modules that the demo pages import.
-const DEMO: [&str; 5] = ["client", "feeds", "inspect", "streaming", "verifier"];
+const DEMO: [&str; 6] = ["client", "feeds", "inspect", "simd", "streaming", "verifier"];
 /// Also shipped, and always built alone: openmls enables features of shared crates that would enlarge the other modules.
 const MLS: &str = "mls";
 
@@ -39,12 +41,23 @@ pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<(
         Modules::Demo => build_together(workspace, setup, Build::Dev, &DEMO),
         Modules::Dev => build_together(workspace, setup, Build::Dev, &SHIPPED),
         Modules::Release => {
-            // The shipped verifier has no standard library, so it cannot share features with the others.
-            let [others @ .., verifier] = SHIPPED;
+            // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
+            let [others @ .., simd, verifier] = SHIPPED;
             build_together(workspace, setup, Build::Release, &others)?;
-            build_together(workspace, setup, Build::Small, &[verifier])
+            build_together(workspace, setup, Build::Small, &[simd, verifier])
         }
-    }
+    }?;
+    embed_kernels(workspace)
+}
+
+/// Writes the SIMD module as JavaScript, so that no bundler or server needs to know of another file.
+fn embed_kernels(workspace: &Workspace) -> Result<()> {
+    let (folder, staged) = (generated(workspace).join("simd"), workspace.target.join("glue/embedded"));
+    let text = BASE64_STANDARD.encode(stamp::read(&folder.join("remuda_simd_bg.wasm"))?);
+    fs::create_dir_all(&staged)?;
+    stamp::write(&staged.join("embedded.js"), &format!("export const BASE64 = \"{text}\";\n"))?;
+    stamp::write(&staged.join("embedded.d.ts"), "export const BASE64: string;\n")?;
+    install(&staged, &folder)
 }
 
 fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &[&str]) -> Result<()> {

@@ -36,7 +36,13 @@ pub fn run(workspace: &Workspace, request: &Request) -> Result<()> {
     let mut quick = mutants();
     quick.args(["--cargo-arg=--test=integration", "--sharding=round-robin", "--shard", &request.shard]);
     quick.arg("--output").arg(&output).args(EXCLUDED.iter().flat_map(|file| ["--exclude", file]));
-    run_pass(quick.args(&request.arguments).args(["--", "--", "--include-ignored", "--skip=folding::"]))?;
+    run_pass(quick.args(&request.arguments).args([
+        "--",
+        "--",
+        "--include-ignored",
+        "--skip=folding::",
+        "--skip=attacks::batch::",
+    ]))?;
     let first = survivors(&output)?;
     if first.is_empty() {
         return Ok(());

@@ -14,7 +14,7 @@ use crate::workspace::Workspace;
 pub enum Build {
     /// As it ships: the profile `release-wasm`, then wasm-opt.
     Release,
-    /// As the verifier ships: optimised for size except in Keccak, with minified glue.
+    /// As the verifier ships: optimised for size except in hashes and signature tables, with minified glue.
     Small,
     /// The profile `dev`, without LTO or wasm-opt.
     Dev,
@@ -29,7 +29,6 @@ impl Build {
                 "--profile=release-wasm",
                 "--config=profile.release-wasm.package.remuda-verify.opt-level='z'",
                 "--config=profile.release-wasm.package.curve25519-dalek.opt-level='z'",
-                "--config=profile.release-wasm.package.sha2.opt-level='z'",
             ],
             Self::Dev => &["--config=profile.dev.debug=false"],
         }

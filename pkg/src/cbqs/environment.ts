@@ -1,5 +1,6 @@
 /** The WebAssembly and the cryptography that a stream's service uses. */
-import init, { Client, networkChanged, x25519, x25519PublicKey } from "../../generated/client/remuda_client.js";
+import init, { Client, networkChanged, useKernels, x25519, x25519PublicKey } from "../../generated/client/remuda_client.js";
+import { accelerate } from "../common/simd.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { agree } from "../keys/agreement.js";
 import type { Vault } from "../keys/member-vault.js";
@@ -20,6 +21,7 @@ export const workerEnvironment: Environment = {
   async load(context) {
     // The page compiles the module once for all its workers.
     await init({ module_or_path: await context.callPage<WebAssembly.Module>("wasm") });
+    await accelerate(useKernels);
     return Client;
   },
   networkChanged,

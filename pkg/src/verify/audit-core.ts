@@ -66,7 +66,7 @@ export async function* chunks(source: AuditSource, signal: AbortSignal | undefin
   } else if (typeof source?.getReader === "function") {
     yield* streamed(source, signal);
   } else {
-    throw CommonError.client("client/invalid-argument", "an audit file is a Uint8Array, a Blob or a ReadableStream of bytes");
+    throw CommonError.client("client/invalid-argument", "an audit file must be a Uint8Array, a Blob or a ReadableStream of bytes");
   }
 }
 
@@ -87,7 +87,7 @@ async function* streamed(stream: ReadableStream<Uint8Array>, signal: AbortSignal
       done = read.done;
       if (read.value === undefined) continue;
       if (!(read.value instanceof Uint8Array)) {
-        throw CommonError.client("client/invalid-argument", "the stream's chunks are not Uint8Arrays");
+        throw CommonError.client("client/invalid-argument", "the stream's chunks must be Uint8Arrays");
       }
       yield* pieces(read.value);
     }

@@ -9,6 +9,7 @@ import type { AuditOptions, AuditReport } from "./audit-types.js";
 import { invalid } from "./bytes.js";
 import { DecodedFile } from "./file-decoding.js";
 import { Trust } from "./trust.js";
+import { precompute } from "./worker-pool.js";
 
 export interface Audited {
   joint: JointReport;
@@ -36,9 +37,9 @@ export async function auditFiles(
       const file = new DecodedFile(source, options);
       const { encodings } = file.description;
       let isWhole = true;
-      for await (const chunk of file.read()) {
+      for await (const [chunk, results] of precompute(file.read(), verifier.threads, options)) {
         // Decompressing the rest of an undecodable file would only serve its hash.
-        isWhole = audit.push(chunk) || !encodings.includes("gzip");
+        isWhole = audit.push(chunk, results) || !encodings.includes("gzip");
         const { bytes, items, declaredItems = null } = audit;
         onProgress?.({ bytes, totalBytes: encodings.length > 0 ? null : sizeOf(source), items, declaredItems });
         await breathe();

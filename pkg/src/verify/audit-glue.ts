@@ -3,8 +3,9 @@ import type * as glue from "../../generated/verifier/remuda_verifier.js";
 import { CommonError } from "../common/common-error.js";
 import type { CoveredRange } from "./assessment-types.js";
 import type { AuditEvidence, AuditFinding, AuditReport } from "./audit-types.js";
+import type { Threads } from "./worker-pool.js";
 
-export type Verifier = Omit<typeof glue, "default" | "initSync">;
+export type Verifier = Omit<typeof glue, "default" | "initSync"> & { threads: Threads };
 
 /** `AuditDetails` of the verifier crate, with bytes in hex. */
 export interface FileDetails {

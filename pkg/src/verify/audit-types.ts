@@ -61,6 +61,8 @@ export interface AuditOptions extends DecodeOptions {
   trust?: TrustRoot | undefined;
   /** Ends the audit: what `audit` returned rejects with the signal's reason. */
   signal?: AbortSignal;
+  /** How many workers help with a file above 1 MB. Default: one for each core, at most 6. The report does not depend on it. */
+  workers?: number;
   /** Called after each chunk, at most 1 MiB. */
   onProgress?: (progress: AuditProgress) => void;
 }

@@ -1,12 +1,24 @@
 /** Loads the verifier in browsers. */
 import init, * as glue from "../../generated/verifier/remuda_verifier.js";
 import { lazily, type Use } from "../common/lazy.js";
+import { accelerate } from "../common/simd.js";
 import { compile } from "../common/wasm.js";
 import type { Verifier } from "./audit-glue.js";
+import type { Threads } from "./worker-pool.js";
+
+const spawn: Threads["spawn"] = (onResults, onError) => {
+  const worker = new Worker(new URL("./worker.js", import.meta.url), { type: "module" });
+  worker.onmessage = ({ data }) => onResults(data);
+  worker.onerror = (event) => {
+    event.preventDefault();
+    onError(event.message ?? "Its script did not load.");
+  };
+  return worker;
+};
 
 export const withVerifier: Use<Verifier> = lazily(async () => {
-  await init({
-    module_or_path: await compile(new URL("../../generated/verifier/remuda_verifier_bg.wasm", import.meta.url)),
-  });
-  return glue;
+  const module = await compile(new URL("../../generated/verifier/remuda_verifier_bg.wasm", import.meta.url));
+  await init({ module_or_path: module });
+  await accelerate(glue.useKernels);
+  return { ...glue, threads: { module, spawn, cores: globalThis.navigator?.hardwareConcurrency ?? 0 } };
 });

@@ -9,13 +9,12 @@ use alloc::vec::Vec;
 use remuda_wire::audit::{AuditMagic, HeldObject};
 use remuda_wire::bound;
 use remuda_wire::chain::BrokerState;
+use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::request::OpenSubscriptionRequest;
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::{Bytes32, Canonical, DecodeError, Reader};
 
-use super::judge::Judge;
-use super::AuditOptions;
 use crate::sorted::SortedMap;
 
 /// One item, its long byte strings borrowed.
@@ -26,6 +25,13 @@ pub(super) enum Item<'a> {
     ServerFrame(&'a [u8]),
     Snapshot { manifest: SnapshotManifest, receipt: HeldObject, bytes: &'a [u8], application_key: SigningPublicKey },
     Held(HeldObject),
+}
+
+/// Takes the parts of a file in order.
+pub(super) trait Sink {
+    fn start(&mut self, context: SigningContext, stream_id: Bytes32);
+    fn chain_read(&mut self, read: BrokerState);
+    fn item(&mut self, number: usize, item: Item<'_>);
 }
 
 /// Why the file is none.
@@ -47,8 +53,6 @@ enum Stage {
 /// The bytes that wait, and the part that they begin.
 #[derive(Debug)]
 pub(super) struct Feed {
-    /// Passed to the judge once the head is read.
-    pub options: AuditOptions,
     stage: Stage,
     waiting: Vec<u8>,
     /// How many bytes must wait before the part is tried.
@@ -69,7 +73,7 @@ const FIRST_ATTEMPT_BYTES: usize = 512;
 
 impl Default for Feed {
     fn default() -> Self {
-        Self { options: AuditOptions::default(), stage: Stage::Start, waiting: Vec::new(), wanted: 0 }
+        Self { stage: Stage::Start, waiting: Vec::new(), wanted: 0 }
     }
 }
 
@@ -86,10 +90,10 @@ impl Feed {
     }
 
     /// Takes a chunk.
-    pub fn push(&mut self, mut chunk: &[u8], judge: &mut Option<Judge>) {
+    pub fn push(&mut self, mut chunk: &[u8], sink: &mut dyn Sink) {
         while !chunk.is_empty() && !self.has_failed() {
             if self.waiting.is_empty() {
-                let consumed = self.run(chunk, judge);
+                let consumed = self.run(chunk, sink);
                 let rest = chunk.get(consumed..).unwrap_or_default();
                 let taken = rest.len().min(self.wanted);
                 self.waiting.extend_from_slice(rest.get(..taken).unwrap_or_default());
@@ -101,7 +105,7 @@ impl Feed {
             self.waiting.extend_from_slice(chunk.get(..taken).unwrap_or_default());
             chunk = chunk.get(taken..).unwrap_or_default();
             if self.waiting.len() >= self.wanted {
-                self.run_waiting(judge);
+                self.run_waiting(sink);
             }
         }
     }
@@ -110,8 +114,8 @@ impl Feed {
     ///
     /// # Errors
     /// The first fault.
-    pub fn finish(&mut self, judge: &mut Option<Judge>) -> Result<(), Fault> {
-        self.run_waiting(judge);
+    pub fn finish(&mut self, sink: &mut dyn Sink) -> Result<(), Fault> {
+        self.run_waiting(sink);
         match &self.stage {
             Stage::Failed(fault) => Err(*fault),
             Stage::Items { done, declared } if done == declared => Ok(()),
@@ -120,19 +124,19 @@ impl Feed {
         }
     }
 
-    fn run_waiting(&mut self, judge: &mut Option<Judge>) {
+    fn run_waiting(&mut self, sink: &mut dyn Sink) {
         let mut waiting = core::mem::take(&mut self.waiting);
-        let consumed = self.run(&waiting, judge);
+        let consumed = self.run(&waiting, sink);
         waiting.drain(..consumed);
         self.waiting = waiting;
     }
 
     /// Decodes parts until one is cut. Answers how many bytes were consumed; `wanted` is for the rest.
-    fn run(&mut self, bytes: &[u8], judge: &mut Option<Judge>) -> usize {
+    fn run(&mut self, bytes: &[u8], sink: &mut dyn Sink) -> usize {
         let mut consumed = 0;
         loop {
             let rest = bytes.get(consumed..).unwrap_or_default();
-            match self.attempt(rest, judge) {
+            match self.attempt(rest, sink) {
                 Ok(Attempt::Consumed(length)) => consumed += length,
                 Ok(Attempt::Wants(wanted)) => {
                     self.wanted = wanted;
@@ -161,7 +165,7 @@ impl Feed {
         self.stage = Stage::Failed(Fault { item, error });
     }
 
-    fn attempt(&mut self, bytes: &[u8], judge: &mut Option<Judge>) -> Result<Attempt, DecodeError> {
+    fn attempt(&mut self, bytes: &[u8], sink: &mut dyn Sink) -> Result<Attempt, DecodeError> {
         let mut reader = Reader::new(bytes);
         // A part that does not say its length is tried again when its bytes have doubled.
         let mut wanted = bytes.len().saturating_mul(2).max(FIRST_ATTEMPT_BYTES);
@@ -171,7 +175,7 @@ impl Feed {
                 let (context, stream_id) = (Canonical::read(&mut reader), Canonical::read(&mut reader));
                 let left = reader.length(bound::MAX_AUDIT_CHAIN_READS);
                 if reader.result().is_ok() {
-                    *judge = Some(Judge::new(context, stream_id, core::mem::take(&mut self.options)));
+                    sink.start(context, stream_id);
                     self.stage = Stage::ChainReads { left, views: SortedMap::new(), duplicate: false };
                 }
             }
@@ -184,18 +188,18 @@ impl Feed {
             }
             Stage::ChainReads { left, views, duplicate } => {
                 let read = BrokerState::read(&mut reader);
-                if let (Ok(()), Some(judge)) = (reader.result(), judge) {
+                if reader.result().is_ok() {
                     *left -= 1;
                     let view = (read.view.height, read.view.block_hash, read.view.chain_instance_id);
                     *duplicate |= views.insert(view, ()).is_some();
-                    judge.chain_read(read);
+                    sink.chain_read(read);
                 }
             }
             Stage::Items { done, declared } if done == declared => return Ok(Attempt::Over),
             Stage::Items { done, .. } => {
                 let item = read_item(&mut reader, &mut wanted);
-                if let (Ok(()), Some(judge)) = (reader.result(), judge) {
-                    judge.item(*done, item);
+                if reader.result().is_ok() {
+                    sink.item(*done, item);
                     *done += 1;
                 }
             }

@@ -241,7 +241,7 @@ fn close_batch(
     fast.admit_checkpoint(frame)?;
     let receipt = provenance.authenticate(item, &frame.receipt)?;
     let is_adjacent = fast.state().next_sequence == Some(receipt.first_sequence);
-    let batch = fast.close_batch(receipt, &frame.lanes).inspect_err(|refusal| {
+    let batch = fast.close_batch(receipt, &frame.lanes, provenance.lane_map_root).inspect_err(|refusal| {
         if is_adjacent && *refusal == VerifyError::CheckpointPredecessor.into() {
             provenance.details.signed_faults.push(item);
         }

@@ -16,6 +16,7 @@ mod frames;
 mod groups;
 mod json;
 mod judge;
+mod lookahead;
 mod provenance;
 mod receipts;
 mod report;
@@ -23,10 +24,17 @@ mod subscription;
 
 pub use comparison::{Comparison, Fork};
 pub use details::{AuditDetails, AuditOptions};
+pub use lookahead::Lookahead;
 pub use report::{AuditReport, AuditVerdict, Evidence, Finding, SubscriptionAssurance};
 
-use feed::Feed;
+use remuda_wire::chain::BrokerState;
+use remuda_wire::context::SigningContext;
+use remuda_wire::{Bytes32, Canonical, Reader};
+
+use crate::signature::ValidSignature;
+use feed::{Feed, Item, Sink};
 use judge::Judge;
+use lookahead::Precomputed;
 use report::undecodable;
 
 /// An audit in progress. A file names its own key, so compare that key with one that you trust.
@@ -47,6 +55,8 @@ use report::undecodable;
 #[derive(Debug, Default)]
 pub struct Auditor {
     feed: Feed,
+    /// Passed to the judge once the head is read.
+    options: AuditOptions,
     judge: Option<Judge>,
     bytes: u64,
 }
@@ -70,9 +80,7 @@ impl Auditor {
 
     /// Before the first byte, with a confirmed key or earlier files.
     pub fn with_options(options: AuditOptions) -> Self {
-        let mut auditor = Self::new();
-        auditor.feed.options = options;
-        auditor
+        Self { options, ..Self::new() }
     }
 
     /// Whether the rest of the file is ignored, because a part of it did not decode.
@@ -84,8 +92,15 @@ impl Auditor {
     ///
     /// Nothing is answered before [`Self::finish`]; after an undecodable item the rest is ignored.
     pub fn push(&mut self, chunk: &[u8]) {
+        self.push_precomputed(chunk, &[]);
+    }
+
+    /// As [`Self::push`], with what [`Lookahead::push`] returned for this chunk of this file.
+    ///
+    /// `results` are trusted. They must come from your own [`Lookahead`], never from a file or a peer.
+    pub fn push_precomputed(&mut self, chunk: &[u8], results: &[u8]) {
         self.bytes = self.bytes.saturating_add(u64::try_from(chunk.len()).unwrap_or(u64::MAX));
-        self.feed.push(chunk, &mut self.judge);
+        self.feed.push(chunk, &mut Judging::new(&mut self.options, &mut self.judge, results));
     }
 
     /// How far it is.
@@ -104,18 +119,56 @@ impl Auditor {
 
     /// The end of the file. Also returns the details, and the comparison to pass to the next file's audit.
     pub fn finish_with_details(mut self) -> (AuditReport, AuditDetails, Comparison) {
-        let fault = self.feed.finish(&mut self.judge).err();
+        let fault = self.feed.finish(&mut Judging::new(&mut self.options, &mut self.judge, &[])).err();
         let (mut details, comparison) = match &mut self.judge {
             Some(judge) => judge.take_details(),
             None => {
-                self.feed.options.comparison.end_file(0);
-                (AuditDetails::default(), self.feed.options.comparison)
+                self.options.comparison.end_file(0);
+                (AuditDetails::default(), self.options.comparison)
             }
         };
         let readable = self.judge.map(Judge::report);
         let Some(fault) = fault else { return (readable.unwrap_or_default(), details, comparison) };
         details.readable = readable;
         (undecodable(fault.item, fault.error), details, comparison)
+    }
+}
+
+/// Gives the judge each part of one chunk, with its precomputed result.
+struct Judging<'a> {
+    options: &'a mut AuditOptions,
+    judge: &'a mut Option<Judge>,
+    results: Reader<'a>,
+    next: Option<Precomputed>,
+}
+
+impl<'a> Judging<'a> {
+    fn new(options: &'a mut AuditOptions, judge: &'a mut Option<Judge>, results: &'a [u8]) -> Self {
+        Self { options, judge, results: Reader::new(results), next: None }
+    }
+}
+
+impl Sink for Judging<'_> {
+    fn start(&mut self, context: SigningContext, stream_id: Bytes32) {
+        *self.judge = Some(Judge::new(context, stream_id, core::mem::take(self.options)));
+    }
+
+    fn chain_read(&mut self, read: BrokerState) {
+        if let Some(judge) = self.judge {
+            judge.chain_read(read);
+        }
+    }
+
+    fn item(&mut self, number: usize, item: Item<'_>) {
+        let Some(judge) = self.judge else { return };
+        if self.next.is_none() && self.results.remaining() > 0 {
+            self.next = Some(Precomputed::read(&mut self.results)).filter(|_| self.results.result().is_ok());
+        }
+        let own = self.next.take_if(|result| usize::try_from(result.item) == Ok(number));
+        judge.provenance.lane_map_root = own.as_ref().and_then(|result| result.lane_map_root);
+        judge.provenance.chain.verified_ahead =
+            own.map(|Precomputed { digest, signature, key, .. }| ValidSignature { digest, signature, key });
+        judge.item(number, item);
     }
 }
 

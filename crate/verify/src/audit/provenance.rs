@@ -26,6 +26,8 @@ pub(super) struct Provenance {
     pub signatures: usize,
     pub details: AuditDetails,
     pub comparison: Comparison,
+    /// The root that the current item's lane proofs fold to, if it was precomputed.
+    pub lane_map_root: Option<Bytes32>,
 }
 
 impl Provenance {
@@ -43,6 +45,7 @@ impl Provenance {
             pool: EvidencePool::new(),
             evidence: Vec::new(),
             signatures: 0,
+            lane_map_root: None,
         }
     }
 

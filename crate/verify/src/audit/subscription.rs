@@ -13,6 +13,7 @@ pub(super) type GroupPlace = (Bytes32, Bytes32);
 
 /// The verifier of an open subscription.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "one for each subscription")]
 pub(super) enum Verifier {
     Fast(FastSubscription<()>),
     Replay(StandardReplay),

@@ -4,7 +4,10 @@ use alloc::vec::Vec;
 
 use remuda_wire::bound;
 use remuda_wire::checkpoint::{CheckpointReceipt, LanePayload, LaneProof};
-use remuda_wire::preimage::{fast_ordered_range_root, lane_leaf_digest, lane_payload_digest};
+use remuda_wire::context::SigningContext;
+use remuda_wire::preimage::bulk::LeafHasher;
+use remuda_wire::preimage::{fast_ordered_range_root, lane_payload_digest};
+use remuda_wire::record::{FastRecordId, RecordHeader};
 use remuda_wire::verdict::{AdmissionRefused, VerifyError};
 use remuda_wire::Bytes32;
 
@@ -39,6 +42,9 @@ pub struct OpenBatch<R> {
     last_sequence: u64,
     payload_bytes: u64,
     lanes: SortedMap<Bytes32, OpenLane>,
+    hasher: LeafHasher,
+    /// The lane of each record in `hasher`.
+    unhashed: Vec<Bytes32>,
     records: Vec<R>,
 }
 
@@ -50,6 +56,8 @@ impl<R> Default for OpenBatch<R> {
             last_sequence: 0,
             payload_bytes: 0,
             lanes: SortedMap::new(),
+            hasher: LeafHasher::default(),
+            unhashed: Vec::new(),
             records: Vec::new(),
         }
     }
@@ -91,22 +99,40 @@ impl<R> OpenBatch<R> {
     }
 
     /// Adds a record whose order and budget are already checked.
-    pub fn push(&mut self, record: OpenRecord, keep: R) {
-        let leaf = lane_leaf_digest(&record.record_digest);
-        let lane = self.lanes.get_or_insert_with(record.lane_id, || OpenLane {
+    pub fn push(
+        &mut self,
+        context: &SigningContext,
+        record: FastRecordId,
+        header: &RecordHeader,
+        payload: &[u8],
+        keep: R,
+    ) {
+        let lane = self.lanes.get_or_insert_with(header.lane_id, || OpenLane {
             first_sequence: record.sequence,
             last_sequence: record.sequence,
             leaves: Vec::new(),
         });
         lane.last_sequence = record.sequence;
-        lane.leaves.push(leaf);
+        self.hasher.push(context, &record, header, payload);
+        self.unhashed.push(header.lane_id);
+        if self.hasher.is_full() {
+            self.hash_records();
+        }
         if self.records.is_empty() {
             self.first_sequence = record.sequence;
         }
         self.broker_epoch = Some(record.broker_epoch);
         self.last_sequence = record.sequence;
-        self.payload_bytes = self.payload_bytes.saturating_add(record.payload_bytes);
+        self.payload_bytes = self.payload_bytes.saturating_add(u64::try_from(payload.len()).unwrap_or(u64::MAX));
         self.records.push(keep);
+    }
+
+    fn hash_records(&mut self) {
+        for (lane_id, leaf) in self.unhashed.drain(..).zip(self.hasher.finish()) {
+            if let Some(lane) = self.lanes.get_mut(&lane_id) {
+                lane.leaves.push(leaf);
+            }
+        }
     }
 
     /// Every waiting record lies inside the range that the checkpoint closes.
@@ -124,17 +150,20 @@ impl<R> OpenBatch<R> {
     }
 
     /// `ScopedProofs`: every proof folds to one root inside the signed one, and every lane in scope is exactly what was
-    /// received. Coverage of the scope is already checked.
+    /// received. Coverage of the scope is already checked. `folded` is the result of [`candidate_roots`], if known.
     ///
     /// # Errors
     /// [`VerifyError::PresenceEmptyLeaf`], [`VerifyError::ProofDisagreement`], [`VerifyError::RangeRoot`],
     /// [`VerifyError::LaneCount`], [`VerifyError::LaneRange`], [`VerifyError::LaneRoot`].
     pub fn reconcile_lanes(
-        &self,
+        &mut self,
         receipt: &Verified<CheckpointReceipt>,
         proofs: &[LaneProof],
+        folded: Option<Bytes32>,
     ) -> Result<Bytes32, VerifyError> {
-        let root = verify_lane_proofs(receipt, proofs)?;
+        let signed = folded.filter(|root| check_range_root(receipt, root).is_ok());
+        let root = signed.map_or_else(|| verify_lane_proofs(receipt, proofs), Ok)?;
+        self.hash_records();
         for proof in proofs {
             check_lane(proof.payload.as_ref(), self.lanes.get(&proof.lane_id))?;
         }
@@ -145,11 +174,12 @@ impl<R> OpenBatch<R> {
     ///
     /// # Errors
     /// [`VerifyError::BatchIncomplete`], [`VerifyError::RangeRoot`].
-    pub fn reconcile_full(&self, receipt: &Verified<CheckpointReceipt>) -> Result<Bytes32, VerifyError> {
+    pub fn reconcile_full(&mut self, receipt: &Verified<CheckpointReceipt>) -> Result<Bytes32, VerifyError> {
         // Ascending and inside the range: as many as the range means every one of it.
         if u32::try_from(self.records.len()) != Ok(receipt.record_count()) {
             return Err(VerifyError::BatchIncomplete);
         }
+        self.hash_records();
         let map = SparseMap::new(
             self.lanes
                 .iter()
@@ -164,21 +194,6 @@ impl<R> OpenBatch<R> {
     pub fn take_records(&mut self) -> Vec<R> {
         core::mem::take(self).records
     }
-}
-
-/// What the root needs of a record.
-#[derive(Clone, Copy, Debug)]
-pub struct OpenRecord {
-    /// Its lineage.
-    pub broker_epoch: u64,
-    /// Its sequence.
-    pub sequence: u64,
-    /// Its lane.
-    pub lane_id: Bytes32,
-    /// `fast_record_digest`.
-    pub record_digest: Bytes32,
-    /// Length of its payload.
-    pub payload_bytes: u64,
 }
 
 impl OpenLane {
@@ -197,19 +212,30 @@ impl OpenLane {
 /// # Errors
 /// [`VerifyError::PresenceEmptyLeaf`], [`VerifyError::ProofDisagreement`], or [`VerifyError::RangeRoot`], also for no proofs.
 pub fn verify_lane_proofs(receipt: &Verified<CheckpointReceipt>, proofs: &[LaneProof]) -> Result<Bytes32, VerifyError> {
-    let root = candidate_root(proofs)?;
+    let root = common_root(fold(&[proofs]))?;
     check_range_root(receipt, &root)?;
     Ok(root)
 }
 
-/// The one root that all proofs fold to. Never one taken from the frame: that would authenticate proofs by themselves.
-fn candidate_root(proofs: &[LaneProof]) -> Result<Bytes32, VerifyError> {
-    let mut folder = Folder::new();
-    let mut candidate = None;
-    for proof in proofs {
+/// For the proofs of each frame, the one root that they fold to, if there is one.
+pub(crate) fn candidate_roots(frames: &[&[LaneProof]]) -> Vec<Option<Bytes32>> {
+    let mut roots = fold(frames).into_iter();
+    frames.iter().map(|proofs| common_root(roots.by_ref().take(proofs.len()).collect()).ok()).collect()
+}
+
+fn fold(frames: &[&[LaneProof]]) -> Vec<Result<Bytes32, VerifyError>> {
+    let proofs = frames.iter().copied().flatten().map(|proof| {
         let leaf = proof.payload.as_ref().map(|payload| lane_payload_digest(&proof.lane_id, payload));
-        let root =
-            folder.fold(&Proof { key: &proof.lane_id, leaf, bitmap: &proof.bitmap, siblings: &proof.siblings })?;
+        Proof { key: &proof.lane_id, leaf, bitmap: &proof.bitmap, siblings: &proof.siblings }
+    });
+    Folder::fold_all(&proofs.collect::<Vec<_>>())
+}
+
+/// The one root that all proofs fold to. Never one taken from the frame: that would authenticate proofs by themselves.
+fn common_root(roots: Vec<Result<Bytes32, VerifyError>>) -> Result<Bytes32, VerifyError> {
+    let mut candidate = None;
+    for root in roots {
+        let root = root?;
         if *candidate.get_or_insert(root) != root {
             return Err(VerifyError::ProofDisagreement);
         }

@@ -12,6 +12,7 @@ mod state;
 mod subscription;
 mod transition;
 
+pub(crate) use batch::candidate_roots;
 pub use batch::{verify_lane_proofs, Assurance, VerifiedBatch};
 pub use state::FastState;
 pub use subscription::{FastSubscription, FastSubscriptionConfig, Verification};

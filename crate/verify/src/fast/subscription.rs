@@ -4,14 +4,14 @@ use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt, LaneProof};
 use remuda_wire::context::SigningContext;
 use remuda_wire::delivery::{DeliveryOf, RecordDelivery};
-use remuda_wire::preimage::{checkpoint_genesis, fast_record_digest};
+use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::Bytes32;
 
-use super::batch::{OpenBatch, OpenRecord};
+use super::batch::OpenBatch;
 use super::{AdoptedTransition, Assurance, FastState, VerifiedBatch};
 use crate::authentic::{Authority, KeySource, Verified};
 use crate::record_shape::{check_record, StreamShape};
@@ -120,15 +120,7 @@ impl<R> FastSubscription<R> {
         }
         let payload_bytes = u64::try_from(payload.len()).unwrap_or(u64::MAX);
         self.batch.check_budget(payload_bytes)?;
-        let record_digest = fast_record_digest(&self.config.context, &id, header, payload);
-        let record = OpenRecord {
-            broker_epoch: id.broker_epoch,
-            sequence: id.sequence,
-            lane_id: header.lane_id,
-            record_digest,
-            payload_bytes,
-        };
-        self.batch.push(record, keep);
+        self.batch.push(&self.config.context, id, header, payload, keep);
         Ok(())
     }
 
@@ -145,7 +137,7 @@ impl<R> FastSubscription<R> {
     ) -> Result<VerifiedBatch<R>, Refusal> {
         self.admit_checkpoint(&frame)?;
         let receipt = self.authority(keys).authenticate(frame.receipt)?;
-        self.close_batch(receipt, &frame.lanes)
+        self.close_batch(receipt, &frame.lanes, None)
     }
 
     /// The conversation's rules: whether this checkpoint is legal now.
@@ -166,12 +158,13 @@ impl<R> FastSubscription<R> {
         &mut self,
         receipt: Verified<CheckpointReceipt>,
         lanes: &[LaneProof],
+        folded: Option<Bytes32>,
     ) -> Result<VerifiedBatch<R>, Refusal> {
         self.check_link(&receipt)?;
         self.batch.check_inside(&receipt)?;
         let (lane_map_root, assurance) = match &self.config.verification {
             Verification::None(_) => return Err(ProtocolViolation::UnexpectedCheckpoint.into()),
-            Verification::ScopedProofs(_) => (self.batch.reconcile_lanes(&receipt, lanes)?, Assurance::LaneSet),
+            Verification::ScopedProofs(_) => (self.batch.reconcile_lanes(&receipt, lanes, folded)?, Assurance::LaneSet),
             Verification::FullStream => (self.batch.reconcile_full(&receipt)?, Assurance::FullBatch),
         };
         self.state = FastState {

@@ -13,3 +13,4 @@ mod to_js;
 
 pub use client::Client;
 use remuda_wasm_js::{object, thrown};
+pub use remuda_wasm_simd_link::use_kernels;

@@ -1,6 +1,7 @@
 //! Audits of one or several files.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::mem::take;
 
 use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison, Finding};
@@ -32,9 +33,10 @@ impl Audit {
     }
 
     /// Takes the next bytes of the file, however they are cut. Returns false once the file is undecodable.
-    pub fn push(&mut self, chunk: &[u8]) -> bool {
+    /// `results` are those of a [`Lookahead`] for this chunk, or empty.
+    pub fn push(&mut self, chunk: &[u8], results: &[u8]) -> bool {
         self.hash.update(chunk);
-        self.auditor.push(chunk);
+        self.auditor.push_precomputed(chunk, results);
         !self.auditor.has_failed()
     }
 
@@ -72,6 +74,25 @@ impl Audit {
         let Self { confirms_key, provider_key, .. } = *self;
         self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
         json.finish()
+    }
+}
+
+/// A worker's share of the audit of one file.
+#[wasm_bindgen]
+#[derive(Default)]
+pub struct Lookahead(remuda_verify::audit::Lookahead);
+
+#[wasm_bindgen]
+impl Lookahead {
+    /// Before the first byte.
+    #[wasm_bindgen(constructor)]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Takes the next chunk, and returns its results if it is assigned to this worker.
+    pub fn push(&mut self, chunk: &[u8], is_assigned: bool) -> Vec<u8> {
+        self.0.push(chunk, is_assigned)
     }
 }
 

@@ -1,6 +1,7 @@
 //! The verifier's exports: bytes in, verdicts out. What they mean is in `remuda-verify`.
 //!
-//! Everything crosses as bytes, numbers and strings, so that the module needs nothing of its host: no object is built
+//! Everything crosses as bytes, numbers and strings, so that the module needs nothing of its host but the optional SIMD kernels:
+//! no object is built
 //! in JavaScript and nothing is thrown.
 //!
 //! Only the release build omits the standard library. The development build shares its dependencies with the other modules.
@@ -18,6 +19,7 @@ use alloc::string::String;
 use remuda_verify::authentic::{Authority, KeySource, OneKey};
 use remuda_verify::evidence;
 use remuda_verify::signature::{self, PublicKey};
+pub use remuda_wasm_simd_link::use_kernels;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;

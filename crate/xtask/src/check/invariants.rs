@@ -32,8 +32,8 @@ const RULES: [Rule; 7] = [
     },
     Rule {
         word: "verify_strict",
-        place: Place::Only(&["crate/testkit/src/edge_signature.rs"]),
-        why: "signatures are judged in one place, and the library only where that place is compared with it",
+        place: Place::Only(&["crate/verify/src/signature.rs", "crate/testkit/src/edge_signature.rs"]),
+        why: "signatures are judged in one place, which one test compares with the library",
     },
     Rule {
         word: "subtle.verify",
@@ -118,6 +118,6 @@ mod tests {
         let call = "await crypto.subtle.verify(\"Ed25519\", key, signature, digest)";
         assert_eq!(misplaced("pkg/src/keys/holder-key.ts", call, false), Vec::<String>::new());
         assert_eq!(misplaced("pkg/src/cbqs/remuda.ts", call, false).len(), 1);
-        assert_eq!(misplaced("crate/verify/src/signature.rs", "key.verify_strict(message)", true).len(), 1);
+        assert_eq!(misplaced("crate/verify/src/grant.rs", "key.verify_strict(message)", true).len(), 1);
     }
 }

@@ -15,10 +15,11 @@ use super::invariants;
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 28] = [
+const MAY_NAME: [(&str, &[&str]); 31] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
-    ("verify", &["wire"]),
+    ("curve", &[]),
+    ("verify", &["wire", "curve"]),
     ("watchtower", &["wire", "verify"]),
     ("bps", &["wire"]),
     ("registry", &["wire"]),
@@ -30,14 +31,19 @@ const MAY_NAME: [(&str, &[&str]); 28] = [
     ("wasm-admin", &["wire", "verify", "registry", "wasm-js"]),
     ("wasm-example", &["remuda"]),
     ("wasm-js", &["wire", "position", "client", "web"]),
-    ("wasm-client", &["wire", "verify", "position", "session", "client", "web", "registry", "remuda", "wasm-js"]),
+    (
+        "wasm-client",
+        &["wire", "verify", "position", "session", "client", "web", "registry", "remuda", "wasm-js", "wasm-simd-link"],
+    ),
     ("wasm-mls", &[]),
+    ("wasm-simd", &["wire"]),
+    ("wasm-simd-link", &["wire"]),
     ("wasm-recovery", &["watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
     ("wasm-testing", &["dev-provider", "web"]),
     ("wasm-streaming", &["wire", "position", "session", "client", "web", "streaming", "wasm-js"]),
-    ("wasm-verifier", &["wire", "verify", "streaming", "watchtower", "bps"]),
+    ("wasm-verifier", &["wasm-simd-link", "wire", "verify", "streaming", "watchtower", "bps"]),
     ("dev-provider", &["wire", "verify", "registry", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
@@ -45,7 +51,19 @@ const MAY_NAME: [(&str, &[&str]); 28] = [
     ("compile-fail", &["wire", "verify", "position", "session", "streaming"]),
     (
         "tests-wasm",
-        &["wire", "verify", "position", "session", "client", "web", "streaming", "watchtower", "bps", "testkit"],
+        &[
+            "wire",
+            "verify",
+            "position",
+            "session",
+            "client",
+            "web",
+            "streaming",
+            "watchtower",
+            "bps",
+            "testkit",
+            "wasm-simd-link",
+        ],
     ),
 ];
 
