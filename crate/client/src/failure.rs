@@ -260,7 +260,8 @@ impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         let section = refusal.section();
         let rule = if section.starts_with("RES") { section.to_string() } else { alloc::format!("CIP-39 §{section}") };
-        Self { code: refusal.code().into(), remedy: refusal.remedy(), rule, meaning: refusal.meaning().into() }
+        let (code, remedy) = (refusal.code(), refusal.remedy());
+        Self { code: code.into(), remedy, rule, meaning: crate::with_advice(code, refusal.meaning(), remedy) }
     }
 }
 

@@ -14,6 +14,7 @@
 #![no_std]
 extern crate alloc;
 
+mod advice;
 mod answer_check;
 mod append_check;
 mod archive;
@@ -38,6 +39,7 @@ mod verifier;
 mod watermarks;
 mod work;
 
+pub use advice::with_advice;
 pub use archive::Archive;
 pub use chain_quorum::{ChainAnswer, ChainConclusion, ChainQuorum};
 pub use command::{Append, CommandId, CommandOutcome};

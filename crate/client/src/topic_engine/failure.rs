@@ -10,7 +10,7 @@ use remuda_wire::Remedy;
 
 use super::CallFailure;
 use crate::receiver::StreamEnd;
-use crate::Failure;
+use crate::{with_advice, Failure};
 
 macro_rules! verdicts {
     ($($ty:ty),+) => {$(
@@ -22,7 +22,19 @@ macro_rules! verdicts {
         }
     )+};
 }
-verdicts!(StreamRefused, ReceiptRefused, DeliveryRefused, SendRefused);
+verdicts!(ReceiptRefused, DeliveryRefused, SendRefused);
+
+impl From<StreamRefused> for Failure {
+    fn from(refused: StreamRefused) -> Self {
+        let (code, remedy) = (refused.code(), refused.remedy());
+        Self {
+            code: code.into(),
+            remedy,
+            rule: refused.section().into(),
+            meaning: with_advice(code, refused.meaning(), remedy),
+        }
+    }
+}
 
 impl From<&GrpcStatus> for Failure {
     fn from(status: &GrpcStatus) -> Self {
@@ -93,9 +105,9 @@ impl From<&StreamEnd> for Failure {
                 remedy: Remedy::Retry,
                 rule: "STR-053".into(),
                 meaning: if *started {
-                    "nothing came for three keepalive intervals"
+                    "The backend sent nothing for three keepalive intervals. The client reconnects."
                 } else {
-                    "a stream did not start for three keepalive intervals: something in between may hold its bytes back"
+                    "The stream did not start within three keepalive intervals. Check that no proxy buffers it."
                 }
                 .into(),
             },

@@ -18,11 +18,11 @@ use crate::store::StoreError;
 remuda_wire::verdicts! {
     /// Why nothing is delivered, or nothing acknowledged.
     pub enum DeliveryRefused in "delivery" {
-        AlreadyActive = "already-active", "STR-023", "another default consumer is active", Surface;
-        NotOwner = "not-owner", "STR-096", "the lease has expired or was taken over", ReEnterAtBoundary;
-        Token = "token", "STR-104", "the token is not that of the item that was handed over", FixRequest;
-        CursorDatabase = "cursor-database", "STR-098", "the cursor is of another database", FixRequest;
-        CursorRange = "cursor-range", "STR-098", "the cursor is above every delivery number", FixRequest;
+        AlreadyActive = "already-active", "STR-023", "Another `messages()` iterator is active. End it, or use `replay`.", Surface;
+        NotOwner = "not-owner", "STR-096", "The consumer's lease expired or was taken over. Iterate again.", ReEnterAtBoundary;
+        Token = "token", "STR-104", "The acknowledgement is not for the delivered message. Acknowledge messages in order.", FixRequest;
+        CursorDatabase = "cursor-database", "STR-098", "The cursor belongs to another database. Start without it.", FixRequest;
+        CursorRange = "cursor-range", "STR-098", "The cursor is beyond the last delivery. Start without it.", FixRequest;
     }
 }
 

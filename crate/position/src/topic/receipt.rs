@@ -19,12 +19,12 @@ use crate::store::StoreError;
 remuda_wire::verdicts! {
     /// Why rows were not received. F and what is pending are what they were.
     pub enum ReceiptRefused in "receipt" {
-        Gap = "gap", "STR-060", "the source starts beyond what is received: the missing prefix has to be fetched", ReEnterAtBoundary;
-        Conflict = "conflict", "STR-061", "another envelope is pending at the same place", Halt;
-        TopicFull = "topic-full", "STR-063", "the pending rows of this topic have no room", Retry;
-        KindFull = "kind-full", "STR-063", "the pending rows of this kind have no room", Retry;
-        Oversized = "oversized", "STR-066", "a row is larger than its budget", Surface;
-        Kind = "kind", "STR-060", "rows of this kind of topic are never received", FixRequest;
+        Gap = "gap", "STR-060", "The source starts after the stored position. The client fetches the missing rows.", ReEnterAtBoundary;
+        Conflict = "conflict", "STR-061", "The backend sent two envelopes for one place. Tell its operator.", Halt;
+        TopicFull = "topic-full", "STR-063", "Too many rows of this topic await processing. Unblock the processor.", Retry;
+        KindFull = "kind-full", "STR-063", "Too many rows of this kind await processing. Unblock the processor.", Retry;
+        Oversized = "oversized", "STR-066", "A row exceeds the storage budget. Its sender must use smaller messages.", Surface;
+        Kind = "kind", "STR-060", "Topics of this kind cannot be followed. Follow a group, identity or welcome topic.", FixRequest;
     }
 }
 

@@ -101,10 +101,10 @@ object! {
 remuda_wire::verdicts! {
     /// Why a send is not confirmed.
     pub enum SendRefused in "send" {
-        PublishedUnconfirmed = "published-unconfirmed", "STR-114", "the backend has it, and it did not come back in order in time: it stays the current attempt", Retry;
-        Unconfirmed = "unconfirmed", "STR-111", "whether it was published is not known yet: the same bytes are sent until it is", Retry;
-        Backend = "backend-refused", "STR-111", "the backend refused it for good", FixRequest;
-        Processor = "processor-refused", "STR-110", "the processor prepares no such message", FixRequest;
+        PublishedUnconfirmed = "published-unconfirmed", "STR-114", "The backend has the message, but has not returned it yet. Wait again; do not resend.", Retry;
+        Unconfirmed = "unconfirmed", "STR-111", "The outcome is not known yet. The client resends the same bytes.", Retry;
+        Backend = "backend-refused", "STR-111", "The backend refused the message for good. Check its size and your rights.", FixRequest;
+        Processor = "processor-refused", "STR-110", "The processor's `prepare` refused the message. Check the group and the content.", FixRequest;
     }
 }
 

@@ -13,13 +13,13 @@ use wasm_bindgen::{JsCast, JsValue};
 
 /// A topic in hexadecimal, its kind first.
 pub fn topic(hexadecimal: &str) -> Result<Topic, JsValue> {
-    let bytes = hex::decode(hexadecimal).map_err(|_| bad_argument("a topic is hexadecimal"))?;
+    let bytes = hex::decode(hexadecimal).map_err(|_| bad_argument("a topic must be hexadecimal"))?;
     Topic::from_bytes(&bytes).map_err(|refused| thrown(&refused.into()))
 }
 
 /// A list of topics.
 pub fn topics(list: &JsValue) -> Result<Vec<Topic>, JsValue> {
-    let list: &Array = list.dyn_ref().ok_or_else(|| bad_argument("topics are a list"))?;
+    let list: &Array = list.dyn_ref().ok_or_else(|| bad_argument("topics must be a list"))?;
     list.iter().map(|name| topic(&name.as_string().unwrap_or_default())).collect()
 }
 
@@ -42,7 +42,7 @@ pub fn messages(of: &JsValue, group: Option<Topic>, default_id: Option<Bytes32>)
             None => topic(&text(&message, "group")?)?,
         };
         Ok(NewMessage {
-            stable_id: id.or(default_id).ok_or_else(|| bad_argument("a message has an `id`"))?,
+            stable_id: id.or(default_id).ok_or_else(|| bad_argument("a message must have an `id`"))?,
             kind: match optional_text(&message, "kind")?.as_deref() {
                 None | Some("application") => MessageKind::Application,
                 Some("membership-change") => MessageKind::MembershipChange,

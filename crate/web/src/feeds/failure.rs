@@ -3,7 +3,7 @@
 use remuda_bps::connection::CloseReason;
 use remuda_bps::publisher::PublishRefused;
 use remuda_bps::BpsRefusal;
-use remuda_client::Failure;
+use remuda_client::{with_advice, Failure};
 use remuda_position::StoreError;
 use remuda_watchtower::WatchtowerRefusal;
 use remuda_wire::Remedy;
@@ -19,7 +19,7 @@ pub fn of_watchtower(refusal: WatchtowerRefusal) -> Failure {
         code: refusal.code().into(),
         remedy: refusal.remedy(),
         rule: format!("CIP-7: {}", refusal.section()),
-        meaning: refusal.meaning().into(),
+        meaning: with_advice(refusal.code(), refusal.meaning(), refusal.remedy()),
     }
 }
 
@@ -29,7 +29,7 @@ pub fn of_bps(refusal: BpsRefusal) -> Failure {
         code: refusal.code().into(),
         remedy: refusal.remedy(),
         rule: format!("SWIP-74: {}", refusal.section()),
-        meaning: refusal.meaning().into(),
+        meaning: with_advice(refusal.code(), refusal.meaning(), refusal.remedy()),
     }
 }
 
@@ -39,16 +39,18 @@ pub fn of_close(reason: CloseReason) -> Failure {
         return of_bps(refusal);
     }
     let meaning = match reason {
-        CloseReason::InvalidChunk => "the node found a chunk invalid",
-        CloseReason::InvalidMessage => "the node found a message invalid",
-        CloseReason::BrokerGone => "the broker is gone",
-        CloseReason::Exhausted => "there is no room, at the node or in the cohort",
-        CloseReason::Abnormal => "the connection broke, or could not be made",
-        CloseReason::Rejected => "the broker refuses the stream for good",
-        CloseReason::Deadline => "an answer, or our own signature, came too late",
-        CloseReason::Signer => "what was signed is not by the admin of the cohort",
-        CloseReason::Requested => "the connection was closed",
-        CloseReason::Closed(_) | CloseReason::Violation(_) => "the connection was closed with another code",
+        CloseReason::InvalidChunk => "The node refused a chunk. Check the publisher's key and topic.",
+        CloseReason::InvalidMessage => "The node refused a message. Check that its bridge revision matches.",
+        CloseReason::BrokerGone => "The BPS broker has gone. Try again, or use another broker.",
+        CloseReason::Exhausted => "The node or the cohort is full. Try again later.",
+        CloseReason::Abnormal => "The BPS connection broke or could not be opened. Check the network and the URL.",
+        CloseReason::Rejected => "The broker refuses this stream for good. Check the topic and its owner.",
+        CloseReason::Deadline => "An answer or the publisher's signature came too late. Try again.",
+        CloseReason::Signer => "The signer failed or is not the topic's owner. Check `key`.",
+        CloseReason::Requested => "The application closed the connection.",
+        CloseReason::Closed(_) | CloseReason::Violation(_) => {
+            "The node closed the connection with another code. See its log."
+        }
     };
     let rule = "SWIP-74: bridge".into();
     Failure { code: reason.code().into(), remedy: reason.remedy(), rule, meaning: meaning.into() }
@@ -58,10 +60,14 @@ pub fn of_close(reason: CloseReason) -> Failure {
 pub fn of_publishing(refused: PublishRefused) -> Failure {
     let (code, remedy, meaning) = match refused {
         PublishRefused::PayloadTooLong => {
-            ("publish/payload-too-long", Remedy::FixRequest, "an update has at most 4,096 bytes")
+            ("publish/payload-too-long", Remedy::FixRequest, "An update exceeds 4,096 bytes. Split it.")
         }
-        PublishRefused::QueueFull => ("publish/queue-full", Remedy::Retry, "too many updates wait to be sent"),
-        PublishRefused::IndicesExhausted => ("publish/indices-exhausted", Remedy::Halt, "every index was used"),
+        PublishRefused::QueueFull => {
+            ("publish/queue-full", Remedy::Retry, "Too many updates are waiting. Await earlier ones.")
+        }
+        PublishRefused::IndicesExhausted => {
+            ("publish/indices-exhausted", Remedy::Halt, "The publisher has used every index. Use a new topic.")
+        }
     };
     Failure { code: code.into(), remedy, rule: String::new(), meaning: meaning.into() }
 }

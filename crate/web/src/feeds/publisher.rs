@@ -236,6 +236,6 @@ fn not_signed() -> Failure {
         code: "close/signer".into(),
         remedy: remuda_wire::Remedy::FixRequest,
         rule: "SWIP-74: bridge".into(),
-        meaning: "the admin's key did not sign".into(),
+        meaning: "The publisher's key did not sign. Check `key`.".into(),
     }
 }
