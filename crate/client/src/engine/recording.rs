@@ -14,6 +14,7 @@ use crate::event::Event;
 use crate::group::GroupUpdate;
 use crate::recorder::Recorder;
 use crate::subscription::{Load, SubscriptionState};
+use crate::verifier::Verifier;
 use crate::work::Work;
 
 impl Engine {
@@ -54,7 +55,13 @@ impl Engine {
 
     /// What is about to be judged.
     pub(super) fn record_work(&mut self, key: &PositionKey, work: &Work) {
+        let verifier = self.subscriptions.get(key).and_then(|it| it.verifier.as_ref());
+        let starts_at_head = matches!(verifier, Some(Verifier::Fast(fast)) if fast.state().broker_epoch.is_none());
         let Some(recorder) = self.recorder_of(key) else { return };
+        if let (Work::Adopt(_, transition), true) = (work, starts_at_head) {
+            // It may have been sent for another subscription, so an audit must not link the next checkpoint to it.
+            return recorder.held((**transition).into());
+        }
         if let Work::TooOld(subscription_id, too_old) = work {
             recorder.cursor_too_old(*subscription_id, &too_old.details);
         }
