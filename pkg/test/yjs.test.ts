@@ -317,11 +317,11 @@ test("a large update goes in parts, whatever comes between and twice", () => {
   expect(Buffer.compare(joined[4]!, update)).toBe(0);
 });
 
-test("`remuda/yjs` is at most 15 KB beyond the client and Yjs", async () => {
+test("`remuda/yjs` is at most 15.5 KB beyond the client and Yjs", async () => {
   const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\//.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   const { output } = await bundle.generate({ format: "esm", minify: true });
   expect(output[0].imports.filter((id) => !/^(cbqs|common|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
-  expect(gzipSync(output[0].code, { level: 9 }).length).toBeLessThan(15_000);
+  expect(gzipSync(output[0].code, { level: 9 }).length).toBeLessThan(15_500);
 });

@@ -8,6 +8,7 @@ mod dead_letters;
 mod follow;
 mod grant;
 mod group;
+mod grouping;
 mod holder;
 mod lanes;
 mod network;

@@ -5,16 +5,17 @@
 
 use alloc::collections::BTreeMap;
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use remuda_position::RotationKeyAt;
 use remuda_verify::authentic::KeySource;
 use remuda_verify::chain_view::ChainView;
-use remuda_verify::signature::PublicKey;
+use remuda_verify::signature::{PublicKey, ValidSignature};
 use remuda_wire::chain::{BrokerState, StreamRecord};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical};
+use remuda_wire::{Bytes32, Canonical, Signature};
 
 /// Views whose key is remembered: far more than wait at a time, and bounded whatever a provider claims.
 const MAX_VIEWS: usize = 256;
@@ -37,12 +38,24 @@ pub struct KeyBook {
     first_key: Option<PublicKey>,
     keys: BTreeMap<(u64, Bytes32), KeysAt>,
     order: VecDeque<(u64, Bytes32)>,
+    /// The last group of signatures that was checked together, and the valid ones among them.
+    pub(crate) tried_ahead: Vec<Signature>,
+    pub(crate) verified_ahead: Vec<ValidSignature>,
 }
 
 impl KeyBook {
     /// A book without reads.
     pub const fn new(context: SigningContext, stream_id: Bytes32) -> Self {
-        Self { context, stream_id, latest: None, first_key: None, keys: BTreeMap::new(), order: VecDeque::new() }
+        Self {
+            context,
+            stream_id,
+            latest: None,
+            first_key: None,
+            keys: BTreeMap::new(),
+            order: VecDeque::new(),
+            tried_ahead: Vec::new(),
+            verified_ahead: Vec::new(),
+        }
     }
 
     /// The stream as last read.
@@ -140,6 +153,10 @@ const fn name(view: &FinalizedView) -> (u64, Bytes32) {
 }
 
 impl KeySource for KeyBook {
+    fn verified_ahead(&self) -> &[ValidSignature] {
+        &self.verified_ahead
+    }
+
     fn key_at(&self, view: &FinalizedView) -> Option<&PublicKey> {
         self.keys.get(&name(view))?.provider.as_ref()
     }

@@ -3,14 +3,15 @@
 //! ```text
 //! loaded ─▶ due ─▶ Sent is written ─▶ submitted ─▶ answered ─▶ its new state is written ─▶ told
 //! ```
-//! Nothing is sent before the database says that it may have been, and nothing is told before the database holds it. One
-//! entry of a lane is on its way at a time, so that a lane has its records in the order in which they were enqueued.
+//! Nothing is sent before the database says that it may have been, and nothing is told before the database holds it.
+//! `window` decides how many entries of a lane are in flight.
 
 mod confirmation;
 mod entry;
 mod stale;
 #[cfg(test)]
 mod tests;
+mod window;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -27,9 +28,10 @@ use crate::failure::Failure;
 pub(crate) use entry::Reconciliation;
 use entry::{displaced, expired, withdrawn, Entry};
 pub use stale::StalePolicy;
+use window::Window;
 
 /// Entries that are on their way at a time.
-const MAX_IN_FLIGHT: usize = 16;
+const MAX_IN_FLIGHT: usize = 112;
 /// Acknowledged entries of lanes that no subscription verifies: beyond them the oldest is let go.
 const MAX_UNVERIFIED: usize = 512;
 /// Durable outcomes that are kept, without their payloads, for whoever asks late.
@@ -132,6 +134,8 @@ pub(crate) struct Outbox {
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
     held: bool,
     last_batch_ms: u64,
+    /// Long-poll carries one request at a time, so a window there would only delay other requests.
+    pub(crate) is_long_poll: bool,
     /// Lanes whose appends wait for a subscription to open.
     pub(crate) held_lanes: BTreeSet<Bytes32>,
 }
@@ -157,6 +161,7 @@ impl Outbox {
             sessions: 0,
             held: false,
             last_batch_ms: 0,
+            is_long_poll: false,
             held_lanes: BTreeSet::new(),
         }
     }
@@ -367,13 +372,13 @@ impl Outbox {
         timed.collect()
     }
 
-    /// The first open entry of every lane that has none on its way, with the time from which it may be sent.
+    /// The entries in each lane's window that are not in flight, with the time from which they may be sent.
     /// `reconcile` says of a lane what its unknown outcomes wait for.
     fn candidates(
         &self,
         reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>,
     ) -> impl Iterator<Item = Candidate<'_>> {
-        let mut lanes = BTreeSet::new();
+        let mut windows = BTreeMap::<_, Window>::new();
         let mut left_behind = BTreeSet::new();
         self.entries.iter().filter_map(move |(number, entry)| {
             let lane_id = entry.request.lane_id;
@@ -385,7 +390,7 @@ impl Outbox {
             let is_void = matches!(entry.state, OutboxState::Void(_));
             let is_open = is_void || matches!(entry.state, OutboxState::Queued | OutboxState::Sent);
             if !is_open
-                || !lanes.insert(lane_id)
+                || !windows.entry(lane_id).or_default().admits(entry, self.is_long_poll)
                 || entry.is_in_flight
                 || is_void
                 || entry.is_stale
@@ -458,11 +463,11 @@ impl Outbox {
         let write = (unsaved && !self.is_settling).then_some(self.write_not_before_ms);
         // What waits for a write is woken by its end, and has its place until then: whoever was woken before would find none.
         let is_ready = |it: &Candidate<'_>| it.entry.writing.is_none() && it.entry.is_saved();
-        let held = self.candidates(&reconcile).filter(|it| !is_ready(it)).count();
-        let sends = can_send && self.room() > held;
+        let (ready, held): (Vec<_>, Vec<_>) = self.candidates(&reconcile).partition(is_ready);
+        let sends = can_send && !ready.is_empty() && self.room() > held.len();
         let passed_over = self.passed_over(&reconcile).into_iter().map(|(_, at_ms)| at_ms);
         let known = passed_over.filter(|at_ms| *at_ms < u64::MAX).min().filter(|_| can_send);
-        let times = self.candidates(reconcile).filter(is_ready).map(|it| it.at_ms);
+        let times = ready.iter().map(|it| it.at_ms);
         let send = times.filter(|at_ms| *at_ms < u64::MAX).min().filter(|_| sends);
         [read, write, known, send].into_iter().flatten().min()
     }

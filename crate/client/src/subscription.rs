@@ -150,11 +150,12 @@ pub(crate) enum Place {
     Past,
 }
 
-/// What a subscription was moved past, and is not written yet: batches that had nothing for it. Should it be lost, they are verified again.
+/// What a subscription was moved past, and is not written yet: batches that had nothing for it, or that share the next commit.
+/// Should it be lost, they are verified again.
 #[derive(Debug)]
 pub(crate) struct Passed {
     pub(crate) passage: Passage,
-    pub(crate) told: Vec<Told>,
+    pub(crate) told: Vec<(Told, u64)>,
 }
 
 /// One durable subscription.
@@ -351,8 +352,8 @@ impl Subscription {
         !self.is_transient && now_ms < self.moved_at_ms.saturating_add(MOVE_EVERY_MS)
     }
 
-    /// Moves past a batch that has nothing for it. `passage` was planned from where it is.
-    pub(crate) fn pass(&mut self, passage: Passage, told: Told) {
+    /// Moves past a batch that is written later. `passage` was planned from where it is.
+    pub(crate) fn pass(&mut self, passage: Passage, told: (Told, u64)) {
         let mut all = self.passed.take().map_or_else(Vec::new, |passed| passed.told);
         all.push(told);
         self.passed = Some(Passed { passage, told: all });
@@ -360,7 +361,14 @@ impl Subscription {
 
     /// When what it was moved past is to be written by itself; `None` for nothing.
     pub(crate) fn writes_passed_at(&self) -> Option<u64> {
-        self.passed.as_ref().map(|_| self.moved_at_ms.saturating_add(MOVE_EVERY_MS))
+        self.passed
+            .as_ref()
+            .map(|it| if it.passage.has_rows() { 0 } else { self.moved_at_ms.saturating_add(MOVE_EVERY_MS) })
+    }
+
+    /// Whether it stores its batches, and no held transition can come between two of them.
+    pub(crate) const fn groups_commits(&self) -> bool {
+        !self.is_transient && !self.is_internal() && self.held.is_empty()
     }
 
     /// The held transition that is reached now.

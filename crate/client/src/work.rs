@@ -108,8 +108,8 @@ pub(crate) enum Waiting {
     Nothing,
     /// A chain read; `retry_at_ms` when the last one failed.
     Key { view: FinalizedView, retry_at_ms: Option<u64> },
-    /// A commit.
-    Commit { key: PositionKey, told: Vec<Told> },
+    /// A commit. Each event has the number of the last item up to it.
+    Commit { key: PositionKey, told: Vec<(Told, u64)> },
 }
 
 /// What is told of a commit once it is one.

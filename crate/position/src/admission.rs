@@ -53,6 +53,11 @@ impl Admission {
         }
     }
 
+    /// Lets it wait for evidence that is at hand, so that one transaction writes both.
+    pub const fn defer(self) -> Passage {
+        Passage(self)
+    }
+
     /// The same, and what its evidence says of our own appends.
     #[must_use]
     pub fn with_outbox(mut self, changes: OutboxChanges) -> Self {
@@ -66,7 +71,7 @@ impl Admission {
     }
 }
 
-/// An admission that only moves the position past what is not for it. Made only by [`Admission::into_passage`]: nothing is lost with it.
+/// An admission that waits to be written with the next one. If it is dropped, its evidence is requested again.
 #[derive(Clone, Debug)]
 pub struct Passage(Admission);
 
@@ -83,7 +88,13 @@ impl Passage {
     ) -> Result<Option<Admission>, Refusal> {
         let Some(mut next) = self.0.boundary.plan(evidence, fence, budget)? else { return Ok(None) };
         next.write.expected = self.0.write.expected;
+        next.write.rows.splice(..0, self.0.write.rows.iter().cloned());
         Ok(Some(next))
+    }
+
+    /// Whether it has items to store.
+    pub const fn has_rows(&self) -> bool {
+        !self.0.write.rows.is_empty()
     }
 
     /// As what is written by itself.

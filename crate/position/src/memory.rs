@@ -11,7 +11,9 @@ use remuda_wire::Canonical;
 use crate::boundary::{PositionKey, StoredPosition};
 use crate::history::{share, Coverage, HistoryStore, HistoryTransaction};
 use crate::item::RowBytes;
-use crate::outbox::{OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD};
+use crate::outbox::{
+    AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
+};
 use crate::store::{Fence, Store, StoreError, WriteSet};
 
 /// Positions, rows and outboxes in three maps.
@@ -82,13 +84,17 @@ impl Store for MemoryStore {
             .collect())
     }
 
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
         let mut inner = self.inner.borrow_mut();
         let mut head = inner.outbox_head(key)?;
-        let entry = head.enqueue(request)?;
-        inner.outbox.insert((key, entry.number), entry.to_bytes());
+        let entries: Vec<_> = requests.iter().map(|(request, order)| head.enqueue(request, *order)).collect();
+        inner.outbox.extend(entries.iter().flatten().map(|entry| ((key, entry.number), entry.to_bytes())));
         inner.outbox.insert((key, HEAD), head.to_bytes());
-        Ok(entry.number)
+        Ok(entries.into_iter().map(|entry| Ok(entry?.number)).collect())
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {

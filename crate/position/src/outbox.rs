@@ -15,7 +15,7 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::{object, union, Bytes, Bytes32, Remedy, Text, Writer};
+use remuda_wire::{object, tags, union, Bytes, Bytes32, Remedy, Text, Writer};
 
 use crate::store::{Fence, StoreError};
 
@@ -98,10 +98,23 @@ impl OutboxState {
     }
 }
 
+tags! {
+    /// Whether an append keeps its place in its lane. It is the version byte of an entry: version 1 had no choice.
+    pub enum AppendOrder: u8 {
+        /// It is sent after all earlier entries of its lane were taken, and before any later one is sent.
+        Ordered = 1,
+        /// It may be in flight together with its unordered neighbours.
+        Unordered = 2,
+    }
+}
+
+/// For each request, its entry number or [`StoreError::OutboxFull`].
+pub type Enqueued = Vec<Result<u64, StoreError>>;
+
 object! {
     /// An entry as it is stored.
     pub struct OutboxEntry {
-        version: VersionOne,
+        order: AppendOrder,
         number: u64,
         state: OutboxState,
         /// The exact body that is sent. Without its payload once it is durable.
@@ -139,7 +152,7 @@ impl OutboxHead {
     ///
     /// # Errors
     /// [`StoreError::OutboxFull`] above [`MAX_OPEN_ENTRIES`] or [`MAX_OPEN_BYTES`].
-    pub fn enqueue(&mut self, request: &AppendRequest) -> Result<OutboxEntry, StoreError> {
+    pub fn enqueue(&mut self, request: &AppendRequest, order: AppendOrder) -> Result<OutboxEntry, StoreError> {
         let open_bytes = self.open_bytes.saturating_add(size(request));
         if self.open_entries >= MAX_OPEN_ENTRIES || open_bytes > MAX_OPEN_BYTES {
             return Err(StoreError::OutboxFull);
@@ -147,7 +160,7 @@ impl OutboxHead {
         let number = self.last_number.checked_add(1).ok_or(StoreError::Corrupt)?;
         (self.last_number, self.open_bytes) = (number, open_bytes);
         self.open_entries += 1;
-        Ok(OutboxEntry { version: VersionOne, number, state: OutboxState::Queued, request: request.clone() })
+        Ok(OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone() })
     }
 
     /// What a change makes of the row that is stored. Repeating it changes nothing, and what has ended stays as it ended.

@@ -8,7 +8,7 @@ use remuda_wire::Remedy;
 use crate::admission::Admission;
 use crate::boundary::{Boundary, PositionKey, StoredPosition};
 use crate::item::RowBytes;
-use crate::outbox::{OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
+use crate::outbox::{AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
 
 /// The generation of the one owner that may write. Taking ownership raises it; a write under an older one is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -153,7 +153,19 @@ pub trait Store {
     ///
     /// # Errors
     /// [`StoreError::OutboxFull`]; any other: nothing was added.
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError>;
+    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
+        self.enqueue_all(key, &[(request.clone(), AppendOrder::Ordered)]).await?.pop().ok_or(StoreError::Corrupt)?
+    }
+
+    /// Adds the requests that fit, in order and in one strict transaction.
+    ///
+    /// # Errors
+    /// [`StoreError`]: nothing was added.
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError>;
 
     /// Entries numbered above `after`, ascending. At least one where there is one, then no more than `max_bytes`.
     ///
@@ -190,8 +202,12 @@ impl<S: Store> Store for alloc::rc::Rc<S> {
         S::rows_after(self, key, after_item, max_bytes).await
     }
 
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
-        S::enqueue(self, key, request).await
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
+        S::enqueue_all(self, key, requests).await
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {

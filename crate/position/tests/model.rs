@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Waker};
 
 use proptest::prelude::*;
 use remuda_position::memory::MemoryStore;
-use remuda_position::outbox::{OutboxEntry, OutboxKey, OutboxWrite};
+use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{
     commit, AdmissionBudget, Boundary, DeliveredRecord, Fence, PositionKey, Store, StoreError, StoredItem,
     StoredItemBody, StoredPosition, StoredRow, WriteSet,
@@ -90,8 +90,12 @@ impl Store for FailingStore {
         self.memory.rows_after(key, after, max_bytes).await
     }
 
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
-        self.memory.enqueue(key, request).await
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
+        self.memory.enqueue_all(key, requests).await
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {

@@ -10,8 +10,8 @@ use remuda_client::{
     Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, GroupNews, Hydrated, Keyring,
     SnapshotDraft, StalePolicy, VoidPolicy,
 };
-use remuda_position::outbox::OutboxKey;
-use remuda_position::{history, AdmissionBudget, Fence, PositionKey, Store, StoredItem};
+use remuda_position::outbox::{AppendOrder, OutboxKey};
+use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoredItem};
 use remuda_registry::name_digest;
 use remuda_session::{ApiMisuse, CreditTarget};
 use remuda_verify::secret::SecretBytes;
@@ -26,6 +26,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Bytes32};
 
 use crate::config::{Config, Credentials, Storage};
+use crate::group_commit::GroupCommit;
 use crate::members::Members;
 use crate::publication::KeyBatch;
 use crate::{closed, random};
@@ -76,6 +77,7 @@ pub struct Client {
     pub(crate) members: Option<Rc<Members>>,
     credentials: Rc<Credentials>,
     observer: Observer,
+    appends: GroupCommit,
     void_appends: VoidPolicy,
     stale_appends: StalePolicy,
     inputs: RefCell<Option<Inputs>>,
@@ -109,6 +111,7 @@ impl Client {
             members,
             credentials: Rc::new(config.credentials),
             observer: Box::new(observer),
+            appends: GroupCommit::default(),
             void_appends,
             stale_appends,
             inputs: RefCell::new(Some(inputs)),
@@ -128,7 +131,7 @@ impl Client {
         }
     }
 
-    /// Runs the network until [`Self::close`]. `fence` comes from [`Store::take_fence`].
+    /// Runs the network until [`Self::close`]. `fence` comes from [`remuda_position::Store::take_fence`].
     ///
     /// # Errors
     /// `misuse/already-started`, or a `misuse/…` for a grant of another stream. Later failures go to the observer.
@@ -180,8 +183,8 @@ impl Client {
     ///
     /// # Errors
     /// An `encryption/…` or a `store/…`.
-    pub async fn enqueue(&self, append: Append) -> Result<u64, Failure> {
-        Ok(self.store.enqueue(self.outbox_key(), &self.seal(append)?).await?)
+    pub async fn enqueue(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {
+        Ok(self.appends.enqueue(&self.store, self.outbox_key(), (self.seal(append)?, order)).await?)
     }
 
     /// The key of this stream's outbox in the store.

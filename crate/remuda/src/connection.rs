@@ -8,7 +8,7 @@ use futures_channel::oneshot;
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use remuda_client::{Append, Engine, Event, Failure, SubscriptionSpec, SubscriptionState};
-use remuda_position::outbox::{DurableAppend, OutboxState};
+use remuda_position::outbox::{AppendOrder, DurableAppend, OutboxState};
 use remuda_position::{PositionKey, Store};
 use remuda_web::clock::now_ms;
 use remuda_web::driver::Command;
@@ -159,16 +159,27 @@ impl Remuda {
     /// # Errors
     /// `misuse/argument` for a payload above 1 MiB, an `encryption/…`, a `store/…`, or the failure that ended the client.
     pub async fn append(&self, lane_id: Bytes32, payload: impl Into<Vec<u8>>) -> Result<Ticket, Failure> {
+        self.enqueue(lane_id, payload.into(), AppendOrder::Ordered).await
+    }
+
+    /// As [`Self::append`], but many such records of a lane are in flight at once. A retry can change their order.
+    ///
+    /// # Errors
+    /// As [`Self::append`].
+    pub async fn append_unordered(&self, lane_id: Bytes32, payload: impl Into<Vec<u8>>) -> Result<Ticket, Failure> {
+        self.enqueue(lane_id, payload.into(), AppendOrder::Unordered).await
+    }
+
+    async fn enqueue(&self, lane_id: Bytes32, payload: Vec<u8>, order: AppendOrder) -> Result<Ticket, Failure> {
         let progress = &self.0.progress;
         progress.borrow().ended.clone().map_or(Ok(()), Err)?;
-        let payload =
-            Bytes::new(payload.into()).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
+        let payload = Bytes::new(payload).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
         let client_message_id = Bytes32(random()?);
         let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
         let (sender, outcome) = oneshot::channel();
         progress.borrow_mut().tickets.insert(client_message_id, sender);
         let append = Append { lane_id, client_message_id, client_created_at_ms, expires_at_ms: 0, payload };
-        let stored = self.client().enqueue(append).await;
+        let stored = self.client().enqueue(append, order).await;
         stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
         self.client().commands.send(Command::Enqueued);
         Ok(Ticket { remuda: self.clone(), outcome })

@@ -8,6 +8,7 @@ mod access;
 mod client;
 mod config;
 mod connection;
+mod group_commit;
 mod item;
 mod members;
 mod publication;

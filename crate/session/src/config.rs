@@ -24,7 +24,7 @@ pub struct SessionConfig {
 }
 
 impl SessionConfig {
-    /// The defaults: a minute per exchange, half a minute before expiry, 256 requests, 32 at once, half a minute of silence.
+    /// The defaults: a minute per exchange, half a minute before expiry, 256 requests, 128 at once, half a minute of silence.
     pub const fn new(handshake: HandshakeConfig) -> Self {
         Self {
             handshake,
@@ -32,7 +32,7 @@ impl SessionConfig {
             request_timeout_ms: 60_000,
             renew_before_expiry_ms: 30_000,
             max_queued_requests: 256,
-            max_requests_in_flight: 32,
+            max_requests_in_flight: 128,
             heartbeat_ms: 30_000,
         }
     }

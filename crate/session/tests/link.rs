@@ -182,12 +182,12 @@ fn one_script_gives_the_same_records_over_both() {
 fn requests_are_pipelined_in_the_order_of_their_counters() {
     let mut rig = Rig::new(Provider::new(0, 1), Transports::WebSocket);
     rig.settle(4);
-    for _ in 0..40 {
+    for _ in 0..136 {
         rig.submit(frames::append());
     }
-    assert_eq!(rig.sent.len(), 32, "as many in flight as allowed");
-    rig.settle(100);
-    assert_eq!((rig.provider.appends, rig.answered()), (40, 40));
+    assert_eq!(rig.sent.len(), 128, "as many in flight as allowed");
+    rig.settle(400);
+    assert_eq!((rig.provider.appends, rig.answered()), (136, 136));
 }
 
 #[test]
@@ -196,17 +196,17 @@ fn a_cut_settles_what_was_sent_and_keeps_what_was_not() {
     rig.settle(4);
     rig.submit(frames::open_subscription(1));
     rig.settle(20);
-    for _ in 0..40 {
+    for _ in 0..136 {
         rig.submit(frames::append());
     }
     rig.told.clear();
     rig.cut();
     let unanswered = rig.told.iter().filter(|output| matches!(output, Output::Unanswered { .. })).count();
-    assert_eq!(unanswered, 32);
+    assert_eq!(unanswered, 128);
     assert_eq!(rig.causes(), ["transport/closed"]);
     assert!(rig.link.subscriptions().is_empty());
     rig.wake();
-    rig.settle(100);
+    rig.settle(400);
     assert_eq!(rig.provider.appends, 8, "what was not sent is sent in the next session");
 }
 
@@ -215,13 +215,13 @@ fn what_was_not_sent_can_be_taken_back_and_nothing_else() {
     let mut rig = Rig::new(Provider::new(0, 1), Transports::WebSocket);
     rig.settle(4);
     let handles: Vec<_> =
-        (0..40).map(|_| rig.link.submit(frames::append(), rig.now_ms).expect("a running link")).collect();
+        (0..136).map(|_| rig.link.submit(frames::append(), rig.now_ms).expect("a running link")).collect();
     rig.drain();
     let taken_back = handles.iter().filter(|handle| rig.link.withdraw(**handle)).count();
-    assert_eq!(taken_back, 8, "32 are on their way");
-    assert!(!rig.link.withdraw(handles[39]), "once");
-    rig.settle(100);
-    assert_eq!((rig.provider.appends, rig.answered()), (32, 32));
+    assert_eq!(taken_back, 8, "128 are on their way");
+    assert!(!rig.link.withdraw(handles[135]), "once");
+    rig.settle(400);
+    assert_eq!((rig.provider.appends, rig.answered()), (128, 128));
 }
 
 #[test]

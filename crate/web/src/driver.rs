@@ -10,7 +10,7 @@ use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
-use futures_util::future::{select, AbortHandle, Either};
+use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, SnapshotGeneration, SnapshotPart,
@@ -215,6 +215,8 @@ pub struct Driver<S, H> {
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
+    /// A timer and its time. It outlives inputs, because setting one costs more than handling a record.
+    alarm: Option<(u64, LocalBoxFuture<'static, ()>)>,
 }
 
 /// Why a driver could not begin.
@@ -240,6 +242,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
+            alarm: None,
         }
     }
 
@@ -292,9 +295,16 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     /// The next input, or `None` when the engine's time has come first.
     async fn next_input(&mut self, engine: &Engine) -> Option<Input> {
         let Some(at_ms) = engine.wake_at() else { return self.inputs.next().await };
-        match select(self.inputs.next(), Box::pin(sleep_until(at_ms))).await {
-            Either::Left((input, _)) => input,
-            Either::Right(_) => None,
+        loop {
+            // Timers stand still while the device sleeps, so one that is overdue is set again.
+            self.alarm.take_if(|(set_ms, _)| *set_ms > at_ms || *set_ms <= now_ms());
+            let (_, alarm) = self.alarm.get_or_insert_with(|| (at_ms, Box::pin(sleep_until(at_ms))));
+            if let Either::Left((input, _)) = select(self.inputs.next(), alarm).await {
+                return input;
+            }
+            if self.alarm.take().is_some_and(|(set_ms, _)| set_ms == at_ms) {
+                return None;
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction};
 use remuda_position::memory::MemoryStore;
-use remuda_position::outbox::{OutboxEntry, OutboxKey, OutboxWrite};
+use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet};
 use remuda_wire::request::AppendRequest;
 
@@ -91,8 +91,12 @@ impl Store for AnyStore {
         of_either!(self, store => store.rows_after(key, after_item, max_bytes).await)
     }
 
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
-        self.wrote(of_either!(self, store => store.enqueue(key, request).await))
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
+        self.wrote(of_either!(self, store => store.enqueue_all(key, requests).await))
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {

@@ -17,12 +17,11 @@ use remuda_session::TransportError;
 use remuda_wire::bound;
 use wasm_bindgen::JsCast;
 use wasm_bindgen_futures::spawn_local;
-use web_sys::Event;
+use web_sys::{Event, MessageEvent};
 
 use crate::dial::Endpoint;
 use crate::event::Listener;
 use crate::network::{self, Watchdog};
-use crate::script::member;
 
 /// How long a connection may take to open.
 const OPEN_TIMEOUT_MS: u64 = 15_000;
@@ -128,7 +127,7 @@ impl Teller {
 }
 
 fn is_within_bound(event: &Event) -> bool {
-    let data = member(event, "data");
+    let data = event.unchecked_ref::<MessageEvent>().data();
     let length = data.dyn_ref().map(ArrayBuffer::byte_length).or_else(|| data.dyn_ref().map(JsString::length));
     length.and_then(|length| usize::try_from(length).ok()).is_some_and(|length| length <= bound::MAX_WIRE_FRAME_BYTES)
 }

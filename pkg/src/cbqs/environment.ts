@@ -1,5 +1,11 @@
 /** The WebAssembly and the cryptography that a stream's service uses. */
-import init, { Client, networkChanged, useKernels, x25519, x25519PublicKey } from "../../generated/client/remuda_client.js";
+import init, {
+  Client,
+  networkChanged,
+  useKernels,
+  x25519,
+  x25519PublicKey,
+} from "../../generated/client/remuda_client.js";
 import { accelerate } from "../common/simd.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { agree } from "../keys/agreement.js";

@@ -7,9 +7,10 @@ import { snapshotMethods } from "../snapshots/methods.js";
 import type { Enqueued } from "./events.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
+import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
-import type { AppendRecord, DataKey, Item, KeyBatch, LaneMutation } from "./types.js";
+import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
@@ -27,7 +28,7 @@ export function streamMethods(service: StreamService) {
         setTimeout(() => service.emitStatus());
         return key;
       },
-      async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
+      async read(key: string, after: bigint, maxBytes: number): Promise<PackedPage> {
         const items = await client.read(key, after, maxBytes);
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};

@@ -34,6 +34,7 @@ import { VoidAppends } from "./void.js";
 import type { StreamMethods } from "./methods.js";
 import { toId, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
+import { unpack } from "./page.js";
 import { Setup } from "./setup.js";
 import type {
   AppendEvent,
@@ -325,7 +326,8 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * is sent, as the same bytes under the same `messageId`, until its outcome is known, whatever becomes of this page. Offline too. What becomes
    * of it is said by the {@link AppendTicket}, by `append` events in every tab, and by {@link outbox} to whoever comes later.
    *
-   * Records of one lane are sent in the order in which they were appended. On a standard stream each becomes one record. A fast stream knows
+   * Records of one lane are sent in the order in which they were appended, unless they have `ordered: false`.
+   * On a standard stream each becomes one record. A fast stream knows
    * no retry: there an answer that was lost can make a record appear twice, under one `messageId`, unless the grant lets this client
    * subscribe to the lane. Readers can tell by `messageId`.
    *
@@ -512,7 +514,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (key, from, maxBytes) => this.#worker.call("read", [key, from, maxBytes]) as Promise<Numbered[]> as Promise<T[]>,
+      read: (key, from, maxBytes) => this.#worker.call("read", [key, from, maxBytes]).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.#status.subscriptions.find((subscription) => subscription.key === key);

@@ -6,6 +6,7 @@ import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource } from "../runtime/items.js";
+import { unpack } from "./page.js";
 import { documentReceipt, signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
@@ -136,7 +137,7 @@ export class Subscription implements AsyncIterable<Item> {
 
   /** Committed items after one, ascending, about `maxBytes` of them; none when there are none. Throws as {@link boundary} does. */
   async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
-    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), maxBytes], signal);
+    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), maxBytes], signal).then(unpack);
   }
 
   /**

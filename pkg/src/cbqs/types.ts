@@ -143,6 +143,11 @@ export interface AppendRecord {
   /** 64 hex digits; random when absent. New for every message: it names this one over every retry (CIP-39 §11.1). */
   messageId?: string;
   expiresAtMs?: bigint;
+  /**
+   * Default true: `append` sends the record after the provider has taken all earlier records of its lane, so one per round trip.
+   * With false, up to 96 such records are in flight over a WebSocket. One that must be retried may then arrive after later ones.
+   */
+  ordered?: boolean;
 }
 
 /** A record whose payload is sent as UTF-8. */

@@ -4,7 +4,7 @@ import { ReadableIterator } from "./readable.js";
 import type { Failure, Item } from "../cbqs/types.js";
 
 /** How many bytes of payload are read from the database at a time. */
-export const PAGE_BYTES = 256 * 1024;
+export const PAGE_BYTES = 1024 * 1024;
 
 /** An item has a local number, ascending: what `after` takes. */
 export interface Numbered {

@@ -90,7 +90,7 @@ export class OutboxCopy {
     const replaced = this.#entries.splice(0);
     try {
       if (updates.length > 0) {
-        const ticket = await hub.remuda.append({ lane, payload: encode(UPDATE, [], merge(updates)) });
+        const ticket = await hub.remuda.append({ lane, payload: encode(UPDATE, [], merge(updates)), ordered: false });
         this.#entries.push(ticket.entry);
       }
       for (const entry of replaced) await hub.remuda.dismiss(entry);

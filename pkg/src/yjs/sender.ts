@@ -1,4 +1,5 @@
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import type { Document } from "./document.js";
 import type { Edit } from "./edits.js";
@@ -11,8 +12,10 @@ import { merge } from "./updates.js";
 /** Only another grant or configuration can change these answers. */
 const REFUSALS = /^provider\/(verb-denied|lane-|message-too-large|stream-)/;
 const MIN_PART_BYTES = 500;
+/** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
+const WINDOW = 4;
 
-/** Sends the stored edits of one document, one record at a time. Edits made meanwhile are merged into the next. */
+/** Sends the stored edits of one document. Edits that find the window full are merged into the next record. */
 export class Sender {
   /** Why edits are not being sent. Sending is retried. */
   error: RemudaError | null = null;
@@ -22,6 +25,9 @@ export class Sender {
   #partBytes = PART_BYTES;
   #attempts = 0;
   #isWaiting = false;
+  #inFlight = 0;
+  /** Whether the provider took the last record. Until it has, the lane may be missing, so records go one at a time. */
+  #isFlowing = false;
 
   constructor(private readonly document: Document) {
     this.#alarm = new Alarm(document.signal, () => {
@@ -44,7 +50,7 @@ export class Sender {
 
   readonly wake = serialized(async () => {
     const { hub, history, edits } = this.document;
-    if (!hub || !history.isCurrent || this.#isWaiting || edits.all.length === 0) return;
+    if (!hub || !history.isCurrent || this.#isWaiting || this.#inFlight >= WINDOW || edits.all.length === 0) return;
     try {
       if (!(await this.#sendPart(hub.remuda))) return;
       this.retry();
@@ -54,7 +60,7 @@ export class Sender {
     this.document.changed();
   });
 
-  /** Returns false if nothing is due. */
+  /** Returns whether a part was sent and answered. */
   async #sendPart(remuda: Remuda): Promise<boolean> {
     const { lane, edits } = this.document;
     const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
@@ -62,7 +68,14 @@ export class Sender {
     if (!this.#current) this.#begin();
     const [current, payload] = [this.#current, this.#current?.parts[0]];
     if (!current || !payload) return false;
-    const { brokerEpoch, sequence } = await sendTo(remuda, { lane, payload }, edits.laneNonce);
+    const answer = sendTo(remuda, { lane, payload }, edits.laneNonce);
+    if (this.#isFlowing && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
+      this.#current = null;
+      void this.#awaitInWindow(current.sent, answer);
+      return false;
+    }
+    const { brokerEpoch, sequence } = await answer;
+    this.#isFlowing = true;
     current.parts.shift();
     current.progressMs = Date.now();
     if (current.parts.length === 0) {
@@ -70,6 +83,20 @@ export class Sender {
       this.#current = null;
     }
     return true;
+  }
+
+  async #awaitInWindow(sent: NonNullable<Edit["sent"]>, answer: Promise<Place>): Promise<void> {
+    this.#inFlight += 1;
+    try {
+      const { brokerEpoch, sequence } = await answer;
+      sent.place = placeKey(brokerEpoch, sequence);
+    } catch (thrown) {
+      this.#abandon();
+      // The rest of the window usually fails for the same reason.
+      if (this.#isFlowing) this.#failed(RemudaError.from(thrown));
+    }
+    this.#inFlight -= 1;
+    this.document.changed();
   }
 
   #begin(): void {
@@ -90,6 +117,7 @@ export class Sender {
   }
 
   #failed(error: RemudaError): void {
+    this.#isFlowing = false;
     if (error.code === "provider/message-too-large" && this.#partBytes > MIN_PART_BYTES) {
       this.#partBytes >>= 1;
       this.#abandon();

@@ -63,13 +63,21 @@ impl Engine {
             if self.outbox.is_settling() && work.is_evidence() {
                 return;
             }
+            self.verify_ahead();
             match (self.work.pop_front(), route) {
                 (Some(Work::Answer(answered)), _) => self.judge_answer(answered.0, answered.1, now_ms),
                 (Some(Work::Begin(key, beginning)), _) => self.begin(key, *beginning, now_ms),
-                (Some(work), Some((_, key))) => {
+                (Some(work), Some((id, key))) => {
                     self.record_work(&key, &work);
-                    if let Err(failure) = self.apply(key, work, now_ms) {
-                        self.subscription_failed(key, failure, now_ms);
+                    let Err(failure) = self.apply(key, work, now_ms) else { continue };
+                    // The good batches before a bad one are stored first.
+                    match self.subscriptions.get_mut(&key).and_then(|it| it.passed.take_if(|it| it.passage.has_rows()))
+                    {
+                        Some(passed) => {
+                            self.work.push_front(Work::Ended(id, failure));
+                            self.write(key, passed.passage.into_admission(), passed.told);
+                        }
+                        None => self.subscription_failed(key, failure, now_ms),
                     }
                 }
                 (Some(_) | None, _) => return,
@@ -246,14 +254,19 @@ impl Engine {
         now_ms: u64,
     ) -> Result<(), Refusal> {
         let Some(admission) = self.plan(key, batch)? else { return Ok(()) };
-        let told = Told::Batch(summary, receipt);
+        let (told, last_item) = (Told::Batch(summary, receipt), admission.planned().last_item());
+        let joins_next = self.joins_next_batch(key, &admission);
+        if let Some(subscription) = self.subscriptions.get_mut(&key).filter(|_| joins_next) {
+            subscription.pass(admission.defer(), (told, last_item));
+            return Ok(());
+        }
         let admission = match self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && it.moves_later(now_ms))
         {
             None => admission,
             Some(subscription) => match admission.into_passage() {
                 Err(admission) => *admission,
                 Ok(passage) => {
-                    subscription.pass(passage, told);
+                    subscription.pass(passage, (told, last_item));
                     return Ok(());
                 }
             },
@@ -295,7 +308,7 @@ impl Engine {
         }
         let passed = self.subscriptions.get_mut(&key).and_then(|it| it.passed.take());
         let mut all = passed.map_or_else(Vec::new, |passed| passed.told);
-        all.push(told);
+        all.push((told, admission.planned().last_item()));
         self.write(key, admission, all);
     }
 
@@ -308,7 +321,7 @@ impl Engine {
         }
     }
 
-    fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<Told>) {
+    fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {
         let admission = match self.outbox.take_changes(Writer::Commit) {
             Some(changes) => admission.with_outbox(changes),
             None => admission,
@@ -322,16 +335,12 @@ impl Engine {
         let Waiting::Commit { key, told } = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
         self.outbox_written(Writer::Commit);
         if let Some(subscription) = self.subscriptions.get_mut(&key) {
-            let before = subscription.boundary.last_item();
             subscription.boundary = committed.into_boundary();
             subscription.moved_at_ms = now_ms;
             subscription.failure = None;
             (subscription.attempts, subscription.refusals) = (0, 0);
-            let last_item = subscription.boundary.last_item();
-            let last = told.len().saturating_sub(1);
-            for (index, told) in told.into_iter().enumerate() {
-                // All but the last had nothing for it.
-                self.tell_committed(key, told, if index == last { last_item } else { before }, now_ms);
+            for (told, last_item) in told {
+                self.tell_committed(key, told, last_item, now_ms);
             }
             self.tell(Event::StatusChanged);
         }
@@ -392,7 +401,7 @@ impl Engine {
     pub fn handle_store_error(&mut self, error: &StoreError, now_ms: u64) {
         let Waiting::Commit { key, told } = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
         self.outbox.not_written(Writer::Commit, |_| 0, now_ms);
-        for told in told {
+        for (told, _) in told {
             if let Told::Begun(Begun::Snapshots { id, .. }) = told {
                 self.hydration_failed(id, Failure::from(error));
             }

@@ -15,7 +15,7 @@ impl Engine {
         self.lane_nonces.insert(lane_id(&self.config.stream_id, &lane_nonce), lane_nonce);
     }
 
-    /// Asks for the lane that `refused` lacked. Returns whether it did.
+    /// Asks for the lane that `refused` lacked, once for a whole window of appends. Returns whether the lane is on its way.
     pub(super) fn create_missing_lane(&mut self, refused: &PendingRequest, error: &ProviderError, now_ms: u64) -> bool {
         let lane = match &refused.request {
             RequestBody::Append(append) => append.lane_id,
@@ -24,6 +24,9 @@ impl Engine {
         };
         let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.sent_again;
         let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
+        if self.requests.values().any(|request| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
+            return true;
+        }
         // The metadata hash repeats the nonce, so that a migration can recreate the lane under the same name.
         let create = CreateLaneRequest { stream_id: self.config.stream_id, lane_nonce, metadata_hash: lane_nonce };
         let request = RequestBody::CreateLane(create);

@@ -87,7 +87,10 @@ impl Engine {
     pub fn handle_signature(&mut self, slot: Slot, digest: &Bytes32, signature: Signature, now_ms: u64) {
         if !self.judge_holder(digest, Some(&signature), now_ms) {
             self.channel.handle_signature(slot, digest, signature, now_ms);
-            self.handle_channel(now_ms);
+            // Sending a signed request changes nothing else, and a pass over a full outbox costs more than the signature.
+            if self.take_channel_outputs(now_ms) {
+                self.handle_channel(now_ms);
+            }
         }
     }
 
@@ -271,15 +274,28 @@ impl Engine {
         self.open_due(now_ms);
     }
 
-    /// Takes everything that the channel asks for or tells.
-    pub(super) fn handle_channel(&mut self, now_ms: u64) {
+    /// Returns whether the channel did more than sign and send.
+    fn take_channel_outputs(&mut self, now_ms: u64) -> bool {
+        let mut is_news = false;
         while let Some(output) = self.channel.poll_output() {
+            is_news |= !matches!(
+                output,
+                ChannelOutput::Session { output: SessionOutput::Send { .. } | SessionOutput::Sign { .. }, .. }
+            );
             match output {
                 ChannelOutput::Session { slot, output } => self.handle_session_output(slot, output, now_ms),
                 ChannelOutput::PollRefused { error, .. } => self.fail(None, Failure::from(&error)),
             }
         }
-        self.settle_unsent(&Failure::from(&TransportError::Offline), now_ms);
+        is_news
+    }
+
+    /// Takes everything that the channel asks for or tells.
+    pub(super) fn handle_channel(&mut self, now_ms: u64) {
+        self.take_channel_outputs(now_ms);
+        if !self.unsent.is_empty() {
+            self.settle_unsent(&Failure::from(&TransportError::Offline), now_ms);
+        }
         self.apply_work(now_ms);
         self.pace(now_ms);
         if self.send_outbox(now_ms) {
@@ -327,6 +343,7 @@ impl Engine {
             SessionOutput::Opened { clock, .. } => {
                 self.set_clock(clock, now_ms);
                 self.in_session = true;
+                self.outbox.is_long_poll = slot != Slot::Socket;
                 self.sessions = self.sessions.saturating_add(1);
                 self.outbox.session_opened();
                 self.set_connection(Connection::Open { transport: slot.transport() });

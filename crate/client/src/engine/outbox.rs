@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
 use remuda_position::{DeliveredRecord, PositionKey, StoreError, StreamPoint};
@@ -163,7 +164,7 @@ impl Engine {
             return None;
         }
         let is_idle = self.is_idle();
-        let reconcile = |lane_id: &Bytes32| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id);
+        let reconcile = per_lane(|lane_id| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id));
         self.outbox.wake_at(self.can_send_appends(), reconcile)
     }
 
@@ -190,7 +191,7 @@ impl Engine {
         let Self { outbox, subscriptions, keys, .. } = self;
         let mut due = Vec::new();
         if can_send {
-            due = outbox.due(|lane_id| reconciliation(subscriptions, keys, is_idle, lane_id), now_ms);
+            due = outbox.due(per_lane(|lane_id| reconciliation(subscriptions, keys, is_idle, lane_id)), now_ms);
         }
         if let Some(changes) = self.outbox.next_write(now_ms) {
             self.outputs.push_back(Output::Settle(OutboxWrite { fence: self.config.fence, changes }));
@@ -328,6 +329,16 @@ impl Engine {
     pub(super) fn return_void_appends(&mut self, key: PositionKey, broker_epoch: u64) -> usize {
         let Some(subscription) = self.subscriptions.get(&key) else { return 0 };
         self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
+    }
+}
+
+/// Reuses the last answer, because neighbouring entries mostly share their lane.
+fn per_lane<T: Copy>(compute: impl Fn(&Bytes32) -> T) -> impl Fn(&Bytes32) -> T {
+    let last = Cell::new(None);
+    move |lane_id| {
+        let answer = last.get().filter(|(lane, _)| lane == lane_id).unwrap_or_else(|| (*lane_id, compute(lane_id)));
+        last.set(Some(answer));
+        answer.1
     }
 }
 

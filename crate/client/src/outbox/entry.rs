@@ -2,9 +2,8 @@
 
 use alloc::string::String;
 
-use remuda_position::outbox::{AppendFailure, OutboxChange, OutboxEntry, OutboxState};
+use remuda_position::outbox::{AppendFailure, AppendOrder, OutboxChange, OutboxEntry, OutboxState};
 use remuda_position::StreamPoint;
-use remuda_wire::codec::VersionOne;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Remedy};
@@ -21,6 +20,7 @@ const MAX_RECONCILE_MS: u64 = 60_000;
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) request: AppendRequest,
+    pub(super) order: AppendOrder,
     pub(super) state: OutboxState,
     /// What the database holds.
     pub(super) saved: OutboxState,
@@ -49,12 +49,13 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn read(entry: OutboxEntry) -> Self {
-        let OutboxEntry { state, request, .. } = entry;
+        let OutboxEntry { state, request, order, .. } = entry;
         let nonce = request.nonce;
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
         Self {
             request,
+            order,
             saved: state.clone(),
             state,
             writing: None,
@@ -74,7 +75,7 @@ impl Entry {
 
     /// The same as it is stored.
     pub(super) fn stored(&self, number: u64) -> OutboxEntry {
-        OutboxEntry { version: VersionOne, number, state: self.saved.clone(), request: self.request.clone() }
+        OutboxEntry { order: self.order, number, state: self.saved.clone(), request: self.request.clone() }
     }
 
     /// Whether the database has it as it is here.

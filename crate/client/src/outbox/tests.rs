@@ -3,9 +3,8 @@
 use alloc::string::ToString;
 use alloc::vec;
 
-use remuda_position::outbox::{AppendFailure, DurableAppend};
+use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend};
 use remuda_position::StreamPoint;
-use remuda_wire::codec::VersionOne;
 use remuda_wire::record::RecordId;
 use remuda_wire::{Bytes, Bytes24, ProviderEpoch, Remedy};
 
@@ -26,7 +25,7 @@ fn entry(number: u64, lane: u8, state: OutboxState) -> OutboxEntry {
         nonce: Bytes24::ZERO,
         payload: Bytes::default(),
     };
-    OutboxEntry { version: VersionOne, number, state, request }
+    OutboxEntry { order: AppendOrder::Ordered, number, state, request }
 }
 
 fn outbox(entries: Vec<OutboxEntry>) -> Outbox {
@@ -211,4 +210,21 @@ fn outcomes_are_kept_for_a_while_and_failures_until_they_are_seen() {
     assert_eq!(again.len(), forgotten.len() + 1, "what was not written is written again, and a failure was dismissed");
     outbox.written(Writer::Settle);
     assert_eq!((outbox.next_write(1_000), outbox.counts().failed), (None, 300 - 1));
+}
+
+#[test]
+fn unordered_entries_share_a_window_and_never_pass_an_ordered_one() {
+    let unordered = |number| OutboxEntry { order: AppendOrder::Unordered, ..entry(number, 1, OutboxState::Queued) };
+    let mut entries: Vec<_> = (1..200).map(unordered).collect();
+    entries[2].order = AppendOrder::Ordered;
+    entries.push(entry(200, 2, OutboxState::Queued));
+    let mut outbox = outbox(entries);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1, 2, 200]);
+    outbox.not_taken(1);
+    outbox.accepted(2, OutboxState::Provisional(id(0)), 0);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1]);
+    outbox.accepted(1, OutboxState::Provisional(id(1)), 0);
+    assert_eq!(send(&mut outbox, NEVER, 0), [3]);
+    outbox.accepted(3, OutboxState::Provisional(id(2)), 0);
+    assert_eq!(send(&mut outbox, NEVER, 0), (4..).take(window::MAX_ENTRIES).collect::<Vec<_>>());
 }

@@ -1,7 +1,7 @@
 //! What a tab appends, and the disk under its outbox.
 
 use remuda_client::Append;
-use remuda_position::outbox::{OutboxState, OutboxWrite};
+use remuda_position::outbox::{AppendOrder, OutboxState, OutboxWrite};
 use remuda_position::{Store, StoreError};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::request::AppendRequest;
@@ -33,7 +33,13 @@ impl World {
             None => request,
             Some(keyring) => keyring.seal(request, nonce).expect("a key"),
         };
-        let entry = now(self.store.enqueue(self.outbox, &request)).expect("room");
+        let entry = now(self.store.enqueue_all(self.outbox, &[(request.clone(), self.order)]))
+            .expect("a store")
+            .remove(0)
+            .expect("room");
+        if self.order == AppendOrder::Unordered {
+            self.unordered.push(entry);
+        }
         self.appended.insert(entry, request);
         if self.crash_here() {
             self.crash(client);

@@ -125,8 +125,15 @@ impl World {
                     if !again.is_empty() {
                         repeated.push(*entry);
                     }
-                    let before = lanes.insert(appended.lane_id, *place);
-                    assert!(before.is_none_or(|before| before < *place), "entry {entry} is in its place");
+                    // An ordered entry follows all earlier ones, and an unordered one the earlier ordered ones.
+                    let (latest, latest_ordered) = lanes.entry(appended.lane_id).or_insert((None, None));
+                    if self.unordered.contains(entry) {
+                        assert!(*latest_ordered < Some(*place), "entry {entry} is in its place");
+                    } else {
+                        assert!(*latest < Some(*place), "entry {entry} is in its place");
+                        *latest_ordered = Some(*place);
+                    }
+                    *latest = Some(*place).max(*latest);
                 }
                 open => panic!("entry {entry} is {open:?}"),
             }

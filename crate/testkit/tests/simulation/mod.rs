@@ -14,6 +14,7 @@ mod lies;
 mod lifecycle;
 mod member_keys;
 mod outbox;
+mod pipelining;
 mod provider;
 mod random;
 mod read_ahead;

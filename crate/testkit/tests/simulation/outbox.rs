@@ -13,10 +13,10 @@ use super::weather::Weather;
 use super::world::{simulate, CrashAt, World};
 
 const HOUR_MS: u64 = 3_600_000;
-const CLASSES: [Class; 2] = [Class::Standard, Class::Fast];
+pub const CLASSES: [Class; 2] = [Class::Standard, Class::Fast];
 const TRANSPORTS: [Transports; 2] = [Transports::LongPoll, Transports::WebSocket];
 
-fn of(class: Class) -> Settings {
+pub fn of(class: Class) -> Settings {
     Settings { class, poll_ms: 5_000, retention_ms: Some(7 * 24 * HOUR_MS), ..settings() }
 }
 
@@ -28,7 +28,7 @@ fn everything(class: Class) -> SubscriptionSpec {
 }
 
 /// A client that has begun: what comes from here on is linked to what it has.
-async fn begun(world: &mut World, class: Class) -> usize {
+pub async fn begun(world: &mut World, class: Class) -> usize {
     let client = world.open_client(vec![everything(class)]);
     world.run_for(500).await;
     let first = world.append(client, world.lanes[0]);
@@ -43,7 +43,7 @@ fn append_some(world: &mut World, client: usize, times: usize) {
     }
 }
 
-async fn all_end(world: &mut World, client: usize) {
+pub async fn all_end(world: &mut World, client: usize) {
     let ended = |world: &mut World| world.appended.keys().all(|entry| world.has_ended(*entry));
     let there = world.run_until(300_000, ended).await;
     let open: Vec<_> = world.appended.keys().filter(|entry| !world.has_ended(**entry)).collect();
@@ -53,7 +53,7 @@ async fn all_end(world: &mut World, client: usize) {
 }
 
 #[test]
-fn offline_for_a_day_and_back() {
+pub fn offline_for_a_day_and_back() {
     for class in CLASSES {
         simulate(of(class), 30, async |world| {
             let client = begun(world, class).await;

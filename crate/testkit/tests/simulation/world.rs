@@ -21,7 +21,7 @@ use remuda_client::{
 use remuda_dev_provider::settings::Settings;
 use remuda_dev_provider::time::Clock;
 use remuda_position::memory::MemoryStore;
-use remuda_position::outbox::{OutboxKey, OutboxWrite};
+use remuda_position::outbox::{AppendOrder, OutboxKey, OutboxWrite};
 use remuda_position::{commit, Admission, AdmissionBudget, Committed, Fence, PositionKey, Store, StoreError};
 use remuda_session::{CreditTarget, PostId, Slot, SocketId, TransportError, Transports};
 use remuda_verify::response::AnsweredResult;
@@ -85,6 +85,9 @@ pub struct World {
     pub outbox: OutboxKey,
     /// Every entry of the outbox that there ever was, as it was enqueued.
     pub appended: BTreeMap<u64, AppendRequest>,
+    /// The order of the next appends, and the entries that were unordered.
+    pub order: AppendOrder,
+    pub unordered: Vec<u64>,
     pub clients: Vec<Client>,
     pub weather: Weather,
     /// How far the clock of a tab that is opened is ahead of the provider's.
@@ -151,6 +154,8 @@ impl World {
             provider,
             store: MemoryStore::default(),
             appended: BTreeMap::new(),
+            order: AppendOrder::Ordered,
+            unordered: Vec::new(),
             clients: Vec::new(),
             weather: Weather::FAIR,
             ahead_ms: 0,

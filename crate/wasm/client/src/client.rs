@@ -5,6 +5,7 @@ use std::rc::Rc;
 use js_sys::{Array, Uint8Array};
 use remuda::{Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, TailKey};
+use remuda_position::outbox::AppendOrder;
 use remuda_position::{Boundary, Fence, PositionKey, Store};
 use remuda_web::clock::random_bytes;
 use remuda_wire::preimage::lane_id;
@@ -21,7 +22,7 @@ use crate::object::{Builder, ToJs};
 use crate::observer::Observer;
 use crate::options::{asked_for, data_key, digest, function, optional_text, text, AskedFor};
 use crate::thrown::{bad_argument, store_error, thrown};
-use crate::{archive, group, options, snapshots, to_js};
+use crate::{archive, group, options, page, snapshots, to_js};
 
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
@@ -137,7 +138,7 @@ impl Client {
         let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
         let items = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
         let keyring = self.0.keyring();
-        Ok(items.iter().map(|(number, item)| to_js::item(*number, item, keyring.as_deref())).collect())
+        Ok(page::pack(&items, keyring.as_deref()))
     }
 
     /// The durable boundary of a position; null before there is one.
@@ -158,7 +159,12 @@ impl Client {
     pub async fn enqueue(&self, record: JsValue) -> Result<JsValue, JsValue> {
         let append = options::append(&record)?;
         let message_id = append.client_message_id;
-        let entry = self.0.enqueue(append).await.map_err(|failure| thrown(&failure))?;
+        let order = match options::optional(&record, "ordered").map_or(Some(true), |ordered| ordered.as_bool()) {
+            Some(true) => AppendOrder::Ordered,
+            Some(false) => AppendOrder::Unordered,
+            None => return Err(bad_argument("`ordered` must be true or false")),
+        };
+        let entry = self.0.enqueue(append, order).await.map_err(|failure| thrown(&failure))?;
         Ok(Builder::new().with("entry", &entry).with("messageId", &message_id).build())
     }
 

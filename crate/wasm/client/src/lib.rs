@@ -6,6 +6,7 @@ mod config;
 mod group;
 mod observer;
 mod options;
+mod page;
 mod secret;
 mod snapshots;
 mod storage;

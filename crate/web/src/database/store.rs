@@ -4,7 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use remuda_position::history::{share, Coverage, HistoryStore, HistoryTransaction};
-use remuda_position::outbox::{OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD};
+use remuda_position::outbox::{
+    AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
+};
 use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, WriteSet};
 use remuda_wire::codec::{Canonical, VersionOne};
 use remuda_wire::request::AppendRequest;
@@ -138,15 +140,21 @@ impl IdbStore {
         history.complete().await
     }
 
-    async fn add_to_outbox(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
+    async fn add_to_outbox(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
         let transaction = self.begin(&[OUTBOX], Mode::WriteStrict)?;
         let outbox = transaction.store(OUTBOX)?;
         let mut head = stored_head(&outbox, key).await?;
-        let entry = head.enqueue(request)?;
-        outbox.put(&numbered_key(&key.0, entry.number), &entry.to_bytes())?;
+        let entries: Vec<_> = requests.iter().map(|(request, order)| head.enqueue(request, *order)).collect();
+        for entry in entries.iter().flatten() {
+            outbox.put(&numbered_key(&key.0, entry.number), &entry.to_bytes())?;
+        }
         outbox.put(&numbered_key(&key.0, HEAD), &head.to_bytes())?;
         transaction.complete().await?;
-        Ok(entry.number)
+        Ok(entries.into_iter().map(|entry| Ok(entry?.number)).collect())
     }
 
     async fn read_outbox(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
@@ -197,8 +205,12 @@ impl Store for IdbStore {
         self.history(false)?.rows(key, after_item, max_bytes).await.map_err(|fault| self.explain(fault))
     }
 
-    async fn enqueue(&self, key: OutboxKey, request: &AppendRequest) -> Result<u64, StoreError> {
-        self.add_to_outbox(key, request).await.map_err(|fault| self.explain(fault))
+    async fn enqueue_all(
+        &self,
+        key: OutboxKey,
+        requests: &[(AppendRequest, AppendOrder)],
+    ) -> Result<Enqueued, StoreError> {
+        self.add_to_outbox(key, requests).await.map_err(|fault| self.explain(fault))
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
@@ -231,12 +243,16 @@ async fn stored_head(outbox: &ObjectStore, key: OutboxKey) -> Result<OutboxHead,
 /// A change that fails half-way leaves the transaction without `complete`, and nothing of it is kept.
 async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<(), StoreError> {
     let mut head = stored_head(outbox, changes.key).await?;
-    for change in &changes.changes {
-        let key = numbered_key(&changes.key.0, change.number());
-        match head.change(outbox.get(&key).await?.as_deref(), change)? {
-            RowChange::Keep => {}
-            RowChange::Put(row) => outbox.put(&key, &row)?,
-            RowChange::Delete => outbox.delete(&key)?,
+    // The rows of an ascending run are distinct, so they are read together.
+    for run in changes.changes.chunk_by(|one, next| one.number() < next.number()) {
+        let keys: Vec<_> = run.iter().map(|change| numbered_key(&changes.key.0, change.number())).collect();
+        let rows = outbox.get_each(keys.iter().map(Vec::as_slice))?.await?;
+        for ((change, key), row) in run.iter().zip(&keys).zip(rows) {
+            match head.change(row.as_deref(), change)? {
+                RowChange::Keep => {}
+                RowChange::Put(row) => outbox.put(key, &row)?,
+                RowChange::Delete => outbox.delete(key)?,
+            }
         }
     }
     outbox.put(&numbered_key(&changes.key.0, HEAD), &head.to_bytes())

@@ -1,0 +1,46 @@
+//! Work that is cheaper in groups, when the frames for it have already arrived. Nothing here waits for more frames.
+
+use alloc::vec::Vec;
+
+use remuda_position::{Admission, PositionKey};
+use remuda_verify::authentic::KeySource;
+use remuda_wire::Signed;
+
+use super::Engine;
+use crate::work::Work;
+
+/// Above this size a larger transaction saves little.
+const GROUP_BYTES: usize = 512 * 1024;
+const GROUP_ROWS: usize = 64;
+/// Receipts whose signatures share one inversion.
+const SIGNATURES: usize = 32;
+
+impl Engine {
+    /// Whether the subscription's next batch can be verified at once, and so share a transaction with `admission`.
+    pub(super) fn joins_next_batch(&self, key: PositionKey, admission: &Admission) -> bool {
+        let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.groups_commits()) else { return false };
+        let rows = &admission.write_set().rows;
+        let mut own = self.work.iter().take_while(|work| work.subscription_id() == subscription.subscription_id);
+        (1..GROUP_ROWS).contains(&rows.len())
+            && rows.iter().map(|row| row.bytes.len()).sum::<usize>() < GROUP_BYTES
+            && matches!(own.find(|work| !matches!(work, Work::Delivery(_))),
+                Some(Work::Checkpoint(frame)) if self.keys.knows(&frame.receipt.served_at))
+    }
+
+    /// Checks the signatures of the append receipts at the front of the queue together.
+    pub(super) fn verify_ahead(&mut self) {
+        let receipts = self.work.iter().take(SIGNATURES).map_while(|work| match work {
+            Work::Delivery(delivery) => delivery.append_receipt.as_ref(),
+            _ => None,
+        });
+        let Some(first) = receipts.clone().next().filter(|it| !self.keys.tried_ahead.contains(&it.signature)) else {
+            return;
+        };
+        let Some(key) = self.keys.key_at(&first.served_at) else { return };
+        let signed: Vec<_> = receipts.map(|receipt| (receipt.digest(), receipt.signature)).collect();
+        if signed.len() > 1 {
+            self.keys.verified_ahead = key.verify_ahead(&signed).into_iter().flatten().collect();
+            self.keys.tried_ahead = signed.into_iter().map(|(_, signature)| signature).collect();
+        }
+    }
+}
