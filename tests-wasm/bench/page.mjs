@@ -1,4 +1,4 @@
-// Measures in a page of headless Chromium: node page.mjs GLUE, the wasm-bindgen output with `--target web`.
+// Measures in a page of headless Chromium: node page.mjs GLUE [peers], the wasm-bindgen output with `--target web`.
 //
 // The browser is the one that the variable CHROMIUM names. Its page asks for files of an origin that is answered from disk.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -14,19 +14,27 @@ const TYPES = { ".js": "text/javascript", ".mjs": "text/javascript", ".wasm": "a
 const glue = resolve(process.argv[2]);
 const here = dirname(fileURLToPath(import.meta.url));
 const root = resolve(here, "../..");
-const folders = { bench: here, glue: dirname(glue), node_modules: join(root, "node_modules") };
+const folders = { bench: here, glue: dirname(glue), pkg: join(root, "pkg"), node_modules: join(root, "node_modules") };
 
 const libraries = Object.fromEntries(["@noble/curves/", "@noble/hashes/"].map((name) => [name, `/node_modules/${name}`]));
+libraries["hash-wasm"] = "/node_modules/hash-wasm/dist/index.esm.js";
+for (const name of ["libsodium", "libsodium-wrappers"]) libraries[name] = `/node_modules/${name}/dist/modules-esm/${name}.mjs`;
 const page = (imports) => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">
 <script type="importmap">${JSON.stringify({ imports })}</script>
 <script type="module">
   import init, * as glue from "/glue/${basename(glue)}";
   import { measure } from "/bench/measure.mjs";
   import { measureAdmission } from "/bench/admission.mjs";
+  import { measurePeers } from "/bench/peers.mjs";
+  import { accelerate } from "/pkg/dist/common/simd.js";
   try {
     await init();
-    measure(glue, (line) => console.log(line));
-    await measureAdmission(glue, (line) => console.log(line));
+    await accelerate(glue.useKernels);
+    await measurePeers(glue);
+    if (${process.argv[3] !== "peers"}) {
+      measure(glue, (line) => console.log(line));
+      await measureAdmission(glue, (line) => console.log(line));
+    }
     console.log("over");
   } catch (error) {
     console.log("failed: " + (error?.stack ?? error));

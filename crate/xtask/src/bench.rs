@@ -6,11 +6,12 @@ use std::process::Command;
 
 use anyhow::{ensure, Result};
 
+use crate::artefacts::Modules;
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-use crate::{playwright, process};
+use crate::{pages, playwright, process};
 
 /// The crate whose program `bench` measures natively.
 const NATIVE: &str = "remuda-testkit";
@@ -30,7 +31,7 @@ struct Measured {
 pub struct Request {
     /// Only on this side.
     side: Option<Side>,
-    /// Of the package: only the files of `tests-wasm/e2e/bench` whose name contains this.
+    /// Of the package: only the files of `tests-wasm/e2e/bench` whose name contains this. Of `chromium`: `peers`.
     file: Option<String>,
 }
 
@@ -59,7 +60,7 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     }
     if is_wanted(Side::Chromium) {
         let mut page = wasm(workspace, setup, Host::Web, "page.mjs")?;
-        page.env("CHROMIUM", setup.chromium()?);
+        page.args(&request.file).env("CHROMIUM", setup.chromium()?);
         *chromium = measure("wasm in Chromium", &mut page)?;
     }
     let mut package = Vec::new();
@@ -75,6 +76,8 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
 
 /// The program that measures in wasm on one host.
 fn wasm(workspace: &Workspace, setup: &Setup, host: Host, script: &str) -> Result<Command> {
+    // It has the SIMD kernels.
+    pages::build_package(workspace, setup, Modules::Release)?;
     let compiled = wasm::compile(workspace, setup, Build::Release, &[WASM], &[])?;
     let glue = Glue { name: "bench", build: Build::Release, host }.make(workspace, setup, compiled.module(WASM)?)?;
     let mut node = Command::new("node");

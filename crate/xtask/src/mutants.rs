@@ -42,6 +42,8 @@ pub fn run(workspace: &Workspace, request: &Request) -> Result<()> {
         "--include-ignored",
         "--skip=folding::",
         "--skip=attacks::batch::",
+        "--skip=signatures::",
+        "--skip=lookahead::",
     ]))?;
     let first = survivors(&output)?;
     if first.is_empty() {

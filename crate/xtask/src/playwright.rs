@@ -20,6 +20,8 @@ const SCREENS: &str = "test-results/screens";
 
 /// Runs the `wasm-bindgen-test` binary, and the other tests that need a test build of the Rust crates.
 pub fn browser(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
+    // The SIMD kernels are tested as they ship.
+    pages::build_package(workspace, setup, Modules::Release)?;
     let compiled = wasm::compile_tests(workspace, setup)?;
     let vectors = Glue { name: "vectors", build: Build::Dev, host: Host::Web };
     let mut command = script(workspace, setup, selection, "test:wasm")?;

@@ -1,6 +1,8 @@
 //! The measurements in wasm, and the scene of one of them for whoever measures something else beside.
 #![cfg(target_arch = "wasm32")]
 
+pub mod primitives;
+
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
@@ -12,6 +14,7 @@ use remuda_streaming::OrderedPrefix;
 use remuda_testkit::bench::{self, Scene};
 use remuda_testkit::builder::rows::{group, prefix};
 use remuda_verify::authentic::OneKey;
+pub use remuda_wasm_simd_link::use_kernels;
 use remuda_web::IdbStore;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast, JsValue};

@@ -12,6 +12,7 @@ import { chromium } from "@playwright/test";
 import { build } from "vite";
 import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
 import { Line } from "../support/line.js";
+import { median } from "../support/measuring.js";
 import { PAGES } from "../support/pages.js";
 import { randomness } from "../support/random.js";
 import { ROOT } from "../support/root.js";
@@ -26,8 +27,6 @@ type Figures = Record<string, [value: number, unit: string]>;
 
 const UPDATES = 50_000;
 const ROUNDS = 5;
-
-const median = (values: number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] as number;
 
 function trace(): Patch[] {
   if (process.env.REMUDA_TRACE) {

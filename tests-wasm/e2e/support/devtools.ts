@@ -132,12 +132,13 @@ export class Devtools {
     const { targetId } = await this.ask<{ targetId: string }>("Target.createTarget", { url: "about:blank" });
     const { sessionId } = await this.ask<{ sessionId: string }>("Target.attachToTarget", { targetId, flatten: true });
     await this.ask("Page.enable", {}, sessionId);
-    const worker = this.next<{ sessionId: string }>("Target.attachedToTarget", sessionId).then(({ sessionId }) => sessionId);
+    const workers: string[] = [];
     this.on<{ sessionId: string }>("Target.attachedToTarget", sessionId, ({ sessionId }) => {
+      workers.push(sessionId);
       void this.ask("Runtime.evaluate", { expression: KEEP_MEMORIES }, sessionId).then(() => this.ask("Runtime.runIfWaitingForDebugger", {}, sessionId));
     });
     await this.ask("Target.setAutoAttach", { autoAttach: true, waitForDebuggerOnStart: true, flatten: true }, sessionId);
-    return new DevtoolsPage(this, targetId, sessionId, worker);
+    return new DevtoolsPage(this, targetId, sessionId, workers);
   }
 
   /** Ends it at once, and removes its profile. */
@@ -159,7 +160,7 @@ export class DevtoolsPage {
     private readonly browser: Devtools,
     private readonly targetId: string,
     private readonly sessionId: string,
-    private readonly worker: Promise<string>,
+    private readonly workers: string[],
   ) {}
 
   async goto(url: string): Promise<void> {
@@ -200,9 +201,9 @@ export class DevtoolsPage {
     await Promise.all(answers);
   }
 
-  /** Of its first worker. */
+  /** Of its newest worker. */
   async workerMemory(): Promise<Memory> {
-    const worker = await this.worker;
+    const worker = this.workers.at(-1);
     await this.browser.ask("HeapProfiler.collectGarbage", {}, worker);
     const { usedSize } = await this.browser.ask<{ usedSize: number }>("Runtime.getHeapUsage", {}, worker);
     const expression = "memories.reduce((sum, { buffer }) => sum + buffer.byteLength, 0)";

@@ -5,6 +5,8 @@ import { connect, createServer } from "node:net";
 export class Line {
   /** The bytes that the browser has received. */
   bytesDown = 0;
+  /** The round-trip time of the connections that are opened from now on. */
+  latencyMs = 0;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
@@ -48,6 +50,7 @@ export class Line {
     }
     far.on("data", (bytes) => (this.bytesDown += bytes.length));
     if (this.#isCut) near.destroy();
-    else near.pipe(far).pipe(near);
+    else if (this.latencyMs === 0) near.pipe(far).pipe(near);
+    else for (const [from, to] of [[near, far], [far, near]] as const) from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.latencyMs / 2));
   }
 }

@@ -9,13 +9,13 @@ import { ROOT } from "./root.js";
 const TYPES: Record<string, string> = { ".js": "text/javascript", ".wasm": "application/wasm" };
 
 /** What else there is: an answer by its path and what was posted to it, and of which type. */
-export type Answer = (path: string, body: string) => Promise<{ type: string; text: string } | null>;
+export type Answer = (path: string, body: string) => Promise<{ type: string; text: string | Uint8Array } | null>;
 
 /** Serves `/pkg/dist` and `/pkg/generated`, what `answer` has, and an empty page everywhere else. */
-export async function servePackage(answer?: Answer): Promise<{ url: string; close(): Promise<void> }> {
+export async function servePackage(answer?: Answer, root = ROOT): Promise<{ url: string; close(): Promise<void> }> {
   const server = createServer(async (request, response) => {
     const path = normalize(new URL(request.url ?? "/", "http://localhost").pathname);
-    const file = join(ROOT, path);
+    const file = join(root, path);
     const answered = await answer?.(path, request.method === "POST" ? await text(request) : "");
     if (answered) {
       response.setHeader("content-type", answered.type);

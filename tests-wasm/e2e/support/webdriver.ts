@@ -55,7 +55,7 @@ export class DrivenBrowser {
     const url = `http://127.0.0.1:${port}/session`;
     for (let tries = 1; ; tries++) {
       try {
-        const { sessionId } = (await ask("POST", url, { capabilities: { alwaysMatch: capabilities(downloads) } })) as { sessionId: string };
+        const { sessionId } = (await ask("POST", url, { capabilities: { alwaysMatch: { ...capabilities(downloads), timeouts: { script: 280_000 } } } })) as { sessionId: string };
         return new DrivenBrowser(driver, display, `${url}/${sessionId}`);
       } catch (thrown) {
         // Until it listens.

@@ -1,12 +1,10 @@
 /** The auditor's page: what it says of files, honest and not, that it stays free meanwhile, and that it needs no network. */
 import AxeBuilder from "@axe-core/playwright";
 import type { Page } from "@playwright/test";
-import { once } from "node:events";
-import { createWriteStream, readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { finished } from "node:stream/promises";
-import { outline } from "remuda/inspect";
 import { audit } from "remuda/verify";
+import { longFile } from "../support/long-file.js";
 import type { Provider } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
 import { SCREENS, expect, test } from "../support/test.js";
@@ -36,24 +34,6 @@ async function tryOut(page: Page, file: string): Promise<void> {
 
 async function drawn(page: Page): Promise<void> {
   await expect(part(page, "result")).toHaveAttribute("data-state", "drawn", { timeout: 60_000 });
-}
-
-/** A file of the same story again and again, at least so long: honest, however often it is told. */
-async function longFile(path: string, leastBytes: number): Promise<{ items: number }> {
-  const story = readFileSync(join(FOLDER, "honest-fast.audit"));
-  const { head, items } = await outline(story);
-  const body = story.subarray(head!.bytes);
-  const times = Math.ceil(leastBytes / body.length);
-  const start = Buffer.from(story.subarray(0, head!.bytes));
-  start.writeUInt32BE(items * times, start.length - 4);
-  const out = createWriteStream(path);
-  out.write(start);
-  for (let left = times; left > 0; left--) {
-    if (!out.write(body)) await once(out, "drain");
-  }
-  out.end();
-  await finished(out);
-  return { items: items * times };
 }
 
 test("an honest file: the verdict in words, the history, the lane map, and what was not checked", async ({ page, provide }) => {

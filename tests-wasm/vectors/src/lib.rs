@@ -2,9 +2,12 @@
 //! that there can be, for the test that judging it in a worker leaves its page alone.
 #![cfg(target_arch = "wasm32")]
 
+pub mod kernels;
+
 use js_sys::Function;
 use remuda_testkit::builder;
 use remuda_testkit::vector::{self, Report, Verdict};
+pub use remuda_wasm_simd_link::use_kernels;
 use serde_json::json;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsError, JsValue};
