@@ -17,7 +17,7 @@ fn two_workers_give_the_report_of_the_auditor_alone() {
         let (mut auditor, mut workers) = (Auditor::new(), [Lookahead::default(), Lookahead::default()]);
         for chunk in file.chunks(1_500) {
             workers.reverse();
-            assert_eq!(workers[0].push(chunk, false), []);
+            assert!(workers[0].push(chunk, false).is_empty());
             auditor.push_precomputed(chunk, &workers[1].push(chunk, true));
         }
         assert_eq!(auditor.progress().bytes, u64::try_from(file.len()).unwrap());

@@ -243,10 +243,15 @@ async fn stored_head(outbox: &ObjectStore, key: OutboxKey) -> Result<OutboxHead,
 /// A change that fails half-way leaves the transaction without `complete`, and nothing of it is kept.
 async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<(), StoreError> {
     let mut head = stored_head(outbox, changes.key).await?;
-    // The rows of an ascending run are distinct, so they are read together.
-    for run in changes.changes.chunk_by(|one, next| one.number() < next.number()) {
+    // A request costs more than a row, so consecutive entries are read as one range.
+    for run in changes.changes.chunk_by(|one, next| one.number().checked_add(1) == Some(next.number())) {
         let keys: Vec<_> = run.iter().map(|change| numbered_key(&changes.key.0, change.number())).collect();
-        let rows = outbox.get_each(keys.iter().map(Vec::as_slice))?.await?;
+        let Some((first, last)) = keys.first().zip(keys.last()) else { continue };
+        let mut rows: Vec<_> =
+            outbox.values(first, last, keys.len()).await?.iter().map(|row| Some(row.to_vec())).collect();
+        if rows.len() < keys.len() {
+            rows = outbox.get_each(keys.iter().map(Vec::as_slice))?.await?;
+        }
         for ((change, key), row) in run.iter().zip(&keys).zip(rows) {
             match head.change(row.as_deref(), change)? {
                 RowChange::Keep => {}
