@@ -2,8 +2,13 @@
 
 use remuda_verify::audit::{AuditDetails, AuditOptions, AuditReport, AuditVerdict, Auditor, Comparison, Fork};
 use remuda_wire::audit::{AuditHead, AuditItem};
+use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::group::DeliveryStateAction;
 use remuda_wire::key::SigningPublicKey;
-use remuda_wire::{Canonical, List, Reader};
+use remuda_wire::response::ResponseBody;
+use remuda_wire::{Bytes, Canonical, List, Reader};
+
+use crate::support::{bytes, object, vector};
 
 /// A sample of the auditor's page, taken apart.
 #[derive(Clone)]
@@ -25,6 +30,15 @@ impl File {
     pub(crate) fn bytes(&self) -> Vec<u8> {
         let count = u32::try_from(self.items.len()).expect("few items").to_bytes();
         [self.head.to_bytes(), count].into_iter().chain(self.items.iter().map(Canonical::to_bytes)).flatten().collect()
+    }
+
+    pub(crate) fn change_frames(&mut self, mut change: impl FnMut(&mut ServerMessage)) {
+        for item in &mut self.items {
+            let AuditItem::ServerFrame(bytes) = item else { continue };
+            let mut frame = ServerFrame::from_bytes(bytes).expect("a frame");
+            change(&mut frame.0);
+            *bytes = Bytes::new(frame.to_bytes()).expect("a small frame");
+        }
     }
 
     pub(crate) fn audit(&self) -> (AuditReport, AuditDetails) {
@@ -93,4 +107,68 @@ fn only_a_confirmed_key_stands_in_for_missing_chain_reads() {
             run(&file.bytes(), AuditOptions { confirms_key, provider_key, ..AuditOptions::default() });
         assert_eq!((report.verdict, details.has_unread_views), (verdict, confirms_key));
     }
+}
+
+#[test]
+fn a_fork_is_located_within_its_own_file() {
+    let mut first = File::sample("two-receipts");
+    let [earlier, later] = first.audit().0.evidence[0].items;
+    let second = File { head: first.head.clone(), items: first.items.split_off(later) };
+    let before =
+        File { head: first.head.clone(), items: vec![AuditItem::ServerFrame(Bytes::new(Vec::new()).unwrap()); 20] };
+    let (mut comparison, mut forks) = (Comparison::across_files(), Vec::new());
+    for file in [before, first, second] {
+        let (_, details, next) = run(&file.bytes(), AuditOptions { comparison, ..AuditOptions::default() });
+        forks.extend(details.forks.iter().map(|fork| (fork.file, fork.items)));
+        comparison = next;
+    }
+    assert_eq!(forks, [(1, [earlier, 0])]);
+}
+
+#[test]
+fn progress_counts_items_and_shows_a_file_that_cannot_be_read() {
+    let (file, mut auditor) = (File::sample("honest-standard"), Auditor::new());
+    auditor.push(&file.bytes());
+    assert_eq!(
+        (auditor.progress().items, auditor.progress().declared_items),
+        (file.items.len(), Some(file.items.len()))
+    );
+    assert!(!auditor.has_failed());
+    auditor.push(&[0; 64]);
+    assert!(auditor.has_failed());
+}
+
+#[test]
+fn the_watermark_in_an_append_result_agrees_with_itself() {
+    for (name, expected) in [("accept-append-fast", None), ("append-fast-watermark", Some("protocol/watermark-anchor"))]
+    {
+        let (input, mut file) = (vector("session", &format!("response/{name}")), File::sample("honest-fast"));
+        file.items = vec![AuditItem::ServerFrame(Bytes::new(bytes(&input["response"])).unwrap())];
+        let mut stream_id = None;
+        file.change_frames(|message| {
+            let ServerMessage::Response(response) = message else { unreachable!() };
+            let ResponseBody::Append(result) = &response.body else { unreachable!() };
+            stream_id = result.durable_watermark.as_ref().map(|watermark| watermark.stream_id);
+        });
+        (file.head.context, file.head.stream_id) = (object(&input["context"]), stream_id.unwrap());
+        file.head.chain = List::EMPTY;
+        assert_eq!(file.audit().0.findings.first().map(|finding| finding.refusal.code()), expected);
+    }
+}
+
+#[test]
+fn a_group_receipt_in_a_response_is_a_link_of_the_followed_chain() {
+    let ack = bytes(&vector("session", "response/accept-ack")["response"]);
+    let ServerMessage::Response(mut response) = ServerFrame::from_bytes(&ack).unwrap().0 else { unreachable!() };
+    let (mut file, mut moved) = (File::sample("honest-group"), 0);
+    file.change_frames(|message| {
+        let ServerMessage::DeliveryState(update) = message else { return };
+        if update.state.action == DeliveryStateAction::Ack {
+            response.body = ResponseBody::Ack(update.clone());
+            *message = ServerMessage::Response(response.clone());
+            moved += 1;
+        }
+    });
+    assert!(moved > 0);
+    assert_eq!(file.audit().0.verdict, AuditVerdict::Consistent);
 }

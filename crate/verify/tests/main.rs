@@ -2,7 +2,13 @@
 
 mod attacks;
 mod audit_details;
+mod blame;
 mod folding;
 mod lookahead;
+mod responses;
 mod signatures;
+mod snapshots;
+mod subscriptions;
+mod support;
+mod trust;
 mod vectors;

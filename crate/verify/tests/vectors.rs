@@ -25,8 +25,7 @@ const FAMILIES: [&str; 15] = [
 #[ignore = "the vectors suite runs them"]
 fn every_vector_gets_its_verdict() {
     for family in FAMILIES {
-        let path = format!("{}/../../vectors/{family}.json", env!("CARGO_MANIFEST_DIR"));
-        let text = std::fs::read_to_string(path).expect("a vector file");
+        let text = crate::support::family(family);
         run_file(&text, &mut |report| assert!(report.verdict != Verdict::Fail, "{}", report.name)).expect("vectors");
     }
 }

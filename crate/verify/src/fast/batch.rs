@@ -325,3 +325,18 @@ impl<R> VerifiedBatch<R> {
         self.records
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_batch_is_bounded_in_records_and_in_bytes() {
+        let admits = |records, bytes| {
+            OpenBatch { records: alloc::vec![(); records], ..OpenBatch::default() }.check_budget(bytes).is_ok()
+        };
+        assert!(admits(65_535, 256 << 20));
+        assert!(!admits(65_536, 0));
+        assert!(!admits(0, (256 << 20) + 1));
+    }
+}

@@ -279,3 +279,25 @@ fn a_withheld_or_reordered_link_is_noticed_and_changes_nothing() {
         assert_eq!((chain.tail(), chain.updates(), chain.cycles(), chain.terminal()), before);
     }
 }
+
+#[test]
+fn a_settlement_names_both_the_lease_and_its_attempt() {
+    let mut broker = Broker::new();
+    broker.enqueue();
+    let state = broker.state(0, DeliveryStateAction::Ack, Some(Bytes32([1; 32])));
+    let settles =
+        |lease, attempt| super::cycle::Phase::Leased { lease_id: Bytes32([lease; 32]), attempt }.after(&state).is_ok();
+    assert!(settles(1, state.attempt));
+    assert!(!settles(2, state.attempt) && !settles(1, state.attempt + 1));
+}
+
+#[test]
+fn a_chain_that_forgets_its_cycles_goes_on() {
+    let broker = Broker::live(&mut Random(77), 40);
+    let mut chain = GroupChain::new(broker.name.clone(), None);
+    for link in &broker.links {
+        assert_eq!(link.apply(&mut chain), Ok(Applied::Advanced));
+        chain.forget_cycles();
+        assert_eq!(chain.cycles(), 0);
+    }
+}

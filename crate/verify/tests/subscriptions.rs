@@ -1,0 +1,122 @@
+//! What subscriptions remember between frames.
+
+use remuda_testkit::builder::{GroupReceipts, Provider};
+use remuda_verify::authentic::Authority;
+use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
+use remuda_verify::group::{DeadLetterSubscription, GroupChain, GroupName};
+use remuda_verify::record_shape::StreamShape;
+use remuda_verify::standard::{StandardReplayConfig, StandardState, StandardSubscription};
+use remuda_wire::chain::Purpose;
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::retention::StandardRetentionAnchor;
+use remuda_wire::scope::{LaneScope, LaneSet};
+use remuda_wire::{ProviderEpoch, Signature};
+
+use crate::support::{bytes, code, object, own_key, vector, OTHER};
+
+/// A replay from the start, and its first two records of different lanes.
+fn replay() -> (StandardReplayConfig, [RecordDelivery; 2]) {
+    let input = vector("append", "append_chain/accept-any-1");
+    let mut records = input["frames"].as_array().expect("frames").iter().map(|frame| {
+        let ServerMessage::Delivery(record) = ServerFrame::from_bytes(&bytes(frame)).expect("a frame").0 else {
+            unreachable!()
+        };
+        record
+    });
+    let first = records.next().expect("a record");
+    let second = records.find(|record| record.header.lane_id != first.header.lane_id).expect("another lane");
+    let mut lanes = vec![first.header.lane_id, second.header.lane_id];
+    lanes.sort_unstable();
+    let config = StandardReplayConfig {
+        context: object(&input["context"]),
+        stream_id: object(&input["stream_id"]),
+        shape: StreamShape { purpose: Purpose::Main, encrypted: input["encrypted"] == true },
+        subscription_id: first.subscription_id,
+        scope: LaneScope::Set(LaneSet::new(lanes).expect("sorted").expect("lanes")),
+    };
+    (config, [first, second])
+}
+
+fn signed(mut record: RecordDelivery) -> RecordDelivery {
+    let receipt = record.append_receipt.as_mut().expect("a receipt");
+    receipt.signature = Provider::new().sign(receipt);
+    record
+}
+
+#[test]
+fn after_the_first_record_of_a_stream_every_new_lane_begins_at_its_genesis() {
+    let (config, [first, mut second]) = replay();
+    second.append_receipt.as_mut().unwrap().previous_lane_receipt = OTHER;
+    let mut subscription = StandardSubscription::new(config, StandardState::after(None));
+    assert_eq!(code(subscription.handle_delivery(&signed(first), (), &own_key())), "ok");
+    assert_eq!(code(subscription.handle_delivery(&signed(second), (), &own_key())), "verify/lane-chain");
+    assert_eq!(subscription.waiting(), 1);
+    assert_eq!(subscription.take_segment().unwrap().records().len(), 1);
+    assert_eq!(subscription.waiting(), 0);
+}
+
+#[test]
+fn a_dead_letter_belongs_to_its_subscription() {
+    let (StandardReplayConfig { context, stream_id, shape, subscription_id, .. }, [record, _]) = replay();
+    let group = GroupName { context, stream_id, lane_id: record.header.lane_id, group_id: OTHER };
+    for (subscription_id, expected) in [(subscription_id, "ok"), (OTHER, "protocol/unknown-subscription")] {
+        let subscription = DeadLetterSubscription { group: group.clone(), shape, subscription_id };
+        assert_eq!(code(subscription.handle_delivery(&signed(record.clone()), &own_key())), expected);
+    }
+}
+
+#[test]
+fn only_an_anchor_of_the_whole_stream_gives_the_global_tail() {
+    let provider = Provider::new();
+    let authority = Authority { context: &provider.context, stream_id: &provider.stream_id, keys: &own_key() };
+    for (lane_id, tail) in [(None, Some(OTHER)), (Some(OTHER), None)] {
+        let mut anchor = StandardRetentionAnchor {
+            context: provider.context.clone(),
+            served_at: provider.view.clone(),
+            stream_id: provider.stream_id,
+            provider_epoch: ProviderEpoch,
+            lane_id,
+            first_retained_sequence: 5,
+            previous_global_receipt: OTHER,
+            previous_lane_receipt: lane_id,
+            committed_at_ms: 1,
+            signature: Signature::ZERO,
+        };
+        anchor.signature = provider.sign(&anchor);
+        let anchor = authority.authenticate(anchor).unwrap().held().into_standard_anchor().unwrap();
+        assert_eq!(StandardState::from_anchor(&anchor, &LaneScope::Any).global_tail, tail);
+    }
+}
+
+#[test]
+fn a_fast_subscription_forgets_its_position_when_told() {
+    let Provider { context, stream_id, .. } = Provider::new();
+    let config = FastSubscriptionConfig {
+        context,
+        stream_id,
+        encrypted: false,
+        subscription_id: OTHER,
+        verification: Verification::FullStream,
+    };
+    let mut subscription = FastSubscription::<()>::new(config, FastState { tail: Some(OTHER), ..FastState::default() });
+    subscription.forget();
+    assert_eq!((subscription.discard_waiting(), subscription.state().tail), (0, None));
+}
+
+#[test]
+fn the_segments_of_a_group_follow_each_other() {
+    let mut receipts = GroupReceipts::new(Provider::new(), OTHER);
+    let mut chain = GroupChain::new(receipts.name(), None);
+    let mut last = None;
+    for _ in 0..2 {
+        assert_eq!((chain.cursor(), chain.segment_after()), (last, last));
+        assert!(chain.take_segment().is_none());
+        let (receipt, config) = receipts.advance().unwrap();
+        chain.apply_mutation(&receipt, Some(&config)).unwrap();
+        assert_eq!(chain.take_segment().unwrap().after(), last);
+        last = Some(receipt.digest());
+    }
+    chain.reopen_segment(None);
+    assert_eq!(chain.take_segment().unwrap().after(), None);
+}
