@@ -15,6 +15,8 @@ use crate::{native, pages, process};
 
 /// The npm workspace of these tests.
 const E2E: &str = "tests-wasm/e2e";
+/// How much of the first failure is repeated in the closing report.
+const FAILURE_LINES: usize = 16;
 /// Where the end-to-end tests put their screenshots.
 const SCREENS: &str = "test-results/screens";
 
@@ -43,7 +45,16 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     if selection.full {
         command.env("NGINX", setup.nginx()?);
     }
-    process::run_watched(command.args(&selection.filters), |line| tally.read(Runner::Playwright, line))
+    let mut first_failure = Vec::new();
+    let ran = process::run_watched(command.args(&selection.filters), |line| {
+        tally.read(Runner::Playwright, line);
+        if line.trim().starts_with("1) ")
+            || (1..FAILURE_LINES).contains(&first_failure.len()) && !line.trim().is_empty()
+        {
+            first_failure.push(format!("{line}\n"));
+        }
+    });
+    ran.with_context(|| first_failure.concat() + "Playwright")
 }
 
 /// Builds `examples/rust-page` into its `dist` folder.

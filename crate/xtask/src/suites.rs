@@ -111,12 +111,13 @@ impl Suite {
             ensure!(tally.passed > 0, "no test ran");
             Ok(())
         });
+        let mut cause = String::new();
         if let Err(error) = outcome {
-            println!("error: {error:#}");
+            cause = format!("\nerror: {error:#}");
             tally.failed = tally.failed.max(1);
         }
         let verdict = if tally.failed > 0 { "FAILED" } else { "passed" };
-        let line = format!("{verdict}  {name}: {tally} ({} s)", started.elapsed().as_secs());
+        let line = format!("{verdict}  {name}: {tally} ({} s){cause}", started.elapsed().as_secs());
         println!("=== {line}");
         (tally, line)
     }
