@@ -184,3 +184,25 @@ fn without_room_it_ends_before_the_first_hole() {
         assert!(matches!(world.clients[client].events.last(), Some((_, Event::Recorded(None)))));
     });
 }
+
+#[test]
+fn a_recording_from_the_head_is_not_linked_to_the_transition_that_another_subscription_replays() {
+    simulate(settings(), 11, async |world| {
+        let client = world.open_client(vec![three_lanes(world)]);
+        world.run_for(500).await;
+        world.write_some(20).await;
+        world.run_for(5_000).await;
+        world.provider.kill().await;
+        world.run_for(3_000).await;
+        world.subscribe(client, SubscriptionSpec::FullStream);
+        start(world, client, &SubscriptionSpec::FullStream, ROOMY);
+        world.clients[client].frozen_until_ms = world.now_ms() + 5_000;
+        world.provider.restart();
+        for _ in 0..2 {
+            world.write_some(20).await;
+            world.run_for(60_000).await;
+        }
+        let report = judge(&stop(world, client));
+        assert_eq!((report.verdict, report.records), (AuditVerdict::Consistent, 20));
+    });
+}
