@@ -128,6 +128,7 @@ mod tests {
             bytes::<45>("1c5250d8034ec2b784ba2cfd69dbdb8af406cfe3ff938e131f0def8c8b60b4db21993c62ce81883d2dd1b51a28");
         let opened = key.open(&sealed, &bytes::<7>("436f756e742d30")).unwrap();
         assert_eq!(&**opened, b"Beauty is truth, truth beauty");
+        assert_eq!(key.seal(&opened, b"Count-0").unwrap(), sealed);
         assert!(key.open(&sealed, b"Count-1").is_none());
     }
 

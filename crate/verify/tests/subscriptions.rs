@@ -120,3 +120,27 @@ fn the_segments_of_a_group_follow_each_other() {
     chain.reopen_segment(None);
     assert_eq!(chain.take_segment().unwrap().after(), None);
 }
+
+#[test]
+fn the_records_of_one_batch_share_an_epoch_even_before_any_is_adopted() {
+    let mut provider = Provider::new();
+    let (context, stream_id, lanes) = (provider.context.clone(), provider.stream_id, provider.lanes(1));
+    let config = FastSubscriptionConfig {
+        context,
+        stream_id,
+        encrypted: false,
+        subscription_id: OTHER,
+        verification: Verification::FullStream,
+    };
+    let mut subscription = FastSubscription::new(config, FastState::default());
+    let before = provider.commit(provider.records(3, 8, 1));
+    provider.restart(0);
+    let after = provider.commit(provider.records(3, 8, 1));
+    let frames = before.frames(OTHER, &lanes).take(2).chain(after.frames(OTHER, &lanes).nth(2));
+    let accepted = frames.map(|frame| {
+        let ServerMessage::Delivery(record) = ServerFrame::from_bytes(&frame).unwrap().0 else { unreachable!() };
+        subscription.handle_delivery(&record, ()).is_ok()
+    });
+    assert_eq!(accepted.collect::<Vec<_>>(), [true, true, false]);
+    assert_eq!(subscription.discard_waiting(), 2);
+}

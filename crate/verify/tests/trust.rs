@@ -5,6 +5,7 @@ use remuda_verify::authentic::{Authority, KeySource, OneKey};
 use remuda_verify::chain_view::ChainView;
 use remuda_verify::evidence::{contradiction, EvidencePool};
 use remuda_verify::key_batch::KeyBatchPosition;
+use remuda_verify::price_quote::QuoteRequest;
 use remuda_verify::signature::PublicKey;
 use remuda_verify::trusted_chain::TrustedChain;
 use remuda_wire::context::FinalizedView;
@@ -41,7 +42,7 @@ fn an_unusable_key_is_not_reported_as_a_missing_chain_read() {
         )
     };
     let mut read = provider.broker_state();
-    read.stream.as_mut().unwrap().provider_signing_key.0 .0 = [0; 32];
+    read.stream.as_mut().unwrap().provider_signing_key.0 .0 = [0xff; 32];
     let mut chain = TrustedChain::new(provider.context.clone(), provider.stream_id);
     chain.add(read).unwrap();
     assert_eq!([judge(&chain), judge(&OneKey(None))], ["verify/signature"; 2]);
@@ -83,4 +84,12 @@ fn transitions_fork_only_between_the_same_two_epochs() {
         assert!(pool.is_empty() && pool.insert(0, &first).is_empty() && !pool.is_empty());
         assert_eq!(pool.insert(1, &second).len(), usize::from(is_fork));
     }
+}
+
+#[test]
+fn a_quote_for_an_update_is_for_the_next_pricing_generation() {
+    let provider = Provider::new();
+    let stream = provider.broker_state().stream.unwrap();
+    let request = QuoteRequest::update(&provider.context, &stream, &stream.config, 1).unwrap();
+    assert_eq!(request.pricing_generation, stream.pricing_generation + 1);
 }

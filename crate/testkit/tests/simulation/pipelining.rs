@@ -17,15 +17,14 @@ fn append(world: &mut World, client: usize, order: AppendOrder, count: u64) {
 
 #[test]
 fn unordered_appends_do_not_wait_for_each_other() {
-    for (class, (order, sent)) in
-        CLASSES.into_iter().flat_map(|class| [(class, (Ordered, 1)), (class, (Unordered, 90))])
-    {
+    for (class, order) in CLASSES.into_iter().flat_map(|class| [(class, Ordered), (class, Unordered)]) {
         simulate(of(class), 1, async |world| {
             world.transports = Transports::WebSocket;
             let client = begun(world, class).await;
             append(world, client, order, 90);
-            assert!(world.run_until(1_000, |world| world.clients[client].engine.outbox().sent > 0).await);
-            assert_eq!(world.clients[client].engine.outbox().sent, sent, "one write covers the window");
+            // The first append leaves before the others are queued.
+            let overlap = world.run_until(1_000, |world| world.clients[client].engine.outbox().sent >= 89).await;
+            assert_eq!(overlap, order == Unordered);
             all_end(world, client).await;
             assert_eq!(world.check_appends(), Vec::<String>::new());
         });

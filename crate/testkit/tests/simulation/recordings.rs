@@ -194,10 +194,10 @@ fn a_recording_from_the_head_is_not_linked_to_the_transition_that_another_subscr
         world.run_for(5_000).await;
         world.provider.kill().await;
         world.run_for(3_000).await;
+        world.provider.restart();
         world.subscribe(client, SubscriptionSpec::FullStream);
         start(world, client, &SubscriptionSpec::FullStream, ROOMY);
         world.clients[client].frozen_until_ms = world.now_ms() + 5_000;
-        world.provider.restart();
         for _ in 0..2 {
             world.write_some(20).await;
             world.run_for(60_000).await;
