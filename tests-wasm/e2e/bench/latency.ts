@@ -26,26 +26,26 @@ async function slowNode(to: string, latencyMs: number): Promise<{ url: string; c
   return { url: `https://127.0.0.1:${server.address().port}`, close: () => server.close() };
 }
 
-test("blocks at 100 ms", async ({ provide, openPage }) => {
-  const provider = await provide({ writer: 0, control: true, more: ["--block-ms", "0", "--batch-records", "1"] });
-  const pages = { Remuda: await openPage(), [RELEASE]: await openPage(releaseCheckout()) };
-  for (const page of Object.values(pages)) await takePosition(page, provider);
-  for (let block = 0; block < BLOCKS; block++) {
-    await provider.control("chain", { operation: "advance" });
-    await provider.control("write", { lane: LANE, text: "record" });
-  }
-  const [node, line] = [await slowNode(provider.url, 100), await Line.open(provider.url)];
-  line.latencyMs = 100;
-  const seconds: Record<string, number> = {};
-  for (const [name, page] of Object.entries(pages)) {
-    await connectPage(page, provider, { node: node.url, socket: line.url });
-    seconds[name] = await timeCatchUp(page, BLOCKS, "record".length);
-    print(`catch-up over 3,600 blocks at 100 ms, ${name}`, seconds[name], "s");
-    await page.close();
-  }
-  print(`catch-up over 3,600 blocks at 100 ms, over ${RELEASE}`, seconds[RELEASE] / seconds.Remuda, "x");
-  node.close();
-  line.close();
+test("blocks at 100 ms", async ({ provide }) => {
+  const measure = (name: string, checkout: string): Promise<number> =>
+    inBrowser(async (page) => {
+      const provider = await provide({ writer: 0, control: true, more: ["--block-ms", "0", "--batch-records", "1"] });
+      await takePosition(page, provider);
+      for (let block = 0; block < BLOCKS; block++) {
+        await provider.control("chain", { operation: "advance" });
+        await provider.control("write", { lane: LANE, text: "record" });
+      }
+      const [node, line] = [await slowNode(provider.url, 100), await Line.open(provider.url)];
+      line.latencyMs = 100;
+      await connectPage(page, provider, { node: node.url, socket: line.url });
+      const seconds = await timeCatchUp(page, BLOCKS, "record".length);
+      print(`catch-up over 3,600 blocks at 100 ms, ${name}`, seconds, "s");
+      node.close();
+      line.close();
+      return seconds;
+    }, checkout);
+  const [current, released] = [await measure("Remuda", ROOT), await measure(RELEASE, releaseCheckout())];
+  print(`catch-up over 3,600 blocks at 100 ms, over ${RELEASE}`, released / current, "x");
 });
 
 /** Appends `count` records at once. Returns the rate until all are durable at the provider. */

@@ -67,8 +67,8 @@ export class Devtools {
   readonly #events = new Set<(message: Message) => void>();
   readonly #child: ChildProcess;
 
-  constructor() {
-    const words = [...CHROMIUM_ARGUMENTS, `--user-data-dir=${this.#profile}`, "--remote-debugging-pipe", "about:blank"];
+  constructor(flags: string[] = []) {
+    const words = [...CHROMIUM_ARGUMENTS, ...flags, `--user-data-dir=${this.#profile}`, "--remote-debugging-pipe", "about:blank"];
     this.#child = spawn(CHROMIUM, words, { detached: true, stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"] });
     let rest = "";
     (this.#child.stdio[4] as Readable).setEncoding("utf8").on("data", (text: string) => {

@@ -23,9 +23,7 @@ export const median = (values: number[]): number => values.toSorted((a, b) => a 
 /** `openPage` opens an empty page with storage of its own, which serves the package of a checkout. */
 export const test = base.extend<{ openPage(checkout?: string): Promise<Page> }>({
   openPage: async ({ provide: _ }, use, info) => {
-    // HTTP/2 needs TLS, and the benchmark signs its own certificate.
-    const args = [...LAUNCH_OPTIONS.args, "--allow-insecure-localhost"];
-    const context = await chromium.launchPersistentContext(info.outputPath("profile"), { ...LAUNCH_OPTIONS, args });
+    const context = await chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS);
     const sites: { close(): Promise<void> }[] = [];
     await use(async (checkout) => {
       const [site, page] = await Promise.all([servePackage(undefined, checkout), context.newPage()]);
@@ -93,7 +91,8 @@ export function timeCatchUp(
 
 /** Playwright would copy every WebSocket message to this process, so this page runs under a bare DevTools pipe. */
 export async function inBrowser<T>(task: (page: DevtoolsPage) => Promise<T>, checkout?: string): Promise<T> {
-  const [browser, site] = [new Devtools(), await servePackage(undefined, checkout)];
+  // HTTP/2 needs TLS, and the benchmark signs its own certificate.
+  const [browser, site] = [new Devtools(["--allow-insecure-localhost"]), await servePackage(undefined, checkout)];
   try {
     const page = await browser.newPage();
     await page.goto(site.url);
