@@ -237,3 +237,33 @@ fn the_empty_table_is_its_recurrence() {
     }
     assert_eq!(SparseMap::default().root(), empty_subtree(0));
 }
+
+/// A stale node in the remembered path shows as extra hashing here. A forged proof could match it instead.
+#[test]
+fn a_proof_of_the_same_map_is_hashed_only_below_its_parting() {
+    let key = |first: u8| Bytes32([first << 4; 32]);
+    let map = SparseMap::new([0, 1, 3, 8].map(|first| (key(first), keccak256(&[first]))));
+    let proofs = [0, 1, 2, 3, 4, 5, 8, 12, 13].map(|first| (key(first), map.prove(&key(first))));
+    let (mut folder, mut last, root) = (Folder::new(), None::<u8>, map.root());
+    for (key, proof) in proofs.iter().flat_map(|one| proofs.iter().flat_map(move |other| [one, other])) {
+        let OwnedProof { leaf, bitmap, siblings } = proof;
+        let bottom = if leaf.is_some() { 256 } else { 8 - bitmap.0[0].trailing_zeros() };
+        let shared = last
+            .replace(key.0[0])
+            .filter(|last| *last != key.0[0])
+            .map_or(0, |last| (last ^ key.0[0]).leading_zeros() + 1);
+        let before = folder.hashes();
+        assert_eq!(folder.fold(&Proof { key, leaf: *leaf, bitmap, siblings }), Ok(root));
+        assert_eq!(folder.hashes() - before, u64::from(bottom.saturating_sub(shared)));
+    }
+}
+
+#[test]
+fn a_short_proof_does_not_borrow_the_siblings_of_an_earlier_one() {
+    let key = |first: u8| Bytes32([first << 4; 32]);
+    let (map, empty, mut folder) = (SparseMap::new([(key(0), keccak256(&[]))]), SparseMap::default(), Folder::new());
+    for (map, first) in [(&map, 0), (&map, 0), (&map, 4), (&map, 4), (&empty, 5)] {
+        let OwnedProof { leaf, bitmap, siblings } = &map.prove(&key(first));
+        assert_eq!(folder.fold(&Proof { key: &key(first), leaf: *leaf, bitmap, siblings }), Ok(map.root()));
+    }
+}

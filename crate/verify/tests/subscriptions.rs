@@ -133,6 +133,8 @@ fn the_records_of_one_batch_share_an_epoch_even_before_any_is_adopted() {
         verification: Verification::FullStream,
     };
     let mut subscription = FastSubscription::new(config, FastState::default());
+    provider.restart(0);
+    provider.restart(0);
     let before = provider.commit(provider.records(3, 8, 1));
     provider.restart(0);
     let after = provider.commit(provider.records(3, 8, 1));
