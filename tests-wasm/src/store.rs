@@ -416,7 +416,7 @@ pub async fn two_connections_enqueue_at_once() {
         let (one, other) = (append(mark), append(mark + 100));
         let (first, second) = both(a.enqueue(key, &one), b.enqueue(key, &other)).await;
         let (first, second) = (first.expect("room"), second.expect("room"));
-        let end = OutboxChange::Become { number: first, state: OutboxState::Sent };
+        let end = OutboxChange::Become { number: first, state: OutboxState::Sent, after: None };
         let settlement = OutboxWrite { fence, changes: OutboxChanges { key, changes: vec![end] } };
         a.settle(&settlement).await.expect("the owner settles");
         numbers.extend([first, second]);

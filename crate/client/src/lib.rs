@@ -27,6 +27,7 @@ mod failure;
 mod group;
 mod key_book;
 mod keyring;
+mod load;
 pub mod member_keys;
 mod outbox;
 mod outcome;
@@ -48,6 +49,7 @@ pub use event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, Segmen
 pub use failure::Failure;
 pub use group::{undecryptable, Decision, GroupId, GroupNews};
 pub use keyring::{Keyring, OpenedPayload};
+pub use load::load_position;
 pub use outbox::{AppendUpdate, OutboxCounts, StalePolicy, VoidPolicy};
 pub use outcome::ChainReadError;
 pub use recorder::Recording;

@@ -17,6 +17,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{OutboxChange, OutboxChanges, OutboxEntry, OutboxKey, OutboxState};
+use remuda_position::CheckpointEnd;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::verdict::Refusal;
@@ -134,6 +135,8 @@ pub(crate) struct Outbox {
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
     held: bool,
     last_batch_ms: u64,
+    /// The latest verified checkpoint: it precedes whatever is sent from now on.
+    checkpoint: Option<CheckpointEnd>,
     /// Long-poll carries one request at a time, so a window there would only delay other requests.
     pub(crate) is_long_poll: bool,
     /// Lanes whose appends wait for a subscription to open.
@@ -161,6 +164,7 @@ impl Outbox {
             sessions: 0,
             held: false,
             last_batch_ms: 0,
+            checkpoint: None,
             is_long_poll: false,
             held_lanes: BTreeSet::new(),
         }
@@ -440,7 +444,9 @@ impl Outbox {
                 entry.postponements += 1;
                 continue;
             }
-            entry.state = OutboxState::Sent;
+            if entry.state == OutboxState::Queued {
+                (entry.state, entry.after) = (OutboxState::Sent, self.checkpoint);
+            }
             if entry.writing.is_none() && entry.is_saved() {
                 now.push((number, entry.request.clone()));
             }

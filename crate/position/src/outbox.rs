@@ -15,9 +15,10 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::{object, tags, union, Bytes, Bytes32, Remedy, Text, Writer};
+use remuda_wire::{object, tags, union, Bytes, Bytes32, Reader, Remedy, Text, Writer};
 
 use crate::store::{Fence, StoreError};
+use crate::CheckpointEnd;
 
 /// Entries that may wait for their outcome.
 pub const MAX_OPEN_ENTRIES: u32 = 1_024;
@@ -111,14 +112,43 @@ tags! {
 /// For each request, its entry number or [`StoreError::OutboxFull`].
 pub type Enqueued = Vec<Result<u64, StoreError>>;
 
-object! {
-    /// An entry as it is stored.
-    pub struct OutboxEntry {
-        order: AppendOrder,
-        number: u64,
-        state: OutboxState,
-        /// The exact body that is sent. Without its payload once it is durable.
-        request: AppendRequest,
+/// An entry as it is stored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OutboxEntry {
+    /// Whether it keeps its place in its lane.
+    pub order: AppendOrder,
+    /// Its place in the outbox.
+    pub number: u64,
+    /// Where it stands.
+    pub state: OutboxState,
+    /// The exact body that is sent. Without its payload once it is durable.
+    pub request: AppendRequest,
+    /// A checkpoint before its record, from which a later session can look for it. The row ends without it if there is none.
+    pub after: Option<CheckpointEnd>,
+}
+
+impl Canonical for OutboxEntry {
+    const MIN_BYTES: usize =
+        AppendOrder::MIN_BYTES + u64::MIN_BYTES + OutboxState::MIN_BYTES + AppendRequest::MIN_BYTES;
+
+    fn read(reader: &mut Reader<'_>) -> Self {
+        Self {
+            order: Canonical::read(reader),
+            number: Canonical::read(reader),
+            state: Canonical::read(reader),
+            request: Canonical::read(reader),
+            after: (reader.remaining() > 0).then(|| Canonical::read(reader)),
+        }
+    }
+
+    fn encode(&self, writer: &mut Writer) {
+        self.order.encode(writer);
+        self.number.encode(writer);
+        self.state.encode(writer);
+        self.request.encode(writer);
+        if let Some(after) = &self.after {
+            after.encode(writer);
+        }
     }
 }
 
@@ -160,7 +190,7 @@ impl OutboxHead {
         let number = self.last_number.checked_add(1).ok_or(StoreError::Corrupt)?;
         (self.last_number, self.open_bytes) = (number, open_bytes);
         self.open_entries += 1;
-        Ok(OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone() })
+        Ok(OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone(), after: None })
     }
 
     /// What a change makes of the row that is stored. Repeating it changes nothing, and what has ended stays as it ended.
@@ -178,7 +208,7 @@ impl OutboxHead {
             }
             OutboxChange::Forget { .. } => Ok(RowChange::Keep),
             OutboxChange::Become { .. } | OutboxChange::Seal { .. } if entry.state.is_ended() => Ok(RowChange::Keep),
-            OutboxChange::Become { state, .. } | OutboxChange::Seal { state, .. } => {
+            OutboxChange::Become { state, after, .. } | OutboxChange::Seal { state, after, .. } => {
                 if let OutboxChange::Seal { request, .. } = change {
                     let others = self.open_bytes.saturating_sub(size(&entry.request));
                     self.open_bytes = others.saturating_add(size(request));
@@ -191,6 +221,7 @@ impl OutboxHead {
                     entry.request.payload = Bytes::default();
                 }
                 entry.state = state.clone();
+                entry.after = after.filter(|_| !state.is_ended());
                 Ok(RowChange::Put(entry.to_bytes()))
             }
         }
@@ -216,6 +247,8 @@ pub enum OutboxChange {
         number: u64,
         /// Its new state.
         state: OutboxState,
+        /// Its new [`OutboxEntry::after`].
+        after: Option<CheckpointEnd>,
     },
     /// The same message has another seal, and stands elsewhere.
     Seal {
@@ -223,6 +256,8 @@ pub enum OutboxChange {
         number: u64,
         /// Its new state.
         state: OutboxState,
+        /// Its new [`OutboxEntry::after`].
+        after: Option<CheckpointEnd>,
         /// What is sent from now on.
         request: AppendRequest,
     },

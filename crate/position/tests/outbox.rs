@@ -88,7 +88,7 @@ proptest! {
                 }
                 Step::Settle(changes, times) => {
                     let changes: Vec<_> = changes.into_iter().map(|(number, kind)| match kind {
-                        Some(kind) => OutboxChange::Become { number, state: state(kind, number) },
+                        Some(kind) => OutboxChange::Become { number, state: state(kind, number), after: None },
                         None => OutboxChange::Forget { number },
                     }).collect();
                     let write = OutboxWrite { fence, changes: OutboxChanges { key: KEY, changes: changes.clone() } };
@@ -102,7 +102,7 @@ proptest! {
                 Step::TakeOver => fence = now(store.take_fence()).expect("a store in memory"),
                 Step::Stale(number) => {
                     let old = remuda_position::Fence(fence.0 - 1);
-                    let changes = vec![OutboxChange::Become { number, state: state(4, number) }];
+                    let changes = vec![OutboxChange::Become { number, state: state(4, number), after: None }];
                     let write = OutboxWrite { fence: old, changes: OutboxChanges { key: KEY, changes } };
                     prop_assert_eq!(now(store.settle(&write)), Err(StoreError::Fenced));
                 }

@@ -2,7 +2,6 @@
 //! remain; what takes time runs beside the loop and comes back as an input.
 
 mod connections;
-mod load;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -423,7 +422,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                     });
                 }
                 Output::Load { key } => {
-                    let loading = load::load(Rc::clone(&self.store), engine, key, self.is_catalogued);
+                    let loading = remuda_client::load_position(Rc::clone(&self.store), engine, key, self.is_catalogued);
                     self.beside(async move { Input::Loaded { key, answer: loading.await } });
                 }
                 Output::Commit(admission) => {

@@ -17,6 +17,29 @@ test("a client that only writes gets durable tickets and stores no records", asy
   expect(seen).toEqual([[], [], "ok", "outbox/unverified"]);
 });
 
+test("a writer that reloads before its checkpoint finds the record, and does not repeat it", async ({ site }) => {
+  await site.stream();
+  const page = await site.tab();
+  await page.evaluate(async () => {
+    window.a = await app.open();
+    await a.put("first");
+  });
+  const release = site.proxy.holdAfter("second");
+  await page.evaluate(async () => {
+    await a.append("second");
+    await app.until(async () => (await a.outbox())[1].state !== "queued");
+    await app.sleep(1_000);
+  });
+  await page.reload();
+  release();
+  const seen = await page.evaluate(async () => {
+    const a = await app.open();
+    const { sequence } = await a.put("third");
+    return [sequence, ...(await a.outbox()).map(({ state }) => state)];
+  });
+  expect(seen).toEqual([2n, "durable", "durable", "durable"]);
+});
+
 test("every failed append retains its bytes and the provider's message until it is dismissed", async ({ site }) => {
   await site.stream(...STANDARD);
   const entries = await (await site.tab()).evaluate(async () => {

@@ -207,6 +207,7 @@ impl Engine {
     }
 
     fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), ApiMisuse> {
+        self.rewind_internal(key);
         let (session, fresh_id) = (self.sessions, self.fresh_id());
         let is_recorded = self.recorder_of(&key).is_some();
         let stream = StreamFacts {

@@ -13,6 +13,7 @@ use remuda_wire::grant::Verb;
 use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{bound, Bytes32};
 
+use super::follow::boundary_after;
 use super::outbox::{follows, verifies};
 use super::Engine;
 use crate::event::{Connection, Event};
@@ -73,11 +74,23 @@ impl Engine {
         let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.is_internal() && is_refused(it)) else {
             return;
         };
+        if let Some(cursor) = internal.boundary.cursor() {
+            self.outbox.forget_checkpoints(cursor.broker_epoch);
+        }
         if internal.floor.is_some() {
             self.accept_gap(key, now_ms);
         } else if internal.boundary.cursor().is_some() {
             (internal.boundary, internal.failure) = (Boundary::empty(key), None);
             internal.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        }
+    }
+
+    /// An internal subscription without a cursor opens before the appends that it is to confirm, not at the live head.
+    pub(super) fn rewind_internal(&mut self, key: PositionKey) {
+        let starts_at_head = |it: &Subscription| it.is_internal() && it.boundary.cursor().is_none();
+        let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| starts_at_head(it)) else { return };
+        if let Some(checkpoint) = self.outbox.resume_point(|lane| follows(internal, lane)) {
+            internal.boundary = boundary_after(key, checkpoint);
         }
     }
 

@@ -13,9 +13,7 @@ impl Engine {
     /// Subscribes to a fast stream after a checkpoint, or at its head, and stores nothing. Each verified batch is an
     /// [`Event::Followed`]. `key` is random, and [`Engine::unsubscribe`] takes it.
     pub fn follow(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
-        let position =
-            FastPosition { revision: 1, anchor: Anchor::Provider, checkpoint: after, adopted: None, last_item: 0 };
-        let boundary = after.map_or(Boundary::empty(key), |_| Boundary::stored(key, StoredPosition::Fast(position)));
+        let boundary = after.map_or(Boundary::empty(key), |checkpoint| boundary_after(key, checkpoint));
         let mut subscription = Subscription::new(spec, boundary);
         subscription.is_transient = true;
         subscription.load = Load::Done;
@@ -39,4 +37,16 @@ impl Engine {
         }
         self.tell(Event::Archive { id, outcome: archive.map(Box::new).ok_or_else(Failure::no_session) });
     }
+}
+
+/// A boundary that no database holds.
+pub(super) const fn boundary_after(key: PositionKey, checkpoint: CheckpointEnd) -> Boundary {
+    let position = FastPosition {
+        revision: 1,
+        anchor: Anchor::Provider,
+        checkpoint: Some(checkpoint),
+        adopted: None,
+        last_item: 0,
+    };
+    Boundary::stored(key, StoredPosition::Fast(position))
 }

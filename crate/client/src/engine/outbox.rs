@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cell::Cell;
 
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
-use remuda_position::{DeliveredRecord, PositionKey, StoreError, StreamPoint};
+use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, StreamPoint};
 use remuda_session::{ErrorKind, ProviderError};
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
@@ -268,7 +268,8 @@ impl Engine {
     /// The provider answered, truly or not.
     pub(super) fn append_answered(&mut self, number: u64, judged: Result<AnsweredResult, Refusal>, now_ms: u64) {
         match judged {
-            Ok(AnsweredResult::Provisional { record_id, .. }) => {
+            Ok(AnsweredResult::Provisional { record_id, watermark }) => {
+                self.outbox.note_watermark(number, record_id, &watermark);
                 self.watermarks = Watermarks::emitted(self.watermarks, &record_id);
                 self.outbox.accepted(number, OutboxState::Provisional(record_id), now_ms);
             }
@@ -307,6 +308,11 @@ impl Engine {
             self.outbox.shown(number, OutboxState::Durable(durable));
         }
         let (broker_epoch, sequence) = (receipt.broker_epoch, receipt.first_sequence);
+        self.outbox.checkpoint_verified(CheckpointEnd {
+            broker_epoch,
+            last_sequence: receipt.last_sequence,
+            digest: evidence,
+        });
         let first = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
         if let Some(subscription) = self.subscriptions.get(&key) {
             // An append from before this batch may still reach another subscription that started earlier.

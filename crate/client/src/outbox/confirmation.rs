@@ -4,11 +4,48 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use remuda_position::outbox::OutboxState;
+use remuda_position::CheckpointEnd;
+use remuda_wire::record::FastRecordId;
+use remuda_wire::response::DurableWatermark;
 use remuda_wire::Bytes32;
 
 use super::{AppendUpdate, Outbox};
 
+const fn place(checkpoint: &CheckpointEnd) -> (u64, u64) {
+    (checkpoint.broker_epoch, checkpoint.last_sequence)
+}
+
 impl Outbox {
+    pub(crate) fn checkpoint_verified(&mut self, checkpoint: CheckpointEnd) {
+        self.checkpoint = self.checkpoint.into_iter().chain([checkpoint]).max_by_key(place);
+    }
+
+    /// Notes the checkpoint that an acknowledgement names. It only says where to look: a signed checkpoint is still the proof.
+    ///
+    /// Before an epoch's first checkpoint, the watermark counts in an earlier epoch. Such a sequence either is not below the
+    /// record's, or lies inside the first batch, where the provider refuses it as a cursor.
+    pub(crate) fn note_watermark(&mut self, number: u64, record_id: FastRecordId, watermark: &DurableWatermark) {
+        let before = watermark.last_durable_sequence.filter(|last| *last < record_id.sequence);
+        if let Some((entry, last_sequence)) = self.entries.get_mut(&number).zip(before) {
+            let digest = watermark.checkpoint_anchor;
+            entry.after.get_or_insert(CheckpointEnd { broker_epoch: record_id.broker_epoch, last_sequence, digest });
+        }
+    }
+
+    /// The earliest checkpoint that a sent append to these lanes follows.
+    pub(crate) fn resume_point(&self, follows: impl Fn(&Bytes32) -> bool) -> Option<CheckpointEnd> {
+        let sent =
+            self.entries.values().filter(|it| matches!(it.state, OutboxState::Sent | OutboxState::Provisional(_)));
+        sent.filter(|it| follows(&it.request.lane_id)).filter_map(|it| it.after).min_by_key(place)
+    }
+
+    /// The provider refused a cursor of this epoch, so the checkpoints up to its end are not tried again.
+    pub(crate) fn forget_checkpoints(&mut self, broker_epoch: u64) {
+        for after in self.entries.values_mut().map(|entry| &mut entry.after).chain([&mut self.checkpoint]) {
+            after.take_if(|it| it.broker_epoch <= broker_epoch);
+        }
+    }
+
     /// The lanes with appends that await a checkpoint, and whether any of them was already sent.
     pub(crate) fn open_lanes(&self) -> BTreeMap<Bytes32, bool> {
         let mut lanes = BTreeMap::new();

@@ -3,7 +3,7 @@
 use alloc::string::String;
 
 use remuda_position::outbox::{AppendFailure, AppendOrder, OutboxChange, OutboxEntry, OutboxState};
-use remuda_position::StreamPoint;
+use remuda_position::{CheckpointEnd, StreamPoint};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Remedy};
@@ -22,6 +22,8 @@ pub(super) struct Entry {
     pub(super) request: AppendRequest,
     pub(super) order: AppendOrder,
     pub(super) state: OutboxState,
+    /// A checkpoint before its record. It is stored with the next change of state.
+    pub(super) after: Option<CheckpointEnd>,
     /// What the database holds.
     pub(super) saved: OutboxState,
     /// What is being written, and by which write.
@@ -49,13 +51,14 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn read(entry: OutboxEntry) -> Self {
-        let OutboxEntry { state, request, order, .. } = entry;
+        let OutboxEntry { state, request, order, after, .. } = entry;
         let nonce = request.nonce;
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
         Self {
             request,
             order,
+            after,
             saved: state.clone(),
             state,
             writing: None,
@@ -75,7 +78,13 @@ impl Entry {
 
     /// The same as it is stored.
     pub(super) fn stored(&self, number: u64) -> OutboxEntry {
-        OutboxEntry { order: self.order, number, state: self.saved.clone(), request: self.request.clone() }
+        OutboxEntry {
+            order: self.order,
+            number,
+            state: self.saved.clone(),
+            request: self.request.clone(),
+            after: self.after,
+        }
     }
 
     /// Whether the database has it as it is here.
@@ -92,9 +101,9 @@ impl Entry {
         self.writing = Some((writer, state.clone()));
         self.writing_seal = self.request.nonce;
         Some(if self.request.nonce != self.saved_seal {
-            OutboxChange::Seal { number, state, request: self.request.clone() }
+            OutboxChange::Seal { number, state, after: self.after, request: self.request.clone() }
         } else {
-            OutboxChange::Become { number, state }
+            OutboxChange::Become { number, state, after: self.after }
         })
     }
 

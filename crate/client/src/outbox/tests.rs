@@ -25,7 +25,7 @@ fn entry(number: u64, lane: u8, state: OutboxState) -> OutboxEntry {
         nonce: Bytes24::ZERO,
         payload: Bytes::default(),
     };
-    OutboxEntry { order: AppendOrder::Ordered, number, state, request }
+    OutboxEntry { order: AppendOrder::Ordered, number, state, request, after: None }
 }
 
 fn outbox(entries: Vec<OutboxEntry>) -> Outbox {

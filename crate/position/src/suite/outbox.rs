@@ -45,7 +45,7 @@ fn request(mark: u8, bytes: usize) -> AppendRequest {
 }
 
 fn to(number: u64, state: OutboxState) -> OutboxChange {
-    OutboxChange::Become { number, state }
+    OutboxChange::Become { number, state, after: None }
 }
 
 fn settlement(key: OutboxKey, fence: Fence, changes: Vec<OutboxChange>) -> OutboxWrite {

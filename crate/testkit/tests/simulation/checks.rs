@@ -4,12 +4,9 @@ use std::collections::BTreeMap;
 
 use remuda_client::Event;
 use remuda_position::outbox::OutboxState;
-use remuda_position::{
-    Boundary, PositionKey, Store, StoredItem, StoredItemBody, StoredPosition, StoredRow, StreamPoint,
-};
+use remuda_position::{history, Boundary, PositionKey, Store, StoredItem, StoredItemBody, StoredPosition, StreamPoint};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::Canonical;
 
 use super::world::{now, World};
 
@@ -34,13 +31,10 @@ impl World {
 
     /// The items of a position, in order, after checking that they are numbered without a gap.
     pub fn items(&self, key: PositionKey) -> Vec<StoredItem> {
-        let rows = now(self.store.rows_after(key, 0, usize::MAX)).expect("a store in memory");
         let mut items = Vec::new();
-        for row in rows {
-            for (number, item) in StoredRow::from_bytes(&row).expect("canonical").numbered() {
-                assert_eq!(number, u64::try_from(items.len()).expect("few") + 1, "items are numbered from 1 on");
-                items.push(item);
-            }
+        for (number, item) in now(history::read(&self.store, key, 0, usize::MAX)).expect("a store in memory") {
+            assert_eq!(number, u64::try_from(items.len()).expect("few") + 1, "items are numbered from 1 on");
+            items.push(item);
         }
         items
     }

@@ -107,6 +107,7 @@ fn an_append_result_that_lies_is_not_accepted() {
     };
     for (bend, code) in [(another_stream, "verify/result-binding"), (no_genesis, "protocol/watermark-anchor")] {
         simulate(settings(), 4, async |world| {
+            world.confirms_appends = false;
             let client = world.open_client(Vec::new());
             world.run_for(500).await;
             world.bend = Some(bend);

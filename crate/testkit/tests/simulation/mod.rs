@@ -3,6 +3,7 @@
 mod appends;
 mod checks;
 mod clocks;
+mod confirmation;
 mod consumer;
 mod dead_letters;
 mod faults;

@@ -307,6 +307,7 @@ fn refusals_that_time_mends_pace_it_and_others_end_one_entry() {
 fn an_acknowledgement_is_never_shown_as_durable() {
     simulate(of(Class::Fast), 39, async |world| {
         // Nobody verifies: what was acknowledged stays so, however long the provider says that it is durable.
+        world.confirms_appends = false;
         let client = world.open_client(Vec::new());
         world.run_for(500).await;
         append_some(world, client, 10);

@@ -8,7 +8,7 @@ use super::outbox::{all_end, begun, of, CLASSES};
 use super::schedules::{run_all, share, transports_of};
 use super::world::{simulate, World};
 
-fn append(world: &mut World, client: usize, order: AppendOrder, count: u64) {
+pub fn append(world: &mut World, client: usize, order: AppendOrder, count: u64) {
     world.order = order;
     for _ in 0..count {
         world.append(client, world.lanes[0]);
@@ -72,7 +72,12 @@ fn refusals_cuts_and_voids_keep_the_order_on_any_schedule() {
                 }
             }
             all_end(world, client).await;
-            assert_eq!(world.check_appends(), Vec::<String>::new());
+            // Two restarts in a row leave a gap, which can hide an outcome. `confirmation` tests that case.
+            if world.failures(client).iter().any(|code| code == "provider/cursor-too-old") {
+                assert!(world.check_appends_kept().0.iter().all(|code| code == "outbox/unverified"));
+            } else {
+                assert_eq!(world.check_appends(), Vec::<String>::new());
+            }
         });
         []
     });

@@ -195,11 +195,16 @@ fn a_recording_from_the_head_is_not_linked_to_the_transition_that_another_subscr
         world.provider.kill().await;
         world.run_for(3_000).await;
         world.provider.restart();
-        world.subscribe(client, SubscriptionSpec::FullStream);
-        start(world, client, &SubscriptionSpec::FullStream, ROOMY);
+        // A lane of the first subscription would continue from that one's position.
+        let lane = *world.lanes.iter().find(|lane| !world.provider.scope(3).contains(lane)).expect("six lanes");
+        let spec = SubscriptionSpec::scoped(remuda_wire::scope::LaneScope::Exact(lane)).expect("one lane");
+        world.subscribe(client, spec.clone());
+        start(world, client, &spec, ROOMY);
         world.clients[client].frozen_until_ms = world.now_ms() + 5_000;
         for _ in 0..2 {
-            world.write_some(20).await;
+            for _ in 0..20 {
+                world.write(lane).await;
+            }
             world.run_for(60_000).await;
         }
         let report = judge(&stop(world, client));

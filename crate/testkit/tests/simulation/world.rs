@@ -103,6 +103,8 @@ pub struct World {
     /// How long grants are good, and whether tabs are given new ones.
     pub grant_ttl_ms: u64,
     pub renews_grant: bool,
+    /// False stands for a grant that allows no subscription.
+    pub confirms_appends: bool,
     pub void_appends: VoidPolicy,
     pub stale_appends: StalePolicy,
     /// How often a tab asked for a new grant, and how often it is to get none.
@@ -167,6 +169,7 @@ impl World {
             transports: Transports::LongPoll,
             grant_ttl_ms: 86_400_000,
             renews_grant: false,
+            confirms_appends: true,
             void_appends: VoidPolicy::Resend,
             stale_appends: StalePolicy::Fail,
             renewals: 0,
@@ -248,7 +251,7 @@ impl World {
             renews_grant: self.renews_grant,
             void_appends: self.void_appends,
             stale_appends: self.stale_appends,
-            confirms_appends: false,
+            confirms_appends: stream == Stream::Main && self.confirms_appends,
             transports: Some(self.transports),
         };
         Engine::new(config).expect("a grant for this stream")
@@ -457,12 +460,8 @@ impl World {
             }
             Input::Grant(grant) => engine.handle_grant(grant.map(|grant| *grant), now_ms),
             Input::Load(key) => {
-                let stored = now(self.store.load(key)).expect("a store in memory");
-                engine.handle_loaded(
-                    key,
-                    remuda_position::history::Opened { position: stored, expected_from: None },
-                    now_ms,
-                );
+                let opened = now(remuda_client::load_position(&self.store, engine, key, tab.stream == Stream::Main));
+                engine.handle_loaded(key, opened.expect("a store in memory"), now_ms);
             }
             Input::Apply(admission) => {
                 self.apply(client, *admission);

@@ -1,24 +1,30 @@
 //! Loading a subscription's position, or deriving it from the other subscriptions to its lanes.
 
-use std::future::Future;
-use std::rc::Rc;
+use core::future::Future;
+use core::ops::Deref;
 
-use remuda_client::{Engine, SubscriptionSpec};
 use remuda_position::history::{self, Coverage, HistoryStore, Opened};
 use remuda_position::{PositionKey, Store, StoreError};
 use remuda_wire::codec::VersionOne;
 use remuda_wire::scope::LaneScope;
 
+use crate::{Engine, Subscription, SubscriptionSpec};
+
+/// Answers an [`crate::Output::Load`].
+///
 /// `is_catalogued` is false for a key stream, which shares its main stream's store but none of its records.
-pub(super) fn load<S: Store + HistoryStore>(
-    store: Rc<S>,
+///
+/// # Errors
+/// When the store fails.
+pub fn load_position<S: Store + HistoryStore>(
+    store: impl Deref<Target = S>,
     engine: &Engine,
     key: PositionKey,
     is_catalogued: bool,
 ) -> impl Future<Output = Result<Opened, StoreError>> {
     let subscription = engine.subscriptions().get(&key).filter(|_| is_catalogued);
     let own = subscription.and_then(|it| coverage(key, it.spec()));
-    let is_internal = subscription.is_some_and(remuda_client::Subscription::is_internal);
+    let is_internal = subscription.is_some_and(Subscription::is_internal);
     let inherits = !engine.is_hydrating(&key);
     // Database version 2 had no catalog. Its single-lane and whole-stream positions can still be found by their keys.
     let lanes = own.iter().flat_map(|own| own.scope.lanes().unwrap_or_default());
