@@ -2,6 +2,7 @@
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { Enqueued, TabMessage } from "./events.js";
+import { KeyWait } from "./key-wait.js";
 import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./types.js";
 
 /** How often a follower reminds the leader of queued appends. */
@@ -12,15 +13,18 @@ export class OwnAppends {
   readonly #context: ServiceContext;
   /** The state that the page was last told, by entry. */
   readonly #states = new Map<bigint, AppendState | null>();
+  readonly #keyWait: KeyWait | null;
   #remindedAtMs = 0;
 
-  constructor(client: Client, context: ServiceContext) {
+  constructor(client: Client, context: ServiceContext, followsKeyStream: boolean) {
     this.#client = client;
     this.#context = context;
+    this.#keyWait = followsKeyStream ? new KeyWait() : null;
   }
 
   async append(record: AppendRecord): Promise<Enqueued> {
-    const enqueued: Enqueued = await this.#client.enqueue(record);
+    const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record);
+    const enqueued = await (this.#keyWait?.run(enqueue) ?? enqueue());
     this.#states.set(enqueued.entry, "queued");
     this.#wakeLeader();
     return enqueued;

@@ -75,7 +75,7 @@ export class StreamService implements Service {
     this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
     this.names = new Names(client, context, options);
-    this.appends = new OwnAppends(client, context);
+    this.appends = new OwnAppends(client, context, Boolean(options.keyStream));
     this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
     this.storeAccess = {
       nodes: options.nodes,

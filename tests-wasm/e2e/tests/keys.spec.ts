@@ -1,4 +1,5 @@
 import type { Page } from "@playwright/test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyEvent, Remuda } from "remuda";
 import { servePackage } from "../support/package.js";
 import type { Provider } from "../support/provider.js";
@@ -113,7 +114,7 @@ function append(page: Page, text: string): Promise<void> {
         return;
       } catch (thrown) {
         const { code } = thrown as { code?: string };
-        if (tries > 50 || !(code === "encryption/no-key" || code?.endsWith("generation-stale"))) throw thrown;
+        if (tries > 50 || !code?.endsWith("generation-stale")) throw thrown;
         await new Promise((resolve) => setTimeout(resolve, 100));
       }
     }
@@ -194,6 +195,20 @@ test("keys come by the key stream while records flow, are kept wrapped, and end 
     return [names.includes("remuda-data-keys"), ...found];
   });
   expect(found).toEqual([true]);
+});
+
+test("an append right after a start waits for a key that the last page did not store", async ({ page, context, provide }) => {
+  const provider = await provide(ENCRYPTED);
+  await open(page, provider);
+  await publish(page, 0, "me");
+  await append(page, "right after the key batch");
+  await page.reload();
+  await page.evaluate(() => new Promise((resolve) => (indexedDB.deleteDatabase("remuda-data-keys").onsuccess = resolve)));
+  await context.route(`${provider.url}/**`, (route) => sleep(300).then(() => route.continue()));
+  await open(page, provider);
+  await append(page, "right after the start");
+  expect(await events(page)).toEqual([["opened", 0, null]]);
+  await context.unrouteAll({ behavior: "ignoreErrors" });
 });
 
 test("a browser without X25519 keeps a wrapped key, and opens envelopes all the same", async ({ page, provide }) => {
