@@ -78,6 +78,7 @@ describe("a member's key", () => {
     const key = await keptMemberKey(shelf, "a", async () => code);
     const { wrappingKey: wrapping, ...wrapped } = key.privateKey as Wrapped & { wrappingKey: CryptoKey };
     expect(wrapping.extractable).toBe(false);
+    expect(shelf.entries.get("member:a")).toMatchObject({ version: 1 });
     const secret = await unwrap(wrapping, wrapped, "remuda/member-key");
     expect(code.x25519PublicKey(secret)).toEqual(key.publicKey);
     expect(inTheClear(shelf, secret)).toBe(false);
@@ -119,6 +120,7 @@ describe("data keys at rest", () => {
     expect(handed).toEqual(new Uint8Array(96));
     expect(inTheClear(shelf, SECRET)).toBe(false);
     expect(await (await open(shelf)).load()).toEqual(SECRET);
+    expect(shelf.entries.get("stream:d:s")).toMatchObject({ version: 1 });
     expect(await (await open(shelf, "d:other")).load()).toBe(null);
     shelf.entries.set("stream:d:other", shelf.entries.get("stream:d:s"));
     expect(await (await open(shelf, "d:other")).load()).toBe(null);

@@ -52,11 +52,11 @@ export async function keptMemberKey(
   const entry = `member:${name}`;
   let stored = (await store.get(entry)) as MemberKey | undefined;
   if (!stored) {
-    await store.add(entry, (await nativeKey()) ?? (await keptSoftwareKey(store, await software())));
+    await store.add(entry, { version: 1, ...((await nativeKey()) ?? (await keptSoftwareKey(store, await software()))) });
     stored = (await store.get(entry)) as MemberKey | undefined;
   }
   if (!stored || !(await agrees(stored, software))) throw RemudaError.client("client/key-not-kept");
-  return stored;
+  return { privateKey: stored.privateKey, publicKey: stored.publicKey };
 }
 
 /** Null where WebCrypto has no X25519, or none that reaches a worker or a database: WebKit cannot clone one. */

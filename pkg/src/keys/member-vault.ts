@@ -75,7 +75,7 @@ function vault(store: KeyStore, key: CryptoKey, name: string): Vault {
     },
     keep: async (secret) => {
       try {
-        await store.put(entry, await wrap(key, secret, entry));
+        await store.put(entry, { version: 1, ...(await wrap(key, secret, entry)) });
         return true;
       } catch {
         return false;
