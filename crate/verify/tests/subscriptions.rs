@@ -89,8 +89,7 @@ fn only_an_anchor_of_the_whole_stream_gives_the_global_tail() {
     }
 }
 
-#[test]
-fn a_fast_subscription_forgets_its_position_when_told() {
+fn full_stream(state: FastState) -> FastSubscription<()> {
     let Provider { context, stream_id, .. } = Provider::new();
     let config = FastSubscriptionConfig {
         context,
@@ -99,7 +98,12 @@ fn a_fast_subscription_forgets_its_position_when_told() {
         subscription_id: OTHER,
         verification: Verification::FullStream,
     };
-    let mut subscription = FastSubscription::<()>::new(config, FastState { tail: Some(OTHER), ..FastState::default() });
+    FastSubscription::new(config, state)
+}
+
+#[test]
+fn a_fast_subscription_forgets_its_position_when_told() {
+    let mut subscription = full_stream(FastState { tail: Some(OTHER), ..FastState::default() });
     subscription.forget();
     assert_eq!((subscription.discard_waiting(), subscription.state().tail), (0, None));
 }
@@ -124,15 +128,8 @@ fn the_segments_of_a_group_follow_each_other() {
 #[test]
 fn the_records_of_one_batch_share_an_epoch_even_before_any_is_adopted() {
     let mut provider = Provider::new();
-    let (context, stream_id, lanes) = (provider.context.clone(), provider.stream_id, provider.lanes(1));
-    let config = FastSubscriptionConfig {
-        context,
-        stream_id,
-        encrypted: false,
-        subscription_id: OTHER,
-        verification: Verification::FullStream,
-    };
-    let mut subscription = FastSubscription::new(config, FastState::default());
+    let lanes = provider.lanes(1);
+    let mut subscription = full_stream(FastState::default());
     provider.restart(0);
     provider.restart(0);
     let before = provider.commit(provider.records(3, 8, 1));
