@@ -22,6 +22,8 @@ struct Wanted {
     in_flight: bool,
     /// Not before then: the last page had nothing for it.
     not_before_ms: u64,
+    /// Its streamed rows were dropped, so only queries can bring them.
+    is_deferred: bool,
 }
 
 #[derive(Debug)]
@@ -52,9 +54,25 @@ impl Fetches {
         if self.wanted.is_empty() {
             self.halvings = 0;
         }
-        let wanted = self.wanted.entry(topic).or_insert(Wanted { through, in_flight: false, not_before_ms: 0 });
+        let wanted = self.wanted.entry(topic).or_insert(Wanted {
+            through,
+            in_flight: false,
+            not_before_ms: 0,
+            is_deferred: false,
+        });
         wanted.through = wanted.through.max(through);
         wanted.not_before_ms = 0;
+    }
+
+    /// Fetches rows that were dropped from memory, once the store has room for them.
+    pub fn defer(&mut self, topic: Topic, through: SequenceId, received: Received) {
+        self.want(topic, through, received);
+        self.wanted.entry(topic).and_modify(|wanted| wanted.is_deferred = true);
+    }
+
+    /// Whether dropped rows of this topic are still to be fetched.
+    pub fn is_deferred(&self, topic: &Topic) -> bool {
+        self.wanted.get(topic).is_some_and(|wanted| wanted.is_deferred)
     }
 
     /// The next question: topics with neither a page in flight nor rows that wait for their commit, each behind its F.
@@ -64,13 +82,15 @@ impl Fetches {
         inbox: &Inbox,
         now_ms: u64,
     ) -> Option<(QueryId, Vec<u8>)> {
+        // A topic that is due but cannot be asked for must not leave a wake-up time in the past.
+        self.wanted.values_mut().filter(|it| it.not_before_ms <= now_ms).for_each(|it| it.not_before_ms = 0);
         if self.in_flight.len() >= MAX_DEPENDENCY_REQUESTS || !inbox.has_room() {
             return None;
         }
-        let due = self
-            .wanted
-            .iter_mut()
-            .filter(|(topic, wanted)| !wanted.in_flight && wanted.not_before_ms <= now_ms && !inbox.holds(topic));
+        let due = self.wanted.iter_mut().filter(|(topic, wanted)| {
+            let waits_for_room = || inbox.holds(topic) || wanted.is_deferred && inbox.is_paused(topic);
+            !wanted.in_flight && wanted.not_before_ms == 0 && !waits_for_room()
+        });
         let mut topics = Vec::new();
         for (topic, wanted) in due.take((MAX_QUERY_TOPICS >> self.halvings).max(1)) {
             wanted.in_flight = true;
@@ -126,7 +146,9 @@ impl Fetches {
         if shrinks {
             self.halvings = self.halvings.max(halvings + 1);
         } else if !failure.is_retryable() {
-            topics.iter().for_each(|topic| self.give_up(topic));
+            for topic in &topics {
+                self.wanted.remove(topic);
+            }
             self.halvings = 0;
             return Some(topics);
         }
@@ -145,9 +167,11 @@ impl Fetches {
         }
     }
 
-    /// A topic is not asked for any more.
+    /// A topic is not asked for any more, unless its streamed rows were dropped.
     pub fn give_up(&mut self, topic: &Topic) {
-        self.wanted.remove(topic);
+        if !self.is_deferred(topic) {
+            self.wanted.remove(topic);
+        }
     }
 
     /// When a topic is due again.

@@ -35,6 +35,11 @@ impl Inbox {
         self.waiting.contains_key(topic)
     }
 
+    /// Whether the store has no room for this topic or its kind.
+    pub fn is_paused(&self, topic: &Topic) -> bool {
+        self.paused.contains(topic) || self.full.contains(&topic.kind())
+    }
+
     /// Whether a topic has something to offer.
     pub fn is_ready(&self) -> bool {
         !self.ready.is_empty()
@@ -112,6 +117,13 @@ impl Inbox {
         self.forget_turn(topic);
         dropped.iter().for_each(|prefix| self.uncount(prefix));
         dropped.back().map(OrderedPrefix::through)
+    }
+
+    /// Drops every row, and returns each topic's last dropped place. Paused topics and kinds stay paused.
+    pub fn evict(&mut self) -> Vec<(Topic, SequenceId)> {
+        (self.ready, self.held, self.rows, self.bytes) = Default::default();
+        let waiting = core::mem::take(&mut self.waiting);
+        waiting.into_iter().filter_map(|(topic, queue)| Some((topic, queue.back()?.through()))).collect()
     }
 
     /// What waits of a topic; one of which nothing waited gets a turn.

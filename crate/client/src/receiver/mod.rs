@@ -31,6 +31,9 @@ pub use inbox::Inbox;
 pub use streams::{StaticStreams, StreamEnd, StreamEvent, StreamId, StreamsConfig};
 pub use sync::{Cause, SyncOutcome, SyncRun, Unfinished};
 
+/// How long paused topics may fill the inbox before their rows are dropped, in milliseconds. A slow processor makes room sooner.
+const EVICT_AFTER_MS: u64 = 1_000;
+
 /// What the driver does next.
 #[derive(Debug)]
 pub enum Output {
@@ -86,6 +89,8 @@ pub struct Receiver {
     receiving: Option<Vec<OrderedPrefix>>,
     /// Not before then: the last commit failed.
     receive_at_ms: u64,
+    /// Set while paused topics fill the inbox.
+    evict_at_ms: Option<u64>,
     outputs: VecDeque<Output>,
     now_ms: u64,
 }
@@ -100,6 +105,7 @@ impl Receiver {
             received: BTreeMap::new(),
             receiving: None,
             receive_at_ms: 0,
+            evict_at_ms: None,
             outputs: VecDeque::new(),
             now_ms,
         }
@@ -219,7 +225,7 @@ impl Receiver {
     /// When [`Receiver::handle_time`] is due; `None`: never by itself.
     pub fn wake_at(&self) -> Option<u64> {
         let receive = (self.receiving.is_none() && self.inbox.is_ready()).then_some(self.receive_at_ms);
-        [self.streams.wake_at(), self.fetches.wake_at(), receive].into_iter().flatten().min()
+        [self.streams.wake_at(), self.fetches.wake_at(), receive, self.evict_at_ms].into_iter().flatten().min()
     }
 
     /// The topics whose registration is active, for a status (STR-025).
@@ -266,15 +272,34 @@ impl Receiver {
         self.outputs.push_back(Output::Event(event));
     }
 
+    /// Whether the inbox is full of rows that the store has no room for. No other topic can be read then (STR-063).
+    fn is_blocked(&self) -> bool {
+        !self.inbox.has_room() && !self.inbox.is_ready() && self.receiving.is_none()
+    }
+
+    /// Leaves a topic's rows on the backend. Queries fetch them from F later.
+    fn defer(&mut self, topic: Topic, through: SequenceId) {
+        self.fetches.defer(topic, through, self.received.get(&topic).copied().unwrap_or_default());
+    }
+
+    fn offer_streamed(&mut self, mut prefixes: Vec<OrderedPrefix>) {
+        let deferred: Vec<_> = prefixes.extract_if(.., |prefix| self.fetches.is_deferred(&prefix.topic())).collect();
+        deferred.iter().for_each(|prefix| self.defer(prefix.topic(), prefix.through()));
+        self.inbox.offer(prefixes);
+    }
+
     /// Everything that follows from an input.
     fn run(&mut self, now_ms: u64) {
         self.now_ms = self.now_ms.max(now_ms);
         let now_ms = self.now_ms;
+        if self.is_blocked() && self.evict_at_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+            self.inbox.evict().into_iter().for_each(|(topic, through)| self.defer(topic, through));
+        }
         self.streams.handle_time(now_ms, self.inbox.has_room());
         while let Some(event) = self.streams.poll_event() {
             match event {
                 StreamEvent::Started(targets) => self.tell(ReceiverEvent::Started(targets)),
-                StreamEvent::Rows(prefixes) => self.inbox.offer(prefixes),
+                StreamEvent::Rows(prefixes) => self.offer_streamed(prefixes),
                 StreamEvent::Cancelled(stream) => self.outputs.push_back(Output::Cancel { stream }),
                 StreamEvent::Oversized(targets) => {
                     for (topic, target) in targets {
@@ -302,5 +327,6 @@ impl Receiver {
                 self.outputs.push_back(Output::Receive(batch));
             }
         }
+        self.evict_at_ms = self.is_blocked().then(|| self.evict_at_ms.unwrap_or(now_ms.saturating_add(EVICT_AFTER_MS)));
     }
 }

@@ -146,9 +146,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
             self.work.parents_of(&topic).into_iter().for_each(|parent| self.work.turns.wake(parent));
             self.sends.wake(&topic, now_ms);
-            if core::mem::take(&mut self.waits_for_room) {
-                self.receiver.handle_capacity(now_ms);
-            }
+        }
+        // A topic is also idle after another tab has processed its rows.
+        if (moved || matches!(step, Step::Idle)) && core::mem::take(&mut self.waits_for_room) {
+            self.receiver.handle_capacity(now_ms);
         }
         match step {
             Step::Joined { sequence_id, group, .. } => {

@@ -170,6 +170,9 @@ impl World {
             self.now_ms = (self.now_ms + 50).min(until);
             self.work();
             for id in self.backend.open_streams() {
+                if !self.engine.has_room() {
+                    break;
+                }
                 for sent in self.backend.send(id, self.now_ms) {
                     match sent {
                         Sent::Head => self.engine.handle_head(id, 200, &HEADERS, self.now_ms),
@@ -305,6 +308,32 @@ fn a_welcome_is_followed_by_its_group_and_a_sync_waits_for_both() {
     assert_eq!(world.of(3), ["before", "after"], "the group that it joined is part of it");
     assert!(world.engine.catch_up().topics().contains_key(&group(3)), "and is followed since");
     assert!(!world.engine.catch_up().topics().contains_key(&welcomes), "the sync's own interest is gone with it");
+}
+
+/// STR-063: the backlog exceeds both the topic's budget and the inbox, and the welcome that unblocks it comes last.
+#[test]
+fn the_backlog_of_a_blocked_topic_stops_no_other_topic() {
+    let mut world = World::new(&[1]);
+    let welcomes = topic(TopicKind::Welcome, 5);
+    now(follow(&world.store, &[group(7), welcomes])).expect("a store");
+    let backlog: Vec<_> = (0..2_400).map(|number| format!("m{number}")).collect();
+    backlog.iter().for_each(|text| world.backend.publish(group(7), &payload(7, text.as_bytes()), 0, 0));
+    world.advance(45_000);
+
+    world.backend.publish(group(1), &payload(1, b"elsewhere"), 0, world.now_ms);
+    world.advance(500);
+    assert_eq!(world.of(1), ["elsewhere"]);
+    world.engine.sync([group(7)], Some(1_000), world.now_ms);
+    world.advance(2_000);
+    assert!(matches!(world.sync_outcome(), SyncOutcome::Incomplete(_)));
+
+    world.backend.publish(welcomes, b"j\x07", 0, world.now_ms);
+    world.advance(2_000);
+    assert_eq!(world.of(7), backlog, "a sync that gave up does not cancel the rest");
+    world.are_queries_down = true;
+    world.backend.publish(group(7), &payload(7, b"streamed again"), 0, world.now_ms);
+    world.advance(500);
+    assert_eq!(world.of(7)[backlog.len()..], ["streamed again"]);
 }
 
 #[test]
