@@ -20,10 +20,10 @@ test("the client's WebAssembly is at most 490 KB", () => {
   expect(wasm("client/remuda_client")).toBeLessThan(490_000);
 });
 
-test("the client's JavaScript is at most 45 KB, its worker and the SIMD kernels included", async () => {
-  expect((await script("index")) + (await script("worker"))).toBeLessThan(45_000);
+test("the client's JavaScript is at most 48 KB, its worker and the SIMD kernels included", async () => {
+  expect((await script("index")) + (await script("worker"))).toBeLessThan(48_000);
 });
 
-test("`remuda/verify` is at most 100 KB in all", async () => {
-  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(100_000);
+test("`remuda/verify` is at most 104 KB in all", async () => {
+  expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(104_000);
 });

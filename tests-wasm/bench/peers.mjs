@@ -78,5 +78,6 @@ export async function measurePeers({ ProviderKey, merkleRoot, openPayloads }) {
     Remuda: () => openPayloads(dataKey, header, sealed, payloads.length) === payloads.length,
     "libsodium.js": () =>
       payloads.every((it) => sodium.crypto_aead_xchacha20poly1305_ietf_decrypt(null, it, associated, nonce, dataKey)),
+    "Remuda one at a time": () => payloads.every((it) => openPayloads(dataKey, header, it, 1) === 1),
   });
 }

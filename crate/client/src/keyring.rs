@@ -6,7 +6,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use remuda_verify::payload::{open_payload, seal_payload};
+use remuda_verify::payload::{open_payloads, seal_payload, SealedPayload};
 use remuda_verify::secret::SecretBytes;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::request::AppendRequest;
@@ -122,16 +122,24 @@ impl Keyring {
 
     /// Opens the payload of a verified record of an encrypted stream.
     pub fn open(&self, header: &RecordHeader, payload: &[u8]) -> OpenedPayload {
-        if header.origin != RecordOrigin::Client || header.kind != RecordKind::Application {
-            return OpenedPayload::Clear;
-        }
-        match self.keys.get(&header.encryption_generation) {
-            None => OpenedPayload::Sealed,
-            Some(key) => match open_payload(key, header, payload) {
-                Ok(plaintext) => OpenedPayload::Opened(plaintext),
-                Err(error) => OpenedPayload::Unreadable(error),
-            },
-        }
+        self.open_all(&[(header, payload)]).next().unwrap_or(OpenedPayload::Sealed)
+    }
+
+    /// [`Keyring::open`] for each record, in order. Neighbours under one key are opened together.
+    pub fn open_all<'a>(&'a self, records: &'a [SealedPayload<'_>]) -> impl Iterator<Item = OpenedPayload> + 'a {
+        let generation = |(header, _): &SealedPayload<'_>| {
+            let is_sealed = header.origin == RecordOrigin::Client && header.kind == RecordKind::Application;
+            is_sealed.then_some(header.encryption_generation)
+        };
+        records.chunk_by(move |a, b| generation(a) == generation(b)).flat_map(move |run| {
+            let generation = run.first().and_then(generation);
+            let mut opened = generation.and_then(|it| self.keys.get(&it)).map(|key| open_payloads(key, run));
+            run.iter().map(move |_| match opened.as_mut().and_then(Iterator::next) {
+                Some(opened) => opened.map_or_else(OpenedPayload::Unreadable, OpenedPayload::Opened),
+                None if generation.is_some() => OpenedPayload::Sealed,
+                None => OpenedPayload::Clear,
+            })
+        })
     }
 }
 
@@ -202,6 +210,29 @@ mod tests {
         let moved = RecordHeader { lane_id: Bytes32([7; 32]), ..header };
         assert_eq!(reader.open(&moved, &sealed.payload), OpenedPayload::Unreadable(VerifyError::Aead));
         assert!(reader.remove(2) && !reader.remove(2));
+    }
+
+    #[test]
+    fn a_page_of_mixed_records_opens_as_each_does_alone() {
+        let sealed = [1, 1, 2, 3, 3, 3, 1].map(|generation| {
+            let mut writer = Keyring::default();
+            writer.insert(generation.into(), SecretBytes::new([generation; 32])).expect("the first");
+            writer.seal(request(&[generation]), Bytes24([9; 24])).expect("a key")
+        });
+        let mut headers = sealed.each_ref().map(AppendRequest::header);
+        (headers[1].kind, headers[4].created_at_ms) = (RecordKind::LaneCreated, 0);
+        let page: Vec<_> = headers.iter().zip(&sealed).map(|(header, it)| (header, &it.payload[..])).collect();
+        let mut reader = Keyring::default();
+        for generation in [1, 3] {
+            reader.insert(generation.into(), SecretBytes::new([generation; 32])).expect("the first");
+        }
+        let opened = |byte| OpenedPayload::Opened(alloc::vec![byte]);
+        let (clear, sealed, forged) =
+            (OpenedPayload::Clear, OpenedPayload::Sealed, OpenedPayload::Unreadable(VerifyError::Aead));
+        assert_eq!(
+            Vec::from_iter(reader.open_all(&page)),
+            [opened(1), clear, sealed, opened(3), forged, opened(3), opened(1)]
+        );
     }
 
     #[test]

@@ -12,15 +12,31 @@ use remuda_wire::verdict::VerifyError;
 
 use crate::secret::SecretBytes;
 
+/// Payloads for one call of the kernel. A larger group of 1 KiB payloads leaves the processor's cache.
+const GROUP: usize = 16;
+
+/// A record's header, and its `ciphertext || tag`.
+pub type SealedPayload<'a> = (&'a RecordHeader, &'a [u8]);
+
 /// Opens the payload of a record under its header. Only client records are sealed: look at origin and kind first.
 ///
 /// # Errors
 /// [`VerifyError::Aead`].
 pub fn open_payload(data_key: &SecretBytes, header: &RecordHeader, payload: &[u8]) -> Result<Vec<u8>, VerifyError> {
+    open_payloads(data_key, &[(header, payload)]).next().unwrap_or(Err(VerifyError::Aead))
+}
+
+/// [`open_payload`] for each of several records under one key, in order. A run is faster than its records alone.
+pub fn open_payloads<'a>(
+    data_key: &'a SecretBytes,
+    payloads: &'a [SealedPayload<'_>],
+) -> impl Iterator<Item = Result<Vec<u8>, VerifyError>> + 'a {
+    let opened = payloads.chunks(GROUP).flat_map(|group| accelerated::open(data_key, group));
+    opened.zip(payloads).map(|(plaintext, sealed)| plaintext.map_or_else(|| open_by_library(data_key, *sealed), Ok))
+}
+
+fn open_by_library(data_key: &SecretBytes, (header, payload): SealedPayload<'_>) -> Result<Vec<u8>, VerifyError> {
     let associated_data = aead_associated_data(header);
-    if let Some(plaintext) = accelerated::open(data_key, &header.nonce, &associated_data, payload) {
-        return Ok(plaintext);
-    }
     let cipher = XChaCha20Poly1305::new(data_key.expose().into());
     let sealed = Payload { msg: payload, aad: &associated_data };
     cipher.decrypt(XNonce::from_slice(&header.nonce.0), sealed).map_err(|_| VerifyError::Aead)

@@ -8,6 +8,8 @@ use once_cell::race::OnceBox;
 pub const NODE_DOMAIN_BYTES: usize = 19;
 /// The length of one input of [`Kernel::Paths`].
 pub const PATH_BYTES: usize = 66;
+/// The length of the associated data of [`Kernel::Open`]: a record header without its nonce.
+pub const ASSOCIATED_BYTES: usize = 130;
 
 /// A bulk operation. Its result replaces the start of its data. Integers are big-endian.
 #[derive(Clone, Copy, Debug)]
@@ -19,13 +21,15 @@ pub enum Kernel {
     /// For each key, leaf and `u16` depth, the root at that depth of a subtree with only this leaf.
     /// The parameters are the domain and the 257 empty subtrees.
     Paths,
-    /// The data XOR the key stream from block zero. The parameters are the key and the nonce.
-    XChaCha20,
+    /// Decrypts XChaCha20-Poly1305 records in place. The parameter is their key.
+    /// A record is its ciphertext's `u32` length, associated data, nonce, ciphertext and 16 spare bytes.
+    /// The spare bytes receive the computed tag, which the caller must compare.
+    Open,
 }
 
 impl Kernel {
     /// The kernels by [`Self::index`].
-    pub const ALL: [Self; 4] = [Self::Messages, Self::Level, Self::Paths, Self::XChaCha20];
+    pub const ALL: [Self; 4] = [Self::Messages, Self::Level, Self::Paths, Self::Open];
 
     /// The number that names the kernel between modules.
     #[expect(clippy::as_conversions, reason = "the discriminant")]

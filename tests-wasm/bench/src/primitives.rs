@@ -1,7 +1,7 @@
 //! The primitives as the verifier calls them, on inputs that `peers.mjs` also gives to other libraries.
 
 use remuda_verify::merkle::merkle_root;
-use remuda_verify::payload::open_payload;
+use remuda_verify::payload::open_payloads;
 use remuda_verify::secret::SecretBytes;
 use remuda_verify::signature::PublicKey;
 use remuda_wire::record::RecordHeader;
@@ -34,10 +34,11 @@ pub fn root(leaves: &[u8]) -> Option<Vec<u8>> {
     merkle_root(leaves.as_chunks().0.iter().map(|leaf| Bytes32(*leaf)).collect()).map(|root| root.to_bytes())
 }
 
-/// Opens a payload `times` times, and counts the successes.
+/// Opens a page of `times` records with this payload, and counts the successes.
 #[wasm_bindgen(js_name = openPayloads)]
-pub fn open_payloads(key: &[u8], header: &[u8], sealed: &[u8], times: usize) -> usize {
+pub fn open_page(key: &[u8], header: &[u8], sealed: &[u8], times: usize) -> usize {
     let key = SecretBytes::new(key.try_into().expect("32 bytes"));
     let header = RecordHeader::from_bytes(header).expect("a header");
-    (0..times).filter(|_| std::hint::black_box(open_payload(&key, &header, sealed)).is_ok()).count()
+    let page = vec![(&header, sealed); times];
+    open_payloads(&key, &page).flatten().map(std::hint::black_box).count()
 }

@@ -1,39 +1,49 @@
-//! XChaCha20-Poly1305 decryption (RFC 8439 §2.8) with the key stream from the SIMD kernel.
+//! XChaCha20-Poly1305 decryption by the SIMD kernel.
 
 use alloc::vec::Vec;
 
-use poly1305::universal_hash::{KeyInit, UniversalHash};
-use poly1305::{Block, Poly1305};
-use remuda_wire::accelerator::{self, Kernel};
-use remuda_wire::Bytes24;
-use zeroize::{Zeroize, Zeroizing};
+use remuda_wire::accelerator::{self, Kernel, ASSOCIATED_BYTES};
+use remuda_wire::record::RecordHeader;
+use remuda_wire::{Canonical, Writer};
+use subtle::ConstantTimeEq;
 
+use super::SealedPayload;
 use crate::secret::SecretBytes;
 
-/// For a shorter ciphertext the call to the kernel costs more than it saves.
-const MIN_BYTES: usize = 256;
-/// Block zero of the key stream gives the Poly1305 key.
-const BLOCK_BYTES: usize = 64;
+/// For less data the call to the kernel costs more than it saves.
+const MIN_BYTES: usize = 512;
+const TAG_BYTES: usize = 16;
+/// A length and an encoded header, which is the associated data and then the nonce.
+const HEAD_BYTES: usize = 4 + ASSOCIATED_BYTES + 24;
+const _: () = assert!(HEAD_BYTES == 4 + RecordHeader::MIN_BYTES);
 
-/// Returns `None` if the library is to decide: without kernels, for a short payload, and for a wrong tag.
-pub(super) fn open(key: &SecretBytes, nonce: &Bytes24, associated_data: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
-    let (ciphertext, tag) = sealed.split_last_chunk::<16>()?;
-    let run = accelerator::installed().filter(|_| ciphertext.len() >= MIN_BYTES)?;
-    let mut parameters = Zeroizing::new([0; 56]);
-    parameters[..32].copy_from_slice(key.expose());
-    parameters[32..].copy_from_slice(&nonce.0);
-    let mut data = [&[0; BLOCK_BYTES], ciphertext].concat();
-    run(Kernel::XChaCha20, &*parameters, &mut data);
+/// The plaintext of each payload, or `None` if the library is to decide: without kernels, for little data, and for a wrong tag.
+pub(super) fn open<'a>(
+    key: &SecretBytes,
+    group: &'a [SealedPayload<'_>],
+) -> impl Iterator<Item = Option<Vec<u8>>> + 'a {
+    let (data, mut end) = (run(key, group).unwrap_or_default(), 0);
+    group.iter().map(move |(_, sealed)| {
+        let start = end + HEAD_BYTES;
+        end = start + sealed.len();
+        let (plaintext, computed) = data.get(start..end)?.split_last_chunk()?;
+        let halves = |tag: &[u8; TAG_BYTES]| [0, 1].map(|half| u64::from_le_bytes(tag.as_chunks().0[half]));
+        bool::from(halves(computed).ct_eq(&halves(sealed.last_chunk()?))).then(|| plaintext.to_vec())
+    })
+}
 
-    let mut mac = Poly1305::new(data.first_chunk::<32>()?.into());
-    mac.update_padded(associated_data);
-    mac.update_padded(ciphertext);
-    let lengths = [u64::try_from(associated_data.len()).ok()?, u64::try_from(ciphertext.len()).ok()?];
-    mac.update(&[*Block::from_slice(lengths.map(u64::to_le_bytes).as_flattened())]);
-    if mac.verify(tag.into()).is_err() {
-        data.zeroize();
-        return None;
+fn run(key: &SecretBytes, group: &[SealedPayload<'_>]) -> Option<Vec<u8>> {
+    let length = group.iter().map(|(_, sealed)| HEAD_BYTES + sealed.len()).sum();
+    let kernels = accelerator::installed().filter(|_| length >= MIN_BYTES)?;
+    let mut writer = Writer::with_capacity(length);
+    for (header, sealed) in group {
+        let (ciphertext, _) = sealed.split_last_chunk::<TAG_BYTES>()?;
+        writer.length(ciphertext.len());
+        header.encode(&mut writer);
+        writer.raw(ciphertext);
+        writer.raw(&[0; TAG_BYTES]);
     }
-    data.drain(..BLOCK_BYTES);
+    let mut data = writer.into_bytes();
+    kernels(Kernel::Open, key.expose(), &mut data);
     Some(data)
 }

@@ -33,9 +33,8 @@ impl<'a> Record<'a> {
     }
 
     /// Writes nothing and returns false if the payload cannot be decrypted.
-    fn pack(&self, number: u64, keyring: Option<&Keyring>, run: &mut Writer) -> bool {
+    fn pack(&self, number: u64, opened: Option<OpenedPayload>, run: &mut Writer) -> bool {
         let Self { header, .. } = self;
-        let opened = keyring.map(|keyring| keyring.open(header, self.payload));
         let payload = match &opened {
             None | Some(OpenedPayload::Clear) => self.payload,
             Some(OpenedPayload::Opened(plaintext)) => plaintext,
@@ -59,12 +58,16 @@ pub fn pack(items: &[(u64, StoredItem)], keyring: Option<&Keyring>) -> Array {
             page.push(&Uint8Array::from(run.as_slice()));
         }
     };
+    let sealed: Vec<_> =
+        items.iter().filter_map(|(_, item)| Record::of(item)).map(|it| (it.header, it.payload)).collect();
+    let mut payloads = keyring.map(|keyring| keyring.open_all(&sealed));
     for (number, item) in items {
         let record = Record::of(item);
+        let opened = record.as_ref().and_then(|_| payloads.as_mut()?.next());
         let shared = record
             .as_ref()
             .map(|it| (item.assurance, it.broker_epoch, it.header.kind, it.header.encryption_generation));
-        if !record.is_some_and(|record| shared == previous && record.pack(*number, keyring, &mut run)) {
+        if !record.is_some_and(|record| shared == previous && record.pack(*number, opened, &mut run)) {
             end_run(std::mem::take(&mut run));
             page.push(&to_js::item(*number, item, keyring));
         }

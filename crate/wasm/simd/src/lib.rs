@@ -5,8 +5,9 @@
 #![cfg_attr(not(debug_assertions), no_std)]
 extern crate alloc;
 
-mod chacha;
+mod aead;
 mod keccak;
+mod poly1305;
 
 use alloc::vec::Vec;
 
@@ -47,7 +48,7 @@ impl Scratch {
             Kernel::Messages => keccak::messages(data),
             Kernel::Level => keccak::level(parameters, data),
             Kernel::Paths => keccak::paths(parameters, data),
-            Kernel::XChaCha20 => chacha::apply(parameters, data),
+            Kernel::Open => aead::open(parameters, data),
         }
     }
 }
