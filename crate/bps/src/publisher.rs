@@ -24,6 +24,8 @@ use crate::topic::{session_topic, update_id, KIND_AUTH, KIND_DATA};
 
 /// How many updates may wait to be sent.
 pub const MAX_QUEUE: usize = 1_024;
+/// How often in a row a signer may fail. A wallet that is locked for a moment does not end the publisher.
+pub const MAX_REFUSALS: u32 = 3;
 
 /// What is published, and from where on.
 #[derive(Clone, Copy, Debug)]
@@ -136,6 +138,8 @@ pub struct Publisher {
     reserved: Reserved,
     signing: Option<Signing>,
     signatures: u64,
+    /// Signatures that failed since the last good one.
+    refusals: u32,
     outputs: VecDeque<PublisherOutput>,
 }
 
@@ -150,6 +154,7 @@ impl Publisher {
             reserved: Reserved::None,
             signing: None,
             signatures: 0,
+            refusals: 0,
             outputs: VecDeque::new(),
         }
     }
@@ -333,7 +338,7 @@ impl Publisher {
             Transport::Direct => Broadcast { soc, kind: kind.into(), challenge: challenge.0.into(), index }.to_bytes(),
         };
         self.outputs.push_back(PublisherOutput::Send(frame));
-        self.state = State::Claimed { challenge };
+        (self.state, self.refusals) = (State::Claimed { challenge }, 0);
         if kind == KIND_DATA {
             self.queue.pop_front();
             self.reserved = Reserved::None;
@@ -341,6 +346,14 @@ impl Publisher {
             self.reserve();
         }
         self.advance();
+    }
+
+    /// The signer gave no signature. The next connection asks again, until it has failed [`MAX_REFUSALS`] times in a row.
+    pub fn handle_signing_failed(&mut self, id: SignatureId, at: Moment) {
+        if self.signing.as_ref().is_some_and(|signing| signing.id == id) {
+            self.refusals = self.refusals.saturating_add(1);
+            self.disconnect(if self.refusals < MAX_REFUSALS { CloseReason::Abnormal } else { CloseReason::Signer }, at);
+        }
     }
 
     /// The connection ended, or could not be made: its close code, 1006 when there is none.

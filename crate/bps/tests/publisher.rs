@@ -175,6 +175,30 @@ fn a_signature_of_another_key_is_not_sent() {
 }
 
 #[test]
+fn a_signer_that_keeps_failing_ends_the_publisher() {
+    let mut publisher = publisher(Transport::Direct, 0);
+    let mut now_ms = 0;
+    let mut refuse = |publisher: &mut Publisher| {
+        challenge(publisher, Transport::Direct, CHALLENGE, now_ms);
+        let Some(PublisherOutput::Sign { id, .. }) = outputs(publisher).pop() else { panic!("to sign") };
+        publisher.handle_signing_failed(id, at(now_ms));
+        let Some(PublisherOutput::Ended { reason, retry_at_ms }) = outputs(publisher).pop() else { panic!("an end") };
+        now_ms = retry_at_ms.unwrap_or(now_ms);
+        publisher.handle_time(at(now_ms));
+        // A late answer for the old connection does not end the new one.
+        publisher.handle_signing_failed(id, at(now_ms));
+        (reason, retry_at_ms.is_some())
+    };
+    let retried = (CloseReason::Abnormal, true);
+    assert_eq!([(); 2].map(|()| refuse(&mut publisher)), [retried; 2]);
+    challenge(&mut publisher, Transport::Direct, CHALLENGE, 0);
+    assert_eq!(settle(&mut publisher, Transport::Direct, CHALLENGE).len(), 1);
+    publisher.handle_close(1006, at(0));
+    publisher.handle_time(at(60_000));
+    assert_eq!([(); 3].map(|()| refuse(&mut publisher)), [retried, retried, (CloseReason::Signer, false)]);
+}
+
+#[test]
 fn a_claim_has_thirty_seconds() {
     let mut publisher = publisher(Transport::Direct, 0);
     challenge(&mut publisher, Transport::Direct, CHALLENGE, 100);

@@ -75,7 +75,7 @@ impl<T: From<Heard> + 'static> Line<T> {
 }
 
 /// The close code of a connection that broke or was never made.
-pub const ABNORMAL: u16 = 1006;
+const ABNORMAL: u16 = 1006;
 
 /// The close code of a connection's end.
 pub const fn close_code(error: &TransportError) -> u16 {

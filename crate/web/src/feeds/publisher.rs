@@ -15,7 +15,7 @@ use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
 
 pub use super::line::BrokerAddress;
-use super::line::{close_code, moment, Heard, Line, ABNORMAL};
+use super::line::{close_code, moment, Heard, Line};
 use super::subscriber::LineState;
 use super::{failure, send, Inputs};
 use crate::web_socket::SocketEvent;
@@ -152,11 +152,9 @@ impl<K: AdminSigner + 'static> PublisherDriver<K> {
                     }
                 },
                 Some(Input::Signed(id, Some(signature))) => publisher.handle_signature(id, &signature, moment()),
-                // A claim that is not signed in time ends a stream anyway: the next one asks the key again.
-                Some(Input::Signed(_, None)) => {
+                Some(Input::Signed(id, None)) => {
                     observe(&PublisherEvent::Failure(not_signed()));
-                    self.line.disconnect();
-                    publisher.handle_close(ABNORMAL, moment());
+                    publisher.handle_signing_failed(id, moment());
                 }
                 Some(Input::Heard(heard)) => self.hear(&mut publisher, heard),
             }
