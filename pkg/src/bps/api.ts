@@ -1,5 +1,6 @@
 /** The functions of `remuda/bps` over a way to load the WebAssembly. */
 import type { Abortable } from "../common/abort.js";
+import { toBytes, toPayload, toText } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { lazily } from "../common/lazy.js";
 import type { Cohort, CohortJudgement, PublisherOptions, SubscriberOptions } from "./types.js";
@@ -15,7 +16,7 @@ export interface BpsApi {
    */
   openSubscriber(options: SubscriberOptions): Promise<Subscriber>;
 
-  /** Opens a publisher. Throws as {@link openSubscriber}. */
+  /** Opens a publisher. Throws as `openSubscriber`. */
   openPublisher(options: PublisherOptions): Promise<Publisher>;
 
   /** Judges an update as it was stored (`signed`): `null` when the owner signed it for its index, or the code of why not. */
@@ -50,12 +51,12 @@ export function bpsApi(load: () => Promise<FeedsModule>): BpsApi {
   return {
     openSubscriber: (options) => Subscriber.open(options),
     openPublisher: (options) => Publisher.open(options),
-    checkUpdate: ({ update, ...cohort }, options) => use((module) => module.checkBpsUpdate(cohort, update) ?? null, options),
+    checkUpdate: ({ update, ...cohort }, options) => use((module) => module.checkBpsUpdate(cohort, toBytes(update, "update")) ?? null, options),
     evidence: (of, options) => use((module) => module.bpsEvidence(of) ?? null, options),
-    checkEvidence: (file, options) => use((module) => module.checkBpsEvidence(file), options),
-    chunkAddress: (payload, options) => use((module) => module.chunkAddress(payload), options),
-    socAddress: (id, owner, options) => use((module) => module.socAddress(id, owner), options),
-    singleOwnerChunk: (id, payload, secretKey, options) => use((module) => module.singleOwnerChunk(id, payload, secretKey), options),
-    ownerOf: (secretKey, options) => use((module) => module.ownerOf(secretKey), options),
+    checkEvidence: (file, options) => use((module) => module.checkBpsEvidence(toBytes(file, "file")), options),
+    chunkAddress: (payload, options) => use((module) => module.chunkAddress(toPayload(payload, "payload")), options),
+    socAddress: (id, owner, options) => use((module) => module.socAddress(toText(id, "id"), toText(owner, "owner")), options),
+    singleOwnerChunk: (id, payload, secretKey, options) => use((module) => module.singleOwnerChunk(toText(id, "id"), toPayload(payload, "payload"), toBytes(secretKey, "secretKey")), options),
+    ownerOf: (secretKey, options) => use((module) => module.ownerOf(toBytes(secretKey, "secretKey")), options),
   };
 }

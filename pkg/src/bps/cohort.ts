@@ -1,6 +1,6 @@
 import type { CohortStanding, PublisherOptions, PublisherStatus, SubscriberOptions, SubscriberStatus, Update } from "./types.js";
 import type { Abortable } from "../common/abort.js";
-import { toU64 } from "../common/arguments.js";
+import { invalid, toOptions, toPayload, toU64 } from "../common/arguments.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -27,7 +27,7 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
 
   /** @internal Use `openSubscriber`. */
   static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker): Promise<Subscriber> {
-    const { topic, owner, broker, bridgeRevision, identity, cursor } = options;
+    const { topic, owner, broker, bridgeRevision, identity, cursor } = toOptions(options);
     return new Subscriber(spawn, { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, bridgeRevision, identity, cursor }).start(options);
   }
 
@@ -73,8 +73,10 @@ export class Publisher extends CohortSource<PublisherStatus> {
 
   /** @internal Use `openPublisher`. */
   static async open(options: PublisherOptions, spawn: Spawn = spawnWorker): Promise<Publisher> {
-    const { topic, broker, bridgeRevision, key, nextIndex } = options;
-    const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key?.owner }, { sign: key?.signer }];
+    const { topic, broker, bridgeRevision, key, nextIndex } = toOptions(options);
+    // The value may be a secret, so only its type is shown.
+    if (!(key instanceof Uint8Array) && typeof key?.signer !== "function") throw invalid("key", "a Uint8Array of 32 bytes, or `{ owner, signer }`", `this ${typeof key}`);
+    const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key.owner }, { sign: key.signer }];
     // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
     const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named };
     const publisher = await new Publisher(spawn, opening, methods).start(options);
@@ -92,9 +94,9 @@ export class Publisher extends CohortSource<PublisherStatus> {
    * is a `follower` the owner publishes it.
    *
    * Throws `RemudaError`: a `publish/…` code when it is not taken, `close/requested` or `client/closed` when this ends before, a `store/…`
-   * code when its index cannot be made durable.
+   * code when its index cannot be made durable, `close/signer` when the signer fails three times in a row.
    */
-  publish(payload: Uint8Array, options: Abortable = {}): Promise<bigint> {
-    return this.#worker.call("publish", [payload], options.signal);
+  async publish(payload: Uint8Array, options: Abortable = {}): Promise<bigint> {
+    return this.#worker.call("publish", [toPayload(payload, "payload")], options.signal);
   }
 }

@@ -1,4 +1,4 @@
-import { invalid, isName, toHex, toId, toUrl } from "../common/arguments.js";
+import { invalid, isName, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
 import { holderOrigin } from "../keys/holder-key.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
@@ -11,8 +11,6 @@ export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
   readonly #class: ConnectOptions["class"];
-  /** Signs a digest as the holder of the grant. */
-  readonly sign: (digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>;
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     const { signer, renewGrant, keyStream, readChain } = given;
@@ -53,10 +51,6 @@ export class Setup {
       (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> =>
         (target.grant = await renew());
     this.options = options;
-    this.sign =
-      typeof signer === "function"
-        ? signer
-        : async (digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", signer, digest));
     this.methods = {
       wasm,
       ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),
@@ -75,8 +69,7 @@ export class Setup {
 
   record(record: AppendRecord | TextRecord): AppendRecord {
     this.lane(record?.lane);
-    const { payload } = record;
-    return { ...record, payload: typeof payload === "string" ? new TextEncoder().encode(payload) : payload };
+    return { ...record, payload: toPayload(record.payload, "payload") };
   }
 
   /** Chooses the verification from the stream's class when the caller did not. */

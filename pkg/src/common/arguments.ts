@@ -26,6 +26,31 @@ export function toU64(value: bigint | number, name: string): bigint {
   return BigInt(value);
 }
 
+/** The generated glue turns any other type into zeros or an empty array. An error shows only the type, because bytes may be a secret. */
+export function toBytes(value: unknown, name: string, expected = "a Uint8Array"): Uint8Array {
+  if (value instanceof Uint8Array) return value;
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  if (value instanceof ArrayBuffer || (Array.isArray(value) && value.every(Number.isInteger)))
+    return new Uint8Array(value);
+  throw invalid(name, expected, value === undefined || value === null ? value : `this ${typeof value}`);
+}
+
+/** Bytes, or a string as UTF-8. */
+export function toPayload(value: unknown, name: string): Uint8Array {
+  return typeof value === "string" ? new TextEncoder().encode(value) : toBytes(value, name, "a string or a Uint8Array");
+}
+
+/** The generated glue traps on any other type. */
+export function toText(value: string, name: string): string {
+  if (typeof value !== "string") throw invalid(name, "a string", value);
+  return value;
+}
+
+export function toOptions<T extends object>(value: T, name = "options"): T {
+  if (typeof value !== "object" || value === null) throw invalid(name, "an object", value);
+  return value;
+}
+
 /** Resolves a relative URL against the page. An absolute one stays exactly as given. */
 export function toUrl(value: string | URL, name: string, scheme: "http" | "ws" = "http"): string {
   if (typeof value !== "string" && !(value instanceof URL)) throw invalid(name, "a URL", value);
@@ -37,10 +62,14 @@ export function toUrl(value: string | URL, name: string, scheme: "http" | "ws" =
   }
 }
 
-/** Copies arrays and plain objects. Frameworks wrap them in proxies, which `postMessage` refuses. */
+/**
+ * Copies arrays and plain objects, because frameworks wrap them in proxies, which `postMessage` refuses.
+ * A `Set` becomes an array, and an `ArrayBuffer` becomes bytes.
+ */
 export function plain<T>(value: T, depth = 8): T {
   if (typeof value !== "object" || value === null || depth === 0) return value;
-  if (Array.isArray(value)) return Array.from(value, (item) => plain(item, depth - 1)) as T;
+  if (value instanceof ArrayBuffer) return new Uint8Array(value) as T;
+  if (Array.isArray(value) || value instanceof Set) return Array.from(value, (item) => plain(item, depth - 1)) as T;
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item, depth - 1)])) as T;
 }

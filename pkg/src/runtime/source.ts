@@ -3,11 +3,12 @@ import type { Failure, Role } from "../cbqs/types.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { toUrl } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
 import type { Numbered } from "./items.js";
 import { ItemIterator } from "./items.js";
 import type { Methods } from "./rpc.js";
 import type { ServiceOptions } from "./service.js";
-import type { CommonStatus, DialOptions, ItemsOptions, StorageOptions } from "./source-types.js";
+import type { CommonStatus, DialOptions, ItemsOptions, SourceStanding, StorageOptions } from "./source-types.js";
 import type { Spawn } from "./supervisor.js";
 import { Supervisor } from "./supervisor.js";
 
@@ -116,10 +117,24 @@ export class Source<Status extends CommonStatus, Events extends SourceEvents<Sta
     { after = 0n, signal }: ItemsOptions,
     read: (after: bigint, maxBytes: number) => Promise<T[]>,
   ): ItemIterator<T> {
+    // An `after` that was never reached only waits. One that was stored and is gone would skip the items of a new database.
+    let wasStored = false;
+    let checkedGeneration: number | null = null;
+    const readOrThrow = async (from: bigint, maxBytes: number): Promise<T[]> => {
+      const items = await read(from, maxBytes);
+      wasStored ||= items.length > 0;
+      if (items.length > 0 || checkedGeneration === this.supervisor.generation) return items;
+      checkedGeneration = this.supervisor.generation;
+      const { lastItem } = (await this.supervisor.call("standing", [])) as SourceStanding;
+      if (wasStored && lastItem < from)
+        throw RemudaError.client("client/items-gone", `the last item is ${lastItem}, not ${from}`);
+      wasStored = lastItem >= from;
+      return items;
+    };
     const source = {
       acquire: async () => "",
       release: () => undefined,
-      read: (_: string, from: bigint, maxBytes: number) => read(from, maxBytes),
+      read: (_: string, from: bigint, maxBytes: number) => readOrThrow(from, maxBytes),
       watch: (_: string, changed: () => void) => {
         this.#watchers.add(changed);
         return () => this.#watchers.delete(changed);

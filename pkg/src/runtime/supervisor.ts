@@ -150,7 +150,7 @@ export class Supervisor<Table extends Methods = Methods> {
       case "call":
         void respond(
           message,
-          () => invoke(this.#facade.methods, message.name, message.args),
+          async () => plain(await invoke(this.#facade.methods, message.name, message.args)),
           (reply) => worker.postMessage(reply),
         );
         break;

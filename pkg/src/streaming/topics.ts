@@ -1,6 +1,6 @@
 /** The page's side of topics. */
 import type { Abortable } from "../common/abort.js";
-import { toHex, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toHex, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import type { Failure } from "../cbqs/types.js";
@@ -41,8 +41,9 @@ const KINDS: Record<TopicKind, { tag: string; lengths: number[] }> = {
 
 /** The topic of a group (16 or 32 bytes), or of the welcomes or identity of an installation or inbox (32 bytes). Throws `client/invalid-argument`. */
 export function topicOf(kind: TopicKind, identifier: Uint8Array | string): Topic {
+  if (!Object.hasOwn(KINDS, kind)) throw invalid("kind", '"group", "welcome" or "identity"', kind);
   const { tag, lengths } = KINDS[kind];
-  const hex = typeof identifier === "string" ? toHex(identifier) : bytesToHex(identifier);
+  const hex = typeof identifier === "string" ? toHex(identifier) : bytesToHex(toBytes(identifier, "identifier", "hex or a Uint8Array"));
   const isHex = /^[0-9a-f]*$/.test(hex);
   if (isHex && lengths.includes(hex.length / 2)) return tag + hex;
   const actual = isHex ? `has ${hex.length / 2}` : "is not hexadecimal";
@@ -80,6 +81,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
+    if (typeof worker !== "function") throw invalid("worker", "a function that returns a new Worker", worker);
     const spawn = (): WorkerLike => {
       if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
       return worker() as WorkerLike;
@@ -194,7 +196,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
     let after = toU64(deliverySequence, "deliverySequence");
     while (!this.#worker.isClosed && (through === null || after < through)) {
       signal?.throwIfAborted();
-      const page: { messages: Message[]; after: bigint } = await this.#worker.call("replay", [databaseId, after, groups ?? null]);
+      const page: { messages: Message[]; after: bigint } = await this.#worker.call("replay", [toText(databaseId, "databaseId"), after, groups ?? null]);
       for (const message of page.messages) {
         if (through !== null && message.deliveryCursor.deliverySequence > through) return;
         if (!filter || filter(message)) yield message;
@@ -223,34 +225,34 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * known what came of it. Resolves when it is in the database.
    */
   async send(group: Topic, content: Uint8Array, options: Abortable = {}): Promise<{ number: bigint }> {
-    return { number: await this.#worker.call("send", [group, content], options.signal) };
+    return { number: await this.#worker.call("send", [toText(group, "group"), toPayload(content, "content")], options.signal) };
   }
 
   /**
    * Waits until a message came back in order and was applied. Throws `send/published-unconfirmed` or `send/unconfirmed` when time runs out,
    * which ends nothing but the waiting; `send/backend-refused` and `send/processor-refused`, each once.
    */
-  confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
-    return this.#worker.call("confirmed", [group, number, timeoutMs], abort.signal);
+  async confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
+    return this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), timeoutMs], abort.signal);
   }
 
   /** The sends of a group that are not applied or refused yet, in order. They survive a reload. */
-  queued(group: Topic, options: Abortable = {}): Promise<{ number: bigint; content: Uint8Array }[]> {
-    return this.#worker.call("queued", [group], options.signal);
+  async queued(group: Topic, options: Abortable = {}): Promise<{ number: bigint; content: Uint8Array }[]> {
+    return this.#worker.call("queued", [toText(group, "group")], options.signal);
   }
 
   /** Installs a group that this client made. Throws `store/conflict` when it is there already. */
-  createGroup(
+  async createGroup(
     group: Topic,
     created: { state: Uint8Array; epoch?: bigint; messages?: (NewMessage & { id: string })[] },
     options: Abortable = {},
   ): Promise<void> {
-    return this.#worker.call("createGroup", [group, created], options.signal);
+    return this.#worker.call("createGroup", [toText(group, "group"), created], options.signal);
   }
 
   /** The envelopes of a topic that were rejected for good. */
-  rejections(topic: Topic, options: Abortable = {}): Promise<Rejection[]> {
-    return this.#worker.call("rejections", [topic], options.signal);
+  async rejections(topic: Topic, options: Abortable = {}): Promise<Rejection[]> {
+    return this.#worker.call("rejections", [toText(topic, "topic")], options.signal);
   }
 
   /** Makes messages of an accepted history deliverable, those that are new. Resolves to how many were. */
@@ -269,8 +271,8 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   }
 
   /** Deletes a message: no reader gets it any more, and no copy of it comes back. */
-  deleteMessage(id: string, options: Abortable = {}): Promise<void> {
-    return this.#worker.call("deleteMessage", [id], options.signal);
+  async deleteMessage(id: string, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("deleteMessage", [toText(id, "id")], options.signal);
   }
 }
 
@@ -278,6 +280,6 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
  * Opens the topics of a database. Throws `RemudaError`: `client/no-worker`, `client/no-locks`; `misuse/argument` when an option is malformed; a
  * `store/…` code when the database cannot be opened.
  */
-export function openTopics(options: TopicsOptions): Promise<Topics> {
-  return Topics.open(options);
+export async function openTopics(options: TopicsOptions): Promise<Topics> {
+  return Topics.open(toOptions(options));
 }

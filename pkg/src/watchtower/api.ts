@@ -1,6 +1,7 @@
 /** The functions of `remuda/watchtower` over a way to load the WebAssembly. */
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
+import { plain, toBytes, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { Use } from "../common/lazy.js";
 import { lazily } from "../common/lazy.js";
@@ -48,7 +49,7 @@ export class FeedPublisher {
   /** Signs with another key from the next message on. Throws `watchtower/key-schedule` for what is no key. */
   rotate(signingKeyId: bigint, publicKey: string, signer: MessageSigner, options?: Abortable): Promise<void> {
     return this.#inOrder(async () => {
-      this.#wasm.rotate(signingKeyId, publicKey);
+      this.#wasm.rotate(toU64(signingKeyId, "signingKeyId"), toText(publicKey, "publicKey"));
       this.#signer = signer;
     }, options);
   }
@@ -63,7 +64,7 @@ export class FeedPublisher {
 }
 
 async function sign(signer: MessageSigner, bytes: Uint8Array): Promise<Uint8Array> {
-  if (typeof signer === "function") return signer(bytes);
+  if (typeof signer === "function") return plain(await signer(bytes));
   return new Uint8Array(await crypto.subtle.sign("Ed25519", signer, new Uint8Array(bytes)));
 }
 
@@ -108,7 +109,7 @@ export function watchtowerApi(load: () => Promise<FeedsModule>): WatchtowerApi {
     openFeed: (options) => Feed.open(options),
     feedPublisher: ({ signer, ...of }, options) => use((module) => new FeedPublisher(use, new module.FeedPublisher(of), signer), options),
     evidence: (of, options) => use((module) => module.watchtowerEvidence(of) ?? null, options),
-    checkEvidence: (file, trusted = {}, options) => use((module) => module.checkWatchtowerEvidence(trusted, file), options),
+    checkEvidence: (file, trusted = {}, options) => use((module) => module.checkWatchtowerEvidence(trusted, toBytes(file, "file")), options),
     deriveContentKey: (of, options) => use((module) => module.deriveContentKey(of), options),
     contentKeyIdentity: (identity, options) => use((module) => module.contentKeyIdentity(identity), options),
     wrappedDekAad: (of, options) => use((module) => module.wrappedDekAad(of), options),

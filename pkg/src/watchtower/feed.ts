@@ -1,5 +1,5 @@
 import type { Abortable } from "../common/abort.js";
-import { toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toOptions, toText, toU64 } from "../common/arguments.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -35,7 +35,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
 
   /** @internal Use `openFeed`. */
   static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
-    const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = options;
+    const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = toOptions(options);
     const read = "read" in options ? options.read : undefined;
     const keys = [options.keys ?? []].flat();
     const feed = new Feed(spawn, {
@@ -47,8 +47,8 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       schedule,
       keys,
       mode,
-      ...(filter && { filter: JSON.stringify(filter) }),
-      ...(cadence && { cadence: { leastMs: BigInt(Math.round(cadence.leastMs)), mostMs: BigInt(Math.round(cadence.mostMs)) } }),
+      ...(filter && { filter: JSON.stringify(filter, exactNumber) }),
+      ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
       ...(whenTooOld && { whenTooOld }),
     }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : {});
     feed.#keys = keys;
@@ -93,13 +93,14 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
 
   /** Takes the content key of an epoch: what waits for it is stored. Throws `misuse/argument` for a key of another length. */
   async giveKey(keyEpoch: bigint, key: Uint8Array, options: Abortable = {}): Promise<void> {
-    await this.#worker.call("giveKey", [toU64(keyEpoch, "keyEpoch"), key], options.signal);
-    this.#keys.push({ keyEpoch, key: key.slice() });
+    const given = { keyEpoch: toU64(keyEpoch, "keyEpoch"), key: toBytes(key, "key").slice() };
+    await this.#worker.call("giveKey", [given.keyEpoch, given.key], options.signal);
+    this.#keys.push(given);
   }
 
   /** Goes on after `cursor-too-old`: with the oldest that is retained, or at the head. What is lost becomes an item. */
-  choose(choice: TooOldChoice, options: Abortable = {}): Promise<void> {
-    return this.#worker.call("choose", [choice], options.signal);
+  async choose(choice: TooOldChoice, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("choose", [toText(choice, "choice")], options.signal);
   }
 
   /** Asks again after a failure, from where it stands. */
@@ -108,7 +109,18 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   }
 
   /** Hands in a message that came some other way, one encoded `StreamMessage`. It counts when it is the next one and verifies. */
-  push(message: Uint8Array, options: Abortable = {}): Promise<void> {
-    return this.#worker.call("push", [message], options.signal);
+  async push(message: Uint8Array, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("push", [toBytes(message, "message")], options.signal);
   }
+}
+
+function toMs(value: number, name: string): bigint {
+  return toU64(typeof value === "number" ? Math.round(value) : value, name);
+}
+
+/** Sequences and times are `bigint`s elsewhere, and JSON has none. */
+function exactNumber(_: string, value: unknown): unknown {
+  if (typeof value !== "bigint") return value;
+  if (!Number.isSafeInteger(Number(value))) throw invalid("filter.value", "within ±(2^53 - 1)", value);
+  return Number(value);
 }

@@ -1,5 +1,6 @@
 /** The function of `remuda/watchtower/recovery` over a way to load its WebAssembly. */
 import type { Abortable } from "../common/abort.js";
+import { toBytes } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { lazily } from "../common/lazy.js";
 
@@ -49,8 +50,9 @@ export function recoveryApi(load: () => Promise<RecoveryModule>): RecoveryApi {
   return {
     unwrapContentKey: ({ sigma, baseAad, wrapped, domain }, options) =>
       use((module) => {
-        const { version, ciphertext, nonce, ephemeralU, aad } = wrapped;
-        const recovered = module.unwrapContentKey(sigma, baseAad, version, ciphertext, nonce, ephemeralU, aad, domain);
+        const field = (name: Exclude<keyof WrappedDek, "version">): Uint8Array => toBytes(wrapped?.[name], `wrapped.${name}`);
+        const sealed = [field("ciphertext"), field("nonce"), field("ephemeralU"), field("aad")] as const;
+        const recovered = module.unwrapContentKey(toBytes(sigma, "sigma"), toBytes(baseAad, "baseAad"), wrapped.version, ...sealed, domain);
         const { key, code, remedy, meaning } = recovered;
         recovered.free();
         if (key === undefined) throw { code, remedy, meaning, rule: "CIP-7: recovery" };

@@ -228,3 +228,17 @@ test("sender state survives refusals and reloads, and a refused welcome spares t
   expect(await send(page, "welcome")).toMatch(/INVALID_ARGUMENT/);
   expect(connect.rows.slice(-4).map(({ meta }) => meta.topic.topic[1])).toEqual([1, 3, 4, 5]);
 });
+
+test("text and buffers are sent whole, and a mistake names its argument", async ({ page, site, connect }) => {
+  await openTopics(page, site, connect.url, [1]);
+  const messages = await page.evaluate(async (topic) => {
+    for (const content of ["text", Uint8Array.of(104, 105).buffer]) {
+      const { number } = await window.topics.send(`0x${topic}`, content);
+      await window.topics.confirmed(topic, Number(number));
+    }
+    const mistakes = [window.topics.send(topic, { text: "" }), window.topics.queued(1), window.topics.follow(topic)];
+    return (await Promise.allSettled(mistakes)).map(({ reason }) => reason.message);
+  }, group(1));
+  expect(attempts(connect)).toEqual(["text", "hi"]);
+  expect(messages).toEqual(["`content`", "`group`", "`topics`"].map((name) => expect.stringContaining(name)));
+});

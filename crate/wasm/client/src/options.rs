@@ -64,7 +64,7 @@ pub fn asked_for(spec: &JsValue) -> Result<AskedFor, JsValue> {
     let lanes = member(spec, "lanes");
     let is_all = lanes.as_string().as_deref() == Some("all");
     let scope = || if is_all { Ok(LaneScope::Any) } else { lane_scope(&lanes) };
-    Ok(AskedFor::Subscription(match (text(spec, "verification")?.as_str(), is_all) {
+    Ok(AskedFor::Subscription(match (optional_text(spec, "verification")?.unwrap_or_default().as_str(), is_all) {
         ("full-stream", true) => SubscriptionSpec::FullStream,
         ("scoped-proofs", false) => {
             SubscriptionSpec::scoped(scope()?).map_err(|refused| thrown(&remuda_wire::Refusal::from(refused).into()))?
@@ -73,7 +73,7 @@ pub fn asked_for(spec: &JsValue) -> Result<AskedFor, JsValue> {
         ("none", _) => return Ok(AskedFor::Tail(scope()?)),
         _ => {
             return Err(bad_argument(
-                "`scoped-proofs` takes a list of lanes, `full-stream` takes \"all\", `receipts` and `none` take either",
+                "`verification` does not fit `lanes`. On a fast stream, pass \"scoped-proofs\" with a list of lanes, or \"full-stream\" with \"all\". On a standard stream, pass \"receipts\".",
             ))
         }
     }))
@@ -90,7 +90,8 @@ pub fn append(record: &JsValue) -> Result<Append, JsValue> {
         },
         client_created_at_ms: unsigned(record, "createdAtMs")?,
         expires_at_ms: optional(record, "expiresAtMs").map_or(Ok(0), |_| unsigned(record, "expiresAtMs"))?,
-        payload: Bytes::new(bytes(record, "payload")?).map_err(|error| bad_argument(&error.to_string()))?,
+        payload: Bytes::new(bytes(record, "payload")?)
+            .map_err(|error| bad_argument(&format!("`payload` is too long: {error} bytes. Split it.")))?,
     })
 }
 
@@ -118,7 +119,8 @@ fn lane_scope(lanes: &JsValue) -> Result<LaneScope, JsValue> {
             digest(&lane.as_string().ok_or_else(|| bad_argument("each entry of `lanes` must be a string"))?, "lanes")
         })
         .collect();
-    let set = LaneSet::new(ids?).map_err(|error| bad_argument(&error.to_string()))?;
+    let set = LaneSet::new(ids?)
+        .map_err(|error| bad_argument(&format!("`lanes` is too long: {error}. Use several subscriptions.")))?;
     let set = set.ok_or_else(|| bad_argument("`lanes` must name at least one lane"))?;
     Ok(match &*set {
         [only] => LaneScope::Exact(*only),

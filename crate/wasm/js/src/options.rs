@@ -12,9 +12,16 @@ pub fn member(options: &JsValue, name: &str) -> JsValue {
     Reflect::get(options, &JsValue::from_str(name)).unwrap_or(JsValue::UNDEFINED)
 }
 
+/// The error for a value of the wrong type. It shows only the type, because the value may be a secret.
+fn wrong_type(name: &str, expected: &str, value: &JsValue) -> JsValue {
+    let actual = if value.is_null() { None } else { value.js_typeof().as_string() };
+    bad_argument(&format!("`{name}` must be {expected}, but its type is {}", actual.as_deref().unwrap_or("null")))
+}
+
 /// A text member.
 pub fn text(options: &JsValue, name: &str) -> Result<String, JsValue> {
-    member(options, name).as_string().ok_or_else(|| bad_argument(&format!("`{name}` must be a string")))
+    let value = member(options, name);
+    value.as_string().ok_or_else(|| wrong_type(name, "a string", &value))
 }
 
 /// A text member that may be absent.
@@ -41,13 +48,13 @@ pub fn flag(options: &JsValue, name: &str) -> bool {
 
 /// A function member.
 pub fn function(options: &JsValue, name: &str) -> Result<Function, JsValue> {
-    member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a function")))
+    member(options, name).dyn_into().map_err(|value| wrong_type(name, "a function", &value))
 }
 
 /// A `Uint8Array` member.
 pub fn bytes(options: &JsValue, name: &str) -> Result<Vec<u8>, JsValue> {
     let array: Uint8Array =
-        member(options, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a Uint8Array")))?;
+        member(options, name).dyn_into().map_err(|value| wrong_type(name, "a Uint8Array", &value))?;
     Ok(array.to_vec())
 }
 
@@ -56,11 +63,16 @@ pub fn unprefixed(hexadecimal: &str) -> &str {
     hexadecimal.strip_prefix("0x").or_else(|| hexadecimal.strip_prefix("0X")).unwrap_or(hexadecimal)
 }
 
+fn wrong_hex(name: &str, digits: usize, hexadecimal: &str) -> JsValue {
+    let length = unprefixed(hexadecimal).chars().count();
+    let actual = if length == digits { "another character".into() } else { format!("{length}") };
+    bad_argument(&format!("`{name}` must be {digits} hexadecimal characters, but has {actual}"))
+}
+
 /// A digest in hexadecimal.
 pub fn digest(hexadecimal: &str, name: &str) -> Result<Bytes32, JsValue> {
     let mut digest = Bytes32::ZERO;
-    hex::decode_to_slice(unprefixed(hexadecimal), &mut digest.0)
-        .map_err(|_| bad_argument(&format!("`{name}` must be 64 hexadecimal characters")))?;
+    hex::decode_to_slice(unprefixed(hexadecimal), &mut digest.0).map_err(|_| wrong_hex(name, 64, hexadecimal))?;
     Ok(digest)
 }
 
@@ -92,14 +104,13 @@ fn whole(value: &JsValue) -> Option<u64> {
 
 /// Bytes of a fixed length.
 pub fn fixed<const N: usize>(bytes: &[u8], name: &str) -> Result<[u8; N], JsValue> {
-    bytes.try_into().map_err(|_| bad_argument(&format!("`{name}` must have {N} bytes")))
+    bytes.try_into().map_err(|_| bad_argument(&format!("`{name}` must have {N} bytes, but has {}", bytes.len())))
 }
 
 /// An address in hexadecimal.
 pub fn address(hexadecimal: &str, name: &str) -> Result<Address, JsValue> {
     let mut address = Address::ZERO;
-    hex::decode_to_slice(unprefixed(hexadecimal), &mut address.0)
-        .map_err(|_| bad_argument(&format!("`{name}` must be 40 hexadecimal characters")))?;
+    hex::decode_to_slice(unprefixed(hexadecimal), &mut address.0).map_err(|_| wrong_hex(name, 40, hexadecimal))?;
     Ok(address)
 }
 

@@ -6,20 +6,23 @@ use js_sys::Array;
 use remuda_position::topic::consumer::Scope;
 use remuda_position::topic::message::{MessageKind, NewMessage};
 use remuda_streaming::Topic;
-use remuda_wasm_js::options::{bytes, digest, member, optional, optional_text, text};
+use remuda_wasm_js::options::{bytes, digest, member, optional, optional_text, text, unprefixed};
 use remuda_wasm_js::thrown::{bad_argument, thrown};
 use remuda_wire::Bytes32;
 use wasm_bindgen::{JsCast, JsValue};
 
 /// A topic in hexadecimal, its kind first.
 pub fn topic(hexadecimal: &str) -> Result<Topic, JsValue> {
-    let bytes = hex::decode(hexadecimal).map_err(|_| bad_argument("a topic must be hexadecimal"))?;
+    let bytes = hex::decode(unprefixed(hexadecimal))
+        .map_err(|_| bad_argument("A topic must be hexadecimal. Make it with `topicOf`."))?;
     Topic::from_bytes(&bytes).map_err(|refused| thrown(&refused.into()))
 }
 
 /// A list of topics.
 pub fn topics(list: &JsValue) -> Result<Vec<Topic>, JsValue> {
-    let list: &Array = list.dyn_ref().ok_or_else(|| bad_argument("topics must be a list"))?;
+    let list: &Array = list
+        .dyn_ref()
+        .ok_or_else(|| bad_argument("`topics` and `groups` must be lists. Write a single topic as `[topic]`."))?;
     list.iter().map(|name| topic(&name.as_string().unwrap_or_default())).collect()
 }
 

@@ -1,5 +1,6 @@
 /** The page's side of MLS. */
 import type { Abortable } from "../../common/abort.js";
+import { toOptions, toPayload, toText } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { ReadableGenerator, type ReadableIterator } from "../../runtime/readable.js";
 import type { Supervisor } from "../../runtime/supervisor.js";
@@ -50,8 +51,8 @@ export class MlsClient implements AsyncDisposable {
   }
 
   /** The stored epoch and members. Throws `processor/not-a-member` for a group that was never joined. */
-  groupInfo(group: Topic, options: Abortable = {}): Promise<GroupInfo> {
-    return this.#worker.call("groupInfo", [group], options.signal);
+  async groupInfo(group: Topic, options: Abortable = {}): Promise<GroupInfo> {
+    return this.#worker.call("groupInfo", [toText(group, "group")], options.signal);
   }
 
   /** Queues a message of at most 1,000,000 bytes. Text is encoded as UTF-8. Throws `processor/not-a-member`. */
@@ -59,7 +60,7 @@ export class MlsClient implements AsyncDisposable {
     return {
       number: await this.#worker.call(
         "sendMessage",
-        [group, toBytes(content, "content", MAX_CONTENT_BYTES)],
+        [toText(group, "group"), toBytes(content, "content", MAX_CONTENT_BYTES)],
         options.signal,
       ),
     };
@@ -74,7 +75,9 @@ export class MlsClient implements AsyncDisposable {
     installations: readonly string[],
     options: Abortable = {},
   ): Promise<{ number: bigint }> {
-    return { number: await this.#worker.call("addMembers", [group, toIds(installations)], options.signal) };
+    return {
+      number: await this.#worker.call("addMembers", [toText(group, "group"), toIds(installations)], options.signal),
+    };
   }
 
   /** Queues a commit that removes those of the installations that are members by then. Throws `processor/not-allowed`. */
@@ -83,7 +86,9 @@ export class MlsClient implements AsyncDisposable {
     installations: readonly string[],
     options: Abortable = {},
   ): Promise<{ number: bigint }> {
-    return { number: await this.#worker.call("removeMembers", [group, toIds(installations)], options.signal) };
+    return {
+      number: await this.#worker.call("removeMembers", [toText(group, "group"), toIds(installations)], options.signal),
+    };
   }
 
   /** Queues a commit that replaces this installation's encryption keys in the group. */
@@ -125,7 +130,8 @@ export class MlsClient implements AsyncDisposable {
 }
 
 /** Opens an installation, and creates it on first use. Throws as `openTopics`, and `processor/identity-changed`. */
-export async function openMls({ identity, ...options }: MlsOptions): Promise<MlsClient> {
+export async function openMls(given: MlsOptions): Promise<MlsClient> {
+  const { identity, ...options } = toOptions(given);
   const check = (value: unknown): Uint8Array => toBytes(value, "identity", MAX_IDENTITY_BYTES);
   const topics =
     typeof identity === "function"
@@ -145,9 +151,7 @@ async function* decodeAll(messages: AsyncIterable<Message>): AsyncGenerator<MlsM
 }
 
 function toBytes(value: unknown, name: string, maxBytes: number): Uint8Array {
-  const bytes = typeof value === "string" ? new TextEncoder().encode(value) : value;
-  if (!(bytes instanceof Uint8Array))
-    throw invalid(`\`${name}\` must be a string or a Uint8Array, not ${typeof value}`);
+  const bytes = toPayload(value, name);
   if (bytes.length > maxBytes) throw invalid(`\`${name}\` has ${bytes.length} bytes; shorten it to ${maxBytes}`);
   return bytes;
 }
