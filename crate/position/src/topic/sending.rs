@@ -148,6 +148,8 @@ pub enum SendOutcome {
     Open(Option<SequenceId>),
     /// It will never be sent.
     Refused(SendRefusal),
+    /// The group has no send of this number.
+    Unknown,
 }
 
 /// Takes a message to be sent, behind those of its group; returns its number there.
@@ -364,13 +366,18 @@ async fn settle(
     Err(StoreError::Conflict)
 }
 
-/// What became of a send. A refusal is told until it is dismissed.
+/// What became of a send. The row of a confirmed send is deleted, and the row of a refused one stays.
 ///
 /// # Errors
 /// [`StoreError`].
 pub async fn outcome(store: &impl TopicStore, group: &Topic, number: u64) -> Result<SendOutcome, StoreError> {
-    let rows = store.read(&[KeyRange::one(Key::send(group, number))]).await?;
-    let Some((_, value)) = rows.into_iter().flatten().next() else { return Ok(SendOutcome::Confirmed) };
+    let ranges = [Key::send(group, number), Key::sending(group)].map(KeyRange::one);
+    let mut rows = store.read(&ranges).await?.into_iter().map(|rows| rows.into_iter().next());
+    let Some((_, value)) = rows.next().flatten() else {
+        let sending = rows.next().flatten().map(|(_, value)| decode::<SendingRow>(&value)).transpose()?;
+        let was_sent = sending.is_some_and(|sending| (1..sending.next).contains(&number));
+        return Ok(if was_sent { SendOutcome::Confirmed } else { SendOutcome::Unknown });
+    };
     Ok(match decode::<SendRow>(&value)?.state {
         SendState::Refused(refusal) => SendOutcome::Refused(refusal),
         SendState::Prepared(PreparedRow { published: Some(published), .. }) => {
@@ -397,7 +404,7 @@ pub async fn queued(store: &impl TopicStore, group: &Topic) -> Result<Vec<(u64, 
     Ok(queued)
 }
 
-/// Forgets a refusal. What is still to be sent is not touched.
+/// Deletes the content of a refused send. The refusal stays, and what is still to be sent is not touched.
 ///
 /// # Errors
 /// [`StoreError`].
@@ -405,8 +412,8 @@ pub async fn dismiss(store: &impl TopicStore, group: &Topic, number: u64) -> Res
     let mut transaction = Transaction::default();
     let key = Key::send(group, number);
     transaction.load(store, core::slice::from_ref(&key), &[]).await?;
-    if matches!(transaction.decoded::<SendRow>(&key)?, Some(SendRow { state: SendState::Refused(_), .. })) {
-        transaction.remove(key);
+    if let Some(row @ SendRow { state: SendState::Refused(_), .. }) = transaction.decoded(&key)? {
+        transaction.put(key, SendRow { content: Bytes::default(), ..row }.to_bytes());
     }
     transaction.commit(store).await
 }

@@ -119,6 +119,9 @@ fn a_refusal_is_told_until_it_is_dismissed_and_holds_nobody_up() {
         now(dismiss(&store, &group(1), number)).expect("a store");
     }
     assert_eq!(outcome_of(&store, numbers[2]), SendOutcome::Open(None), "what is to be sent cannot be dismissed");
+    assert_eq!(outcome_of(&store, numbers[0]), SendOutcome::Refused(SendRefusal::Backend(3)), "and never confirmed");
+    assert_eq!([0, numbers[2] + 1].map(|number| outcome_of(&store, number)), [SendOutcome::Unknown; 2]);
+    assert_eq!(now(outcome(&store, &group(2), 1)), Ok(SendOutcome::Unknown));
     assert_eq!(now(open_sends(&store)), Ok(vec![group(1)]));
 }
 

@@ -4,7 +4,7 @@ use remuda_client::Failure;
 use remuda_position::topic::limits::{ACTIVE_DATABASE_POLL_INTERVAL_MS, BARRIER_TIMEOUT_MS};
 use remuda_position::topic::sending::{dismiss, enqueue, outcome, queued, SendOutcome, SendRefused};
 use remuda_wasm_js::object::Builder;
-use remuda_wasm_js::thrown::{store_error, thrown};
+use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::{now_ms, sleep_until};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
@@ -40,13 +40,18 @@ impl Topics {
     ///
     /// # Errors
     /// Throws `send/published-unconfirmed` or `send/unconfirmed` when time runs out: it stays what is sent, and waiting again is
-    /// all there is to do; `send/backend-refused`, `send/processor-refused`, each once; a `store/…`.
+    /// all there is to do; `send/backend-refused`, `send/processor-refused`; `misuse/argument` for a number that `send` never gave; a `store/…`.
     pub async fn confirmed(&self, group: &str, number: u64, timeout_ms: Option<u32>) -> Result<(), JsValue> {
         let group = topic(group)?;
         let deadline_ms = now_ms().saturating_add(timeout_ms.map_or(BARRIER_TIMEOUT_MS, u64::from));
         loop {
             let refused = match outcome(&self.store, &group, number).await.map_err(|error| store_error(&error))? {
                 SendOutcome::Confirmed => return Ok(()),
+                SendOutcome::Unknown => {
+                    let meaning =
+                        format!("This group has no send with `number` {number}. Pass the result of its `send`.");
+                    return Err(bad_argument(&meaning));
+                }
                 SendOutcome::Refused(refusal) => {
                     dismiss(&self.store, &group, number).await.map_err(|error| store_error(&error))?;
                     return Err(thrown(&refusal.into()));
