@@ -57,6 +57,16 @@ async function page(): Promise<Page> {
   return made;
 }
 
+test("an application's worker that never answers ends the opening", async () => {
+  vi.useFakeTimers();
+  const worker = { postMessage: vi.fn(), terminate: vi.fn() };
+  const remuda = new Remuda(Object.assign(() => worker, { isCustom: true }), CONNECT, noWasm);
+  const refused = expect(remuda.open()).rejects.toMatchObject({ code: "client/no-worker" });
+  await vi.advanceTimersByTimeAsync(30_000);
+  await refused;
+  expect(worker.terminate).toHaveBeenCalled();
+});
+
 async function take(items: AsyncIterator<Item>, count: number): Promise<bigint[]> {
   const taken: bigint[] = [];
   for (let index = 0; index < count; index++) {

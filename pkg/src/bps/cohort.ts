@@ -1,6 +1,6 @@
 import type { CohortStanding, PublisherOptions, PublisherStatus, SubscriberOptions, SubscriberStatus, Update } from "./types.js";
 import type { Abortable } from "../common/abort.js";
-import { invalid, toOptions, toPayload, toU64 } from "../common/arguments.js";
+import { invalid, toLimit, toOptions, toPayload, toU64 } from "../common/arguments.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -43,7 +43,7 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
 
   /** Stored updates after an item, about `maxBytes` of them. Throws `RemudaError`: `client/closed`, a `store/…` code. */
   async read(after: bigint | number, maxBytes: number, options: Abortable = {}): Promise<Update[]> {
-    return this.#worker.call("read", [toU64(after, "after"), maxBytes], options.signal);
+    return this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
   }
 
   /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */

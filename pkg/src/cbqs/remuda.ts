@@ -32,7 +32,7 @@ import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
 import { VoidAppends } from "./void.js";
 import type { StreamMethods } from "./methods.js";
-import { toId, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
 import { Setup } from "./setup.js";
@@ -204,7 +204,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * - the reason of `signal`, when that is aborted.
    */
   subscribe(spec: (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) & SubscribeOptions): Subscription {
-    const { after = 0n, signal, ...given } = spec;
+    const { after = 0n, signal, ...given } = toOptions(spec);
     const rest = this.setup.spec(given as Partial<SubscriptionSpec>);
     return new Subscription(
       this.#items(rest),
@@ -229,6 +229,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * when the lanes are not possible, and the reason of `signal`.
    */
   tail(options: { lanes: readonly string[] | "all"; signal?: AbortSignal }): TailIterator {
+    toOptions(options);
     return new TailIterator(
       {
         acquire: () => this.#holdings.acquire({ lanes: options.lanes, verification: "none" }),
@@ -249,7 +250,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * It throws, from `next`, what {@link subscribe} and {@link tail} throw.
    */
   live(options: { lanes: readonly string[] | "all" } & SubscribeOptions): LiveIterator {
-    const { lanes, after = 0n, signal } = options;
+    const { lanes, after = 0n, signal } = toOptions(options);
     const spec: SubscriptionSpec = lanes === "all" ? { lanes, verification: "full-stream" } : { lanes, verification: "scoped-proofs" };
     const boundary = (key: string) => this.#worker.call("boundary", [key]);
     return new LiveIterator(this.#items(spec), boundary, this.tail(signal ? { lanes, signal } : { lanes }), toU64(after, "after"), signal);
@@ -266,7 +267,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * `protocol/…` or `provider/…` code, `provider/group-not-found` among them; `client/invalid-argument`; the reason of `signal`.
    */
   group(options: GroupName & GroupOptions): GroupIterator {
-    const { lane, group, signal, autoAck = false } = options;
+    const { lane, group, signal, autoAck = false } = toOptions(options);
     return new GroupIterator(
       {
         acquire: () => this.#holdings.acquire({ lane, group, verification: "group" }),
@@ -290,7 +291,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * Iterating ends and throws as {@link subscribe} does, `provider/group-not-found` included.
    */
   deadLetters(options: GroupName & SubscribeOptions): ItemIterator<DeadLetter> {
-    const { lane, group, after = 0n, signal } = options;
+    const { lane, group, after = 0n, signal } = toOptions(options);
     const stored = this.#items<DeadLetterRecord>({ lane, group, verification: "dead-letters" });
     return new ItemIterator(deadLetters(stored, options, (over, more) => this.redrive(over, more)), after, signal);
   }
@@ -385,7 +386,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * or the reason of `signal`: it may be done nevertheless.
    */
   async createLane(lane: NewLane = {}, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
-    return this.#worker.call("createLane", [lane], options.signal);
+    return this.#worker.call("createLane", [toOptions(lane ?? {}, "lane")], options.signal);
   }
 
   /** The id of the lane that {@link createLane} makes of this nonce, whether it is there or not. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
@@ -407,9 +408,10 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   /** Every lane, ascending by id, one page after the other. Throws as {@link createLane}. */
   async *lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
     const { signal, pageSize: limit = LANES_A_PAGE } = options;
+    if (!(limit >= 1)) throw invalid("pageSize", "at least 1", limit);
     let after: string | null = null;
     do {
-      const page: LanePage = await this.#worker.call("listLanes", [after, limit], signal);
+      const page: LanePage = await this.#worker.call("listLanes", [after, toLimit(limit)], signal);
       yield* page.lanes;
       after = page.nextAfter;
     } while (after !== null);
@@ -422,8 +424,9 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * `encryption/generation-conflict` when another key of the generation is known.
    */
   async addDataKey(dataKey: DataKey, options: { signal?: AbortSignal } = {}): Promise<void> {
-    await this.#worker.call("addDataKey", [{ ...dataKey, generation: toU64(dataKey?.generation, "generation") }], options.signal);
-    this.setup.addDataKey(dataKey);
+    const given = { generation: toU64(dataKey?.generation, "generation"), key: toBytes(dataKey.key, "key") };
+    await this.#worker.call("addDataKey", [given], options.signal);
+    this.setup.addDataKey(given);
   }
 
   /**

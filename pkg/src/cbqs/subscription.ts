@@ -1,4 +1,4 @@
-import { toU64 } from "../common/arguments.js";
+import { toLimit, toU64 } from "../common/arguments.js";
 import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
@@ -117,7 +117,7 @@ export class Subscription implements AsyncIterable<Item> {
   async record({ maxBytes = RECORDING_BYTES, signal }: { maxBytes?: number; signal?: AbortSignal } = {}): Promise<() => Promise<Recording>> {
     const key = await this.#source.acquire();
     try {
-      await this.#worker.call("startRecording", [key, maxBytes], signal);
+      await this.#worker.call("startRecording", [key, toLimit(maxBytes)], signal);
     } catch (thrown) {
       this.#source.release(key);
       throw thrown;
@@ -137,7 +137,7 @@ export class Subscription implements AsyncIterable<Item> {
 
   /** Committed items after one, ascending, about `maxBytes` of them; none when there are none. Throws as {@link boundary} does. */
   async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
-    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), maxBytes], signal).then(unpack);
+    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)], signal).then(unpack);
   }
 
   /**

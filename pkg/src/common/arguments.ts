@@ -26,6 +26,11 @@ export function toU64(value: bigint | number, name: string): bigint {
   return BigInt(value);
 }
 
+/** A size or a timeout for a 32-bit parameter. The generated glue would turn `Infinity` into 0. */
+export function toLimit<T extends number | undefined>(value: T): T {
+  return (value === undefined || value === null ? value : Math.min(Math.max(Number(value), 0), 2 ** 32 - 1)) as T;
+}
+
 /** The generated glue turns any other type into zeros or an empty array. An error shows only the type, because bytes may be a secret. */
 export function toBytes(value: unknown, name: string, expected = "a Uint8Array"): Uint8Array {
   if (value instanceof Uint8Array) return value;

@@ -1,6 +1,7 @@
 /** The holder key of a grant: Ed25519, not extractable, kept by the browser. */
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 
@@ -60,6 +61,7 @@ export function holderKey(name = "default", options: Abortable = {}): Promise<Ho
 }
 
 async function storedHolderKey(name: string): Promise<HolderKey> {
+  if (typeof name !== "string" && !Number.isFinite(name)) throw invalid("name", "a string", name);
   const store = await openKeyStore(DATABASE);
   try {
     let stored = (await store.get(name)) as HolderKey | undefined;

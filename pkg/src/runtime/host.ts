@@ -27,6 +27,7 @@ export class Host implements ServiceContext {
   /** Why networking has ended. */
   #stopped: RemudaError | undefined;
   #isBroken = false;
+  #hasOpenCall = false;
 
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
     this.#open = open;
@@ -37,6 +38,11 @@ export class Host implements ServiceContext {
 
   receive(message: ToWorker): void {
     if (this.#isBroken) return;
+    if (message.type === "call" && message.name === "open") {
+      // The page repeats this call when it learns that the worker listens.
+      if (this.#hasOpenCall) return;
+      this.#hasOpenCall = true;
+    }
     if (message.type === "call") void respond(message, () => this.#run(message), this.#post);
     else if (message.type === "online") this.#service?.online(message.isChanged);
     else this.#page.receive(message);
@@ -191,4 +197,5 @@ export function serve(open: OpenService): void {
     host.abandon(RemudaError.client("client/wasm-invalid", "the worker could not read it")),
   );
   self.onmessage = ({ data }: MessageEvent<ToWorker>) => host.receive(data);
+  self.postMessage({ type: "listening" } satisfies FromWorker);
 }

@@ -71,6 +71,8 @@ export type ToWorker = Call | Reply | { type: "online"; isChanged: boolean };
 export type FromWorker =
   | Call
   | Reply
+  /** The worker listens from now on. It has missed any message that came during an `await` before that. */
+  | { type: "listening" }
   | { type: "role"; role: Role }
   | { type: "event"; event: object }
   /** A `broken` worker must be replaced. A `halted` one still reads. */

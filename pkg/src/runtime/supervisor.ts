@@ -16,7 +16,8 @@ export interface WorkerLike {
   terminate(): void;
 }
 
-export type Spawn = () => WorkerLike;
+/** `isCustom` says that the script is the application's, so it may never start to serve. */
+export type Spawn = (() => WorkerLike) & { isCustom?: boolean };
 
 /** What a supervisor needs of the public class in front of it. */
 export interface Facade {
@@ -39,6 +40,8 @@ const MIN_RESTART_MS = 250;
 const MAX_RESTART_MS = 30_000;
 /** A worker that lived this long resets the delay. */
 const HEALTHY_MS = 60_000;
+/** How long an application's worker may take to send its first message. */
+const START_MS = 30_000;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
@@ -135,7 +138,14 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#spawned.add(worker);
     this.#worker = worker;
     this.halted = null;
-    worker.onmessage = ({ data }) => this.#worker === worker && this.#receive(worker, data);
+    const isSilent = "no answer in 30 s; the script must call `serveTopics` or `serveMls`, or be `remuda/worker`";
+    const giveUp = (): void => this.#broke(RemudaError.client("client/no-worker", isSilent));
+    const deadline = this.#spawn.isCustom ? setTimeout(giveUp, START_MS) : undefined;
+    this.#timer = deadline;
+    worker.onmessage = ({ data }) => {
+      clearTimeout(deadline);
+      if (this.#worker === worker) this.#receive(worker, data);
+    };
     worker.onerror = (event) => {
       event.preventDefault?.();
       if (this.#worker === worker) this.#broke(RemudaError.client("client/no-worker", event.message));
@@ -153,6 +163,9 @@ export class Supervisor<Table extends Methods = Methods> {
           async () => plain(await invoke(this.#facade.methods, message.name, message.args)),
           (reply) => worker.postMessage(reply),
         );
+        break;
+      case "listening":
+        if (!this.#isOpen) this.#calls.resend();
         break;
       case "role":
         if (this.role === message.role) break;

@@ -10,7 +10,7 @@ import type { TopicProcessor } from "./processor.js";
 import { tokenCache } from "./token.js";
 
 /**
- * Runs topics in this worker, whose envelopes `processor` applies. To be called once, in the first turn of a dedicated worker that the
+ * Runs topics in this worker, whose envelopes `processor` applies. To be called once, within 30 seconds of the start of a dedicated worker that the
  * application makes and gives to `openTopics`.
  */
 export function serveTopics(processor: TopicProcessor): void {

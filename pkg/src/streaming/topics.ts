@@ -1,6 +1,6 @@
 /** The page's side of topics. */
 import type { Abortable } from "../common/abort.js";
-import { invalid, toBytes, toHex, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toHex, toLimit, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import type { Failure } from "../cbqs/types.js";
@@ -10,6 +10,7 @@ import type { SourceEvents } from "../runtime/source.js";
 import type { Supervisor, WorkerLike } from "../runtime/supervisor.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
+import { claimBackend } from "./backends.js";
 import type { TopicsMethods } from "./methods.js";
 import type { ReadableIterator } from "../runtime/readable.js";
 import { ReadableGenerator } from "../runtime/readable.js";
@@ -87,7 +88,10 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
       return worker() as WorkerLike;
     };
     const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
-    return new Topics(spawn, { ...commonOptions(options), ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods }).start(options);
+    const common = commonOptions(options);
+    const topics = new Topics(Object.assign(spawn, { isCustom: true }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
+    claimBackend(common, topics.supervisor);
+    return topics.start(options);
   }
 
   /** @internal For processors that add methods to the worker. */
@@ -117,7 +121,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * Throws {@link SyncIncompleteError}, `sync/blocked` where everything that is left waits for something.
    */
   async sync({ topics, timeoutMs, ...abort }: { topics?: readonly Topic[]; timeoutMs?: number } & Abortable = {}): Promise<void> {
-    const unfinished = await this.#worker.call("sync", [topics ?? null, timeoutMs], abort.signal);
+    const unfinished = await this.#worker.call("sync", [topics ?? null, toLimit(timeoutMs)], abort.signal);
     if (unfinished.length > 0) throw new SyncIncompleteError(unfinished);
   }
 
@@ -230,10 +234,10 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   /**
    * Waits until a message came back in order and was applied. Throws `send/published-unconfirmed` or `send/unconfirmed` when time runs out,
-   * which ends nothing but the waiting; `send/backend-refused` and `send/processor-refused`, each once.
+   * which ends nothing but the waiting; `send/backend-refused` and `send/processor-refused`; `misuse/argument` for a number that `send` never gave.
    */
   async confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
-    return this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), timeoutMs], abort.signal);
+    return this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), toLimit(timeoutMs)], abort.signal);
   }
 
   /** The sends of a group that are not applied or refused yet, in order. They survive a reload. */

@@ -1,5 +1,5 @@
 import type { Abortable } from "../common/abort.js";
-import { invalid, toBytes, toOptions, toText, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toLimit, toOptions, toText, toU64 } from "../common/arguments.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -67,7 +67,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
 
   /** Stored items after one, about `maxBytes` of them. Throws `RemudaError`: `client/closed`, a `store/…` code. */
   async read(after: bigint | number, maxBytes: number, options: Abortable = {}): Promise<FeedItem[]> {
-    return this.#worker.call("read", [toU64(after, "after"), maxBytes], options.signal);
+    return this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
   }
 
   /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */

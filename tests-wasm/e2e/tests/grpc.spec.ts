@@ -242,3 +242,46 @@ test("text and buffers are sent whole, and a mistake names its argument", async 
   expect(attempts(connect)).toEqual(["text", "hi"]);
   expect(messages).toEqual(["`content`", "`group`", "`topics`"].map((name) => expect.stringContaining(name)));
 });
+
+test("a refused send stays refused, and a number that was never sent is not confirmed", async ({
+  page,
+  site,
+  connect,
+}) => {
+  connect.before = (method) => method !== "Publish" || fail(Code.PermissionDenied);
+  await openTopics(page, site, connect.url, [1]);
+  const number = await enqueue(page, "refused");
+  const wait = ([topic, number]) =>
+    window.topics.confirmed(topic, number, { timeoutMs: Infinity }).catch((it) => it.code);
+  expect(await page.evaluate(wait, [group(1), number])).toBe("send/backend-refused");
+  await openTopics(page, site, connect.url, [1]);
+  expect(await outcome(page, number)).toContain("send/backend-refused");
+  expect(await outcome(page, number + 1n)).toContain("misuse/argument");
+});
+
+test("a worker may await before it serves, and a second backend needs its own database", async ({
+  page,
+  site,
+  connect,
+}) => {
+  await page.goto(site);
+  const seen = await page.evaluate(async (endpoint) => {
+    const { openTopics } = await import("/pkg/dist/streaming.js");
+    const source = `import { serveTopics } from "${location.origin}/pkg/dist/streaming-worker.js";
+      await new Promise((resolve) => setTimeout(resolve, 200));
+      serveTopics({ process: () => ({ outcome: "rejected", reason: 1 }) });`;
+    const worker = () =>
+      new Worker(URL.createObjectURL(new Blob([source], { type: "text/javascript" })), { type: "module" });
+    const open = (more) => openTopics({ endpoint, allowLoopback: true, worker, ...more });
+    const role = (more) =>
+      open(more).then(
+        (it) => it.role,
+        (error) => error.message,
+      );
+    const [first, other] = [await open(), { endpoint: `${endpoint}/other` }];
+    const meanwhile = [await role(other), await role({ ...other, database: "other" })];
+    await first.close();
+    return [...meanwhile, await role(other)];
+  }, connect.url);
+  expect(seen).toEqual([expect.stringContaining("`database`"), "owner", "owner"]);
+});

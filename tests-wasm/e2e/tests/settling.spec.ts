@@ -101,6 +101,8 @@ test("ordinary spellings work, and a mistake names its argument", async ({ site 
       app.open({ allowLoopback: false, endpoint: undefined }),
       a.subscribe().read(-1, 1),
       a.subscribe().prune({}),
+      a.client.lanes({ pageSize: 0 }).next(),
+      app.remuda.holderKey({}),
       app.watchtower.openFeed({ endpoint: "/s0", stream: "s" }),
     ];
     return (await Promise.allSettled(mistakes)).map(
@@ -108,9 +110,16 @@ test("ordinary spellings work, and a mistake names its argument", async ({ site 
     );
   });
   expect(seen).toEqual(
-    ["`signer`", "`node`", "allowLoopback: true", "`after`", "`through`", "allowLoopback: true"].map((part) =>
-      expect.stringContaining(part),
-    ),
+    [
+      "`signer`",
+      "`node`",
+      "allowLoopback: true",
+      "`after`",
+      "`through`",
+      "`pageSize`",
+      "`name`",
+      "allowLoopback: true",
+    ].map((part) => expect.stringContaining(part)),
   );
 });
 
