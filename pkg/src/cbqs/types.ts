@@ -337,6 +337,8 @@ export interface BatchEvent {
   committedAtMs: bigint;
   /** The Ed25519 key that the checkpoint's signature was verified with, where the client says it. */
   signingKey?: string;
+  /** The number of the last item that is stored with it. */
+  lastItem?: bigint;
 }
 
 /** A position goes on behind a hole, which is its last item. */
@@ -357,6 +359,8 @@ export interface TransitionEvent {
   discarded: number;
   /** How many of our own appends were acknowledged in the epoch that ended and are void: see `onVoid`. */
   returned: number;
+  /** The number of the last item that is stored with it. */
+  lastItem?: bigint;
 }
 
 /** Something was refused. `key` names the subscription that it ended or held up, if it was one. */
