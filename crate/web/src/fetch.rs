@@ -266,7 +266,7 @@ impl OpenAnswer {
             return Ok(None);
         }
         let piece = member(&step, "value").dyn_into();
-        piece.map(Some).map_err(|_| HttpFault::Other("a body of something but bytes".to_owned()))
+        piece.map(Some).map_err(|_| HttpFault::Other("the response body is not a stream of bytes".to_owned()))
     }
 }
 

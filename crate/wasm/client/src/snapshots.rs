@@ -88,7 +88,7 @@ pub(crate) fn list<T>(
 ) -> Result<Vec<T>, JsValue> {
     let entries: &Array = list.dyn_ref().ok_or_else(|| bad_argument(&format!("`{name}` must be a list")))?;
     if usize::try_from(entries.length()).is_ok_and(|length| length > MAX_SNAPSHOTS) {
-        return Err(bad_argument(&format!("`{name}` has at most {MAX_SNAPSHOTS} entries")));
+        return Err(bad_argument(&format!("`{name}` must have at most {MAX_SNAPSHOTS} entries")));
     }
     entries.iter().map(|entry| read(&entry)).collect()
 }
@@ -118,7 +118,8 @@ pub(crate) fn part(part: &JsValue) -> Result<StoredSnapshotPart, JsValue> {
     Ok(StoredSnapshotPart {
         lane_id: lane(part)?,
         bytes: content(part)?,
-        cbfs_reference: Bytes::new(bytes(part, "reference")?).map_err(|error| bad_argument(&error.to_string()))?,
+        cbfs_reference: Bytes::new(bytes(part, "reference")?)
+            .map_err(|error| bad_argument(&format!("`reference` is too long: {error} bytes")))?,
         encryption_generation: unsigned(part, "encryptionGeneration")?,
     })
 }

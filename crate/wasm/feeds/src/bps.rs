@@ -96,7 +96,7 @@ impl Subscriber {
             None => Address(random_bytes().map_err(|_| bad_argument("without randomness an `identity` is needed"))?),
         };
         if identity == cohort.admin {
-            return Err(bad_argument("`identity` is not the owner's: that would be the publisher's stream"));
+            return Err(bad_argument("`identity` must differ from `owner`. Leave it out to get a random one."));
         }
         let cursor = optional(&options, "cursor").map(|_| unsigned(&options, "cursor")).transpose()?;
         let config = SubscriberConfig { cohort, identity, transport: transport(&options)?, cursor };

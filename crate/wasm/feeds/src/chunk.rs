@@ -17,7 +17,7 @@ fn refused(refusal: BpsRefusal) -> JsValue {
 /// A key that signs here.
 pub fn local_signer(secret_key: &[u8]) -> Result<LocalSigner, JsValue> {
     let secret = fixed(secret_key, "secretKey")?;
-    LocalSigner::new(&secret).ok_or_else(|| bad_argument("`secretKey` is no scalar of secp256k1"))
+    LocalSigner::new(&secret).ok_or_else(|| bad_argument("`secretKey` must be a valid secp256k1 private key"))
 }
 
 /// The address of the content-addressed chunk of a payload, whose span is its length.
@@ -48,7 +48,9 @@ pub fn soc_address(id: &str, owner: &str) -> Result<String, JsValue> {
 pub fn single_owner_chunk(id: &str, payload: &[u8], secret_key: &[u8]) -> Result<Vec<u8>, JsValue> {
     let signer = local_signer(secret_key)?;
     let chunk = UnsignedChunk::new(digest(id, "id")?, payload).map_err(refused)?;
-    let signature = signer.sign(&chunk.message()).ok_or_else(|| bad_argument("this key does not sign this digest"))?;
+    let signature = signer
+        .sign(&chunk.message())
+        .ok_or_else(|| bad_argument("`secretKey` could not sign this chunk. Use another `id`."))?;
     chunk.sign(&signer.address(), &signature).map_err(refused)
 }
 

@@ -37,7 +37,7 @@ pub fn scope(groups: &JsValue) -> Result<Scope, JsValue> {
 /// Messages that processing or an import makes deliverable. One without an id has `default_id`, where there is one.
 pub fn messages(of: &JsValue, group: Option<Topic>, default_id: Option<Bytes32>) -> Result<Vec<NewMessage>, JsValue> {
     let Some(list) = optional(of, "messages") else { return Ok(Vec::new()) };
-    let list: Array = list.dyn_into().map_err(|_| bad_argument("`messages` is a list"))?;
+    let list: Array = list.dyn_into().map_err(|_| bad_argument("`messages` must be a list"))?;
     let message = |message: JsValue| {
         let id = optional_text(&message, "id")?.map(|id| digest(&id, "id")).transpose()?;
         let group = match group {
@@ -49,7 +49,7 @@ pub fn messages(of: &JsValue, group: Option<Topic>, default_id: Option<Bytes32>)
             kind: match optional_text(&message, "kind")?.as_deref() {
                 None | Some("application") => MessageKind::Application,
                 Some("membership-change") => MessageKind::MembershipChange,
-                Some(_) => return Err(bad_argument("`kind` is \"application\" or \"membership-change\"")),
+                Some(_) => return Err(bad_argument("`kind` must be \"application\" or \"membership-change\"")),
             },
             group,
             disappears_at_ms: optional(&message, "disappearsAtMs")
@@ -65,5 +65,7 @@ pub fn messages(of: &JsValue, group: Option<Topic>, default_id: Option<Bytes32>)
 pub fn milliseconds(options: &JsValue, name: &str) -> Result<u64, JsValue> {
     let number = member(options, name).as_f64().filter(|number| (0.0..=9.0e15).contains(number));
     #[expect(clippy::as_conversions, reason = "the only way from a float, exact in this range")]
-    number.map(|number| number as u64).ok_or_else(|| bad_argument(&format!("`{name}` is a number of milliseconds")))
+    number
+        .map(|number| number as u64)
+        .ok_or_else(|| bad_argument(&format!("`{name}` must be a number of milliseconds, zero or more")))
 }

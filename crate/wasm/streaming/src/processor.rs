@@ -37,7 +37,9 @@ impl JsProcessor {
     /// What it threw, or answered that is no answer: the envelope waits, and somebody is told.
     fn failed(&self, thrown: &JsValue) {
         let words = thrown.dyn_ref::<js_sys::Error>().map(|error| String::from(error.message()));
-        let meaning = words.or_else(|| thrown.as_string()).unwrap_or_else(|| "it threw what is no error".to_owned());
+        let meaning = words
+            .or_else(|| thrown.as_string())
+            .unwrap_or_else(|| "The processor threw a value without a message. Throw an `Error`.".to_owned());
         let code = "processor/failed".to_owned();
         let failure = Failure { code, remedy: Remedy::Retry, rule: "STR-074".to_owned(), meaning };
         tell(&self.on_event, &failure_event(&failure));
@@ -109,7 +111,7 @@ fn outcome(answer: &JsValue, attempt: &Attempt<'_>) -> Result<Outcome, JsValue> 
         }
         "rejected" => {
             let reason = member(answer, "reason").as_f64().filter(|reason| (0.0..=65_535.0).contains(reason));
-            let reason = reason.ok_or_else(|| bad_argument("`reason` is a number up to 65,535"))?;
+            let reason = reason.ok_or_else(|| bad_argument("`reason` must be a number from 0 to 65,535"))?;
             #[expect(clippy::as_conversions, reason = "the only way from a float, exact in this range")]
             Outcome::Rejected(RejectionReason::Validation(reason as u16))
         }
@@ -121,15 +123,24 @@ fn outcome(answer: &JsValue, attempt: &Attempt<'_>) -> Result<Outcome, JsValue> 
             "missing-state" => Block::MissingState,
             "unsupported" => Block::Unsupported,
             "unresolved-pointer" => Block::UnresolvedPointer,
-            _ => return Err(bad_argument("`on` names nothing that an envelope can wait for")),
+            _ => {
+                return Err(bad_argument(
+                    "`on` must be \"identity\", \"missing-state\", \"unsupported\" or \"unresolved-pointer\"",
+                ))
+            }
         }),
         "retry" => Outcome::Retry,
-        _ => return Err(bad_argument("`outcome` is none that an envelope can have")),
+        _ => {
+            return Err(bad_argument(
+                "`outcome` must be \"applied\", \"joined\", \"rejected\", \"blocked\" or \"retry\"",
+            ))
+        }
     })
 }
 
 fn place(answer: &JsValue, name: &str) -> Result<SequenceId, JsValue> {
-    SequenceId::of_row(unsigned(answer, name)?).map_err(|_| bad_argument(&format!("`{name}` is a place in a topic")))
+    SequenceId::of_row(unsigned(answer, name)?)
+        .map_err(|_| bad_argument(&format!("`{name}` must be a sequence id from 1 to 2^63 - 1")))
 }
 
 fn prepared(answer: &JsValue) -> Result<Prepared, JsValue> {
