@@ -75,8 +75,11 @@ for (const engine of ENGINES.filter((name) => name !== "chromium")) {
         for (const writer of [ines, tomas, second]) await writer.sees(written);
       };
 
+      // A new paragraph splits a sentence whose end has not arrived yet.
       await write(ines, "Coffee is in the blue tin now.");
+      await tomas.sees(written);
       await write(tomas, "The red one is for tea.");
+      await second.sees(written);
       await write(second, "It was empty on Monday.");
       await everybodySees();
 
