@@ -15,8 +15,10 @@ export function releaseCheckout(): string {
     execFileSync("git", ["checkout", "--quiet", RELEASE], { cwd });
   }
   if (!existsSync(join(cwd, "pkg/dist/index.js"))) {
-    execFileSync("cargo", ["xtask", "wasm"], { cwd, stdio: "inherit" });
-    execFileSync("npm", ["run", "build", "-w", "pkg"], { cwd, stdio: "inherit" });
+    // Vite sets NODE_ENV to "production" while it builds the test pages, and `npm ci` would then omit the build tools.
+    const env = { ...process.env, NODE_ENV: undefined };
+    execFileSync("cargo", ["xtask", "wasm"], { cwd, env, stdio: "inherit" });
+    execFileSync("npm", ["run", "build", "-w", "pkg"], { cwd, env, stdio: "inherit" });
   }
   return cwd;
 }
