@@ -110,7 +110,7 @@ pub async fn faults_are_told_apart() {
         ),
         (
             "return Promise.resolve(new Response(new ReadableStream({ start(c) { c.enqueue('text'); c.close(); } })))",
-            HttpFault::Other("a body of something but bytes".to_owned()),
+            HttpFault::Other("the response body is not a stream of bytes".to_owned()),
         ),
     ];
     for (body, fault) in cases {
