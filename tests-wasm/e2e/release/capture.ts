@@ -5,10 +5,16 @@ import { join } from "node:path";
 import type {} from "../pages/release/main.js";
 import { DEMO_PAGES, PAGES } from "../support/pages.js";
 import { ROOT } from "../support/root.js";
-import { expect, test } from "../support/test.js";
+import { expect } from "../support/test.js";
 import { Member, WIKI } from "../support/wiki.js";
+import { commandReport } from "./commands.js";
+import { test } from "./deployment.js";
+import { captureDev } from "./dev.js";
 import { FIXTURES, SCENARIOS, type ScenarioName, saveFixture, WIKI_TEXT } from "./fixture.js";
+import { createFile } from "./folder.js";
+import { captureHost } from "./host.js";
 import { useTestKeys } from "./profile.js";
+import { captureTeamWiki } from "./team-wiki.js";
 
 const release = process.env.REMUDA_RELEASE;
 if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
@@ -49,6 +55,16 @@ test("wiki", async ({ context, page, provide }) => {
   await page.reload();
   await member.sees(WIKI_TEXT.unsent);
   await saveFixture(join(FIXTURES, release, "wiki"), page, provider, {});
+});
+
+test("host", ({ deploy }) => captureHost(join(FIXTURES, release, "host"), deploy));
+
+test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
+
+test("team wiki", ({ deploy }) => captureTeamWiki(join(FIXTURES, release, "team-wiki"), deploy));
+
+test("command report", async ({ programs }) => {
+  createFile(join(FIXTURES, release, "commands.txt"), `${(await commandReport(programs)).join("\n")}\n`);
 });
 
 test("API report", () => {

@@ -1,15 +1,19 @@
 /** The files of a release fixture: `fixtures/RELEASE/SCENARIO/`. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { Page } from "@playwright/test";
 import { DEMO_PAGES } from "../support/pages.js";
 import type { Provider, ProviderOptions } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
+import { createFile, readFolder, saveFolder } from "./folder.js";
 import { type Profile, restoreProfile, saveProfile, shiftClock } from "./profile.js";
 
 export const FIXTURES = join(ROOT, "fixtures");
 export const releases = (): string[] => readdirSync(FIXTURES).filter((name) => !name.endsWith(".md"));
+/** The folder of 0.1.0. That release had no MLS, `host`, `remuda dev`, owners or team wiki. */
+export const FIRST_RELEASE = "c33c22d";
+export const laterReleases = (): string[] => releases().filter((name) => name !== FIRST_RELEASE);
 
 /** The provider arguments of each scenario in `pages/release/`. */
 export const SCENARIOS = {
@@ -19,35 +23,61 @@ export const SCENARIOS = {
   feed: ["--feed-backlog", "5"],
   bps: [],
   topics: [],
+  mls: [],
 } satisfies Record<string, string[]>;
 export type ScenarioName = keyof typeof SCENARIOS;
 
+export const scenariosOf = (release: string): ScenarioName[] =>
+  (Object.keys(SCENARIOS) as ScenarioName[]).filter((name) => release !== FIRST_RELEASE || name !== "mls");
+
 export const WIKI_TEXT = { sent: "Written by the release.", unsent: "Written offline by the release." };
 
-interface Manifest {
+export interface Manifest<Expected = Record<string, unknown>> {
   capturedAtMs: number;
   origin: string;
+  /** The provider's address, if it is not `origin`. */
+  provider?: string;
   /** What the release read back through its public API. */
-  expected: Record<string, unknown>;
+  expected: Expected;
 }
 
-/** Opens a page of the provider's origin that runs no code. */
-async function openBlankPage(page: Page, provider: Provider): Promise<void> {
+export function saveManifest<Expected>(folder: string, manifest: Omit<Manifest<Expected>, "capturedAtMs">): void {
+  createFile(join(folder, "manifest.json"), `${JSON.stringify({ capturedAtMs: Date.now(), ...manifest }, null, 2)}\n`);
+}
+
+export const readManifest = <Expected = Record<string, unknown>>(folder: string): Manifest<Expected> =>
+  JSON.parse(readFileSync(join(folder, "manifest.json"), "utf8"));
+
+/** Opens a page of an origin that runs no code. */
+async function openBlankPage(page: Page, origin: string): Promise<void> {
   await page.route("**/blank", (route) => route.fulfill({ contentType: "text/html", body: "<title>blank</title>" }));
-  await page.goto(`${provider.url}/blank`);
+  await page.goto(`${origin}/blank`);
+}
+
+export async function saveBrowser(folder: string, page: Page, origin: string): Promise<void> {
+  await openBlankPage(page, origin);
+  createFile(join(folder, "browser.json.gz"), gzipSync(JSON.stringify(await saveProfile(page))));
+}
+
+/** Fills the storage of `origin`. Applications cache their address, so it replaces the address of the capture. */
+export async function restoreBrowser(folder: string, page: Page, origin: string): Promise<void> {
+  const saved = gunzipSync(readFileSync(join(folder, "browser.json.gz"))).toString();
+  const text = saved.replaceAll(new URL(readManifest(folder).origin).host, new URL(origin).host);
+  await openBlankPage(page, origin);
+  await restoreProfile(page, JSON.parse(text) as Profile);
 }
 
 export async function saveFixture(folder: string, page: Page, provider: Provider, expected: Manifest["expected"]) {
-  await openBlankPage(page, provider);
-  const profile = await saveProfile(page);
+  await saveBrowser(folder, page, provider.url);
   await provider.end("SIGTERM");
-  const manifest: Manifest = { capturedAtMs: Date.now(), origin: provider.url, expected };
-  mkdirSync(folder, { recursive: true });
-  // `wx`: a release's fixture is never overwritten.
-  const write = (name: string, data: string | Buffer) => writeFileSync(join(folder, name), data, { flag: "wx" });
-  write("manifest.json", `${JSON.stringify(manifest, null, 2)}\n`);
-  write("browser.json.gz", gzipSync(JSON.stringify(profile)));
-  write("provider.redb.gz", gzipSync(readFileSync(join(provider.data, "provider.redb"))));
+  saveManifest(folder, { origin: provider.url, expected });
+  saveFolder(provider.data, join(folder, "provider"));
+}
+
+/** The fixtures of the first release hold the provider's only file in place of a folder. */
+function providerFiles(folder: string): Record<string, Uint8Array> {
+  const file = join(folder, "provider.redb.gz");
+  return existsSync(file) ? { "provider.redb": gunzipSync(readFileSync(file)) } : readFolder(join(folder, "provider"));
 }
 
 /** Starts today's provider on the saved data folder and fills the browser. Both clocks resume at the time of the capture. */
@@ -57,18 +87,14 @@ export async function restoreFixture(
   provide: (options: ProviderOptions) => Promise<Provider>,
   options: ProviderOptions,
 ) {
-  const unzip = (name: string) => gunzipSync(readFileSync(join(folder, name)));
-  const { capturedAtMs, origin, expected }: Manifest = JSON.parse(readFileSync(join(folder, "manifest.json"), "utf8"));
+  const { capturedAtMs, expected } = readManifest(folder);
   const offsetMs = capturedAtMs - Date.now();
   const provider = await provide({
     ...options,
     pages: await shiftClock(page, options.pages ?? DEMO_PAGES, offsetMs),
-    files: { "provider.redb": unzip("provider.redb.gz") },
+    files: providerFiles(folder),
     more: [...(options.more ?? []), "--clock-ahead-ms", String(offsetMs)],
   });
-  // The provider has another port now, and applications cache its address.
-  const text = unzip("browser.json.gz").toString().replaceAll(new URL(origin).host, new URL(provider.url).host);
-  await openBlankPage(page, provider);
-  await restoreProfile(page, JSON.parse(text) as Profile);
+  await restoreBrowser(folder, page, provider.url);
   return { provider, expected };
 }

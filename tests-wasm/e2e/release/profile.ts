@@ -75,8 +75,10 @@ export function saveProfile(page: Page): Promise<Profile> {
       if (value instanceof Uint8Array) return { $bytes: base64(value) };
       if (value instanceof ArrayBuffer) return { $buffer: base64(new Uint8Array(value)) };
       if (value instanceof CryptoKey) return { $key: value.algorithm.name, usages: value.usages };
+      if (typeof value === "bigint") return { $bigint: String(value) };
       if (Array.isArray(value)) return value.map(encode);
       if (typeof value !== "object" || value === null) return value;
+      if (value.constructor !== Object) throw new Error(`A fixture cannot hold a ${value.constructor.name} yet.`);
       return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, encode(member)]));
     };
     const profile: Profile = { databases: [], localStorage: { ...localStorage }, caches: {} };
@@ -109,6 +111,7 @@ export function restoreProfile(page: Page, profile: Profile): Promise<void> {
       const decode = async (value: unknown): Promise<unknown> => {
         if (typeof value !== "object" || value === null) return value;
         if (Array.isArray(value)) return Promise.all(value.map(decode));
+        if ("$bigint" in value) return BigInt(String(value.$bigint));
         if ("$bytes" in value) return bytes(value.$bytes);
         if ("$buffer" in value) return bytes(value.$buffer).buffer;
         if ("$key" in value) {

@@ -1,7 +1,15 @@
 /** Data written by each release opens whole with today's code, and work continues from it. */
 import { join } from "node:path";
 import type {} from "../pages/release/main.js";
-import { FIXTURES, releases, restoreFixture, SCENARIOS, type ScenarioName, WIKI_TEXT } from "../release/fixture.js";
+import {
+  FIXTURES,
+  releases,
+  restoreFixture,
+  SCENARIOS,
+  type ScenarioName,
+  scenariosOf,
+  WIKI_TEXT,
+} from "../release/fixture.js";
 import { PAGES } from "../support/pages.js";
 import { expect } from "../support/test.js";
 import { Member, test, WIKI } from "../support/wiki.js";
@@ -13,12 +21,18 @@ const RESUMED: Record<ScenarioName, unknown> = {
   feed: ["6", "7"],
   bps: ["first", "second", "third"],
   topics: ["unacknowledged", "unsent"],
+  mls: {
+    alice: ["first", "after the removal", "while Bob was away", "unsent", "from Bob", "with Dave"],
+    bob: ["first", "after the removal", "while Bob was away", "unsent", "from Bob", "with Dave"],
+    carol: ["first"],
+    dave: ["with Dave"],
+  },
 };
 
 test.use({ serviceWorkers: "block" });
 
 for (const release of releases()) {
-  for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
+  for (const name of scenariosOf(release)) {
     test(`${release}: ${name} data reads the same offline and continues`, async ({ page, provide }) => {
       const options = { writer: 0, control: true, pages: PAGES, more: SCENARIOS[name] };
       const { provider, expected } = await restoreFixture(join(FIXTURES, release, name), page, provide, options);
@@ -27,19 +41,19 @@ for (const release of releases()) {
       expect(await page.evaluate((name) => window.release.resume(name), name)).toEqual(RESUMED[name]);
     });
   }
-
-  test(`${release}: the wiki shows its stored text and sends its offline edit`, async ({ context, page, provide }) => {
-    const { provider } = await restoreFixture(join(FIXTURES, release, "wiki"), page, provide, WIKI);
-    await provider.control("link", { offline: true });
-    const member = new Member(context, page);
-    await page.goto(`${provider.url}/wiki.html?name=Author&database=wiki`);
-    for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
-    await provider.control("link", { offline: false });
-    await page.reload();
-    await member.connected();
-    for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
-  });
 }
+
+test("c33c22d: the wiki shows its stored text and sends its offline edit", async ({ context, page, provide }) => {
+  const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "wiki"), page, provide, WIKI);
+  await provider.control("link", { offline: true });
+  const member = new Member(context, page);
+  await page.goto(`${provider.url}/wiki.html?name=Author&database=wiki`);
+  for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
+  await provider.control("link", { offline: false });
+  await page.reload();
+  await member.connected();
+  for (const text of Object.values(WIKI_TEXT)) await member.sees(text);
+});
 
 test("c33c22d: a wiki opens whole after a key change and after its records expired", async ({
   context,

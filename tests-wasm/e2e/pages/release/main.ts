@@ -1,20 +1,19 @@
-import { hex } from "./scenario.js";
+import { access } from "./access.js";
+import { mls } from "./mls.js";
+import { owner } from "./owner.js";
+import { plain } from "./scenario.js";
 import { bps, feed, topics } from "./sources.js";
 import { encrypted, fast, yjs } from "./streams.js";
 
-const scenarios = { fast, encrypted, yjs, feed, bps, topics };
+const scenarios = { fast, encrypted, yjs, feed, bps, topics, mls };
 type Name = keyof typeof scenarios;
-
-function toJson(_: string, value: unknown): unknown {
-  if (value instanceof Uint8Array) return hex(value);
-  return typeof value === "bigint" ? String(value) : value;
-}
 
 const release = {
   write: (name: Name) => scenarios[name].write(),
-  read: async (name: Name): Promise<Record<string, unknown>> =>
-    JSON.parse(JSON.stringify(await scenarios[name].read(), toJson)),
+  read: async (name: Name): Promise<Record<string, unknown>> => plain(await scenarios[name].read()),
   resume: (name: Name) => scenarios[name].resume(),
+  access,
+  owner,
 };
 
 declare global {

@@ -1,4 +1,4 @@
-/** A small application whose stored data must survive upgrades. It may use only API that the oldest release has. */
+/** A small application whose stored data must survive upgrades. It may use only the API of its oldest fixture. */
 export interface Scenario {
   /** Stores data. Runs once, with the released code. */
   write(): Promise<void>;
@@ -16,6 +16,14 @@ export const text = (bytes: Uint8Array | null) => (bytes ? new TextDecoder().dec
 export const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 export const unhex = (digits: string) =>
   Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+
+function toJson(_: string, value: unknown): unknown {
+  if (value instanceof Uint8Array) return hex(value);
+  return typeof value === "bigint" ? String(value) : value;
+}
+
+/** The value as a manifest stores it: bytes are hexadecimal, and a `bigint` is decimal text. */
+export const plain = (value: unknown) => JSON.parse(JSON.stringify(value, toJson));
 
 /** Browsers refuse port 1 without opening a connection. */
 export const originOf = (network: Network) => (network === "online" ? location.origin : "http://127.0.0.1:1");

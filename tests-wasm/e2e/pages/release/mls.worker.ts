@@ -1,0 +1,3 @@
+import { serveMls } from "remuda/streaming/mls/worker";
+
+serveMls({ checkCredential: () => true });

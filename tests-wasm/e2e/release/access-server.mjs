@@ -1,0 +1,27 @@
+/** An application server: static pages, and `/access/STREAM` for the user whom the bearer token names. */
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { getRequestListener } from "@hono/node-server";
+import { accessHandler, openStream } from "remuda/admin";
+import sirv from "sirv";
+
+const [node, port, pages] = process.argv.slice(2);
+const READER = ["CONSUME", "REPLAY"];
+const WRITER = [...READER, "APPEND", "ACKNOWLEDGE", "LANE_ADMIN", "GROUP_ADMIN", "REDRIVE"];
+const DAY_MS = 86_400_000;
+
+const keys = JSON.parse(readFileSync("owner/keys.json", "utf8"));
+const owner = { node, keys, token: process.env.REMUDA_OPERATOR_TOKEN, state: "owner/state" };
+const handler = accessHandler({
+  stream: ({ url }) => openStream({ ...owner, name: url.split("/").at(-1) }),
+  authorize({ headers }) {
+    const user = headers.get("authorization").replace("Bearer ", "");
+    return { user, verbs: user.startsWith("reader") ? READER : WRITER, ttlMs: DAY_MS };
+  },
+});
+const [access, files] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(pages)];
+createServer((request, response) => (request.url.startsWith("/access/") ? access : files)(request, response)).listen(
+  Number(port),
+  "127.0.0.1",
+  () => console.log(`listening on http://127.0.0.1:${port}`),
+);

@@ -1,0 +1,63 @@
+/** The `team-wiki` fixture: the folders of the wiki server and of its provider, and the owner's browser. */
+import { cpSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { type Page, test } from "@playwright/test";
+import { DEMO_PAGES } from "../support/pages.js";
+import { ROOT } from "../support/root.js";
+import { expect } from "../support/test.js";
+import { Member } from "../support/wiki.js";
+import type { Deploy, Deployment } from "./deployment.js";
+import { saveBrowser } from "./fixture.js";
+
+export const PLANS = ["Before the removal.", "Written by Ben.", "After the removal.", "Written offline."];
+
+export type TeamWikiExpected = Awaited<ReturnType<typeof captureTeamWiki>>;
+
+/** The server serves the folder `dist` beside its own, so a copy of it runs beside the prepared pages. */
+export function startWikiServer(deployment: Deployment) {
+  const { providerUrl, port, origin, pages } = deployment;
+  const www = test.info().outputPath("www");
+  cpSync(join(ROOT, "www/server"), join(www, "server"), { recursive: true });
+  symlinkSync(pages, join(www, "dist"));
+  const flags = ["--provider", providerUrl, "--data", "wiki", "--port", `${port}`, "--url", origin];
+  return deployment.start([process.execPath, join(www, "server/main.mjs"), ...flags], /The wiki is at/);
+}
+
+export async function joinWiki(page: Page, name: string, link: string): Promise<Member> {
+  const member = new Member(page.context(), page);
+  await page.goto(link);
+  await member.part("my-name").fill(name);
+  await page.keyboard.press("Enter");
+  await member.connected();
+  return member;
+}
+
+export async function captureTeamWiki(fixture: string, deploy: Deploy) {
+  const deployment = await deploy({ pages: DEMO_PAGES, hasHost: true });
+  const host = await deployment.host();
+  const server = await startWikiServer(deployment);
+  const ada = await joinWiki(deployment.page, "Ada", /\S+#invite=\S+/.exec(server.output)[0]);
+  await ada.addPage("Plans", PLANS[0]);
+  const ben = await joinWiki(await deployment.otherBrowser(), "Ben", await ada.invite());
+  await ben.sees(PLANS[0]);
+  await ben.write(PLANS[1]);
+  await ada.sees(PLANS[1]);
+  await ben.addPage("Minutes", "Ben’s page.");
+  await ben.verified();
+  await ben.context.close();
+  await ada.remove("Ben");
+  await ada.write(PLANS[2]);
+  await ada.verified();
+  const expected = { invite: await ada.invite() };
+
+  // This is the one provider folder that was not shut down cleanly.
+  await host.end("SIGKILL");
+  await ada.write(PLANS[3]);
+  await expect(ada.part("badge-text")).toHaveText("Offline, saved here");
+  await ada.page.reload();
+  await ada.sees(PLANS[3]);
+  await saveBrowser(fixture, ada.page, deployment.origin);
+  await server.end();
+  deployment.save(fixture, ["provider", "wiki"], expected);
+  return expected;
+}
