@@ -53,12 +53,18 @@ export class Deployment {
   async open(setup: Setup): Promise<this> {
     const { pages, from, laterMs = 0, hasHost } = setup;
     this.#setup = setup;
-    this.port = await freePort();
+    const manifest = from && readManifest(from);
+    const newPort = async (): Promise<number> => {
+      const port = await freePort();
+      // The browser maps the captured addresses elsewhere.
+      return [manifest?.origin, manifest?.provider].includes(loopback(port)) ? newPort() : port;
+    };
+    this.port = await newPort();
     this.origin = loopback(this.port);
-    this.providerUrl = hasHost ? loopback(await freePort()) : this.origin;
+    this.providerUrl = hasHost ? loopback(await newPort()) : this.origin;
     const args = [...LAUNCH_OPTIONS.args];
     if (from) {
-      const { capturedAtMs, origin, provider } = readManifest(from);
+      const { capturedAtMs, origin, provider } = manifest;
       if (!hasHost || (await hostHasClock(this.programs))) this.offsetMs = capturedAtMs + laterMs - Date.now();
       // The access cache is encrypted and bound to its URL, so the browser must see the addresses of the capture.
       const rule = (old: string, now: string) => `MAP ${new URL(old).host} ${new URL(now).host}`;
