@@ -4,7 +4,7 @@ import type { FileDetails } from "./audit-glue.js";
 import type { AuditReport } from "./audit-types.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
-export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: "0.1.0" };
+export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: "0.2.0" };
 
 /** The headline of each result, worst first. */
 export const HEADLINES: Readonly<Record<AuditResult, string>> = {
