@@ -1,10 +1,13 @@
 #!/usr/bin/env node
-// Each command's module exports `USAGE` and `run(args)`, which resolves to the exit code.
+// Each command's module exports `USAGE` and `run(args)`, which resolves to the exit code. It may export `help(args)` too.
 import { readFileSync } from "node:fs";
+
+import { addressAdvice } from "../dist/cli/address.js";
 
 const FAILED = 3;
 const COMMANDS = {
   dev: ["../dist/cli/dev.js", "start a provider for development"],
+  host: ["../dist/cli/host.js", "start a provider for real data"],
   keygen: ["../dist/cli/keygen.js", "write the secrets of a stream owner"],
   stream: ["../dist/cli/stream.js", "create and manage a stream and its members"],
   grant: ["../dist/cli/grant.js", "issue, decode or verify a grant"],
@@ -22,10 +25,13 @@ const has = (flag) => name === flag || args.includes(flag);
 try {
   const command = Object.hasOwn(COMMANDS, name) ? await import(COMMANDS[name][0]) : null;
   if (has("--version")) console.log(JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")).version);
+  else if ((has("--help") || has("-h")) && command?.help) process.exitCode = await command.help(args);
   else if (has("--help") || has("-h")) console.log(`usage: ${command?.USAGE ?? USAGE}`);
   else if (command) process.exitCode = await command.run(args);
   else throw new TypeError(`usage: ${USAGE}`);
 } catch (error) {
   console.error(`remuda: ${error.message}`);
+  const advice = addressAdvice(error);
+  if (advice) console.error(advice);
   process.exitCode = FAILED;
 }

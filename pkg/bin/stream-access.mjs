@@ -13,7 +13,7 @@ export const ACCESS_OPTIONS = /** @type {const} */ ({
   lanes: { type: "string" },
 });
 
-export const ACCESS_USAGE = `  URL                 an access endpoint or a development provider; with --grant, a chain node
+export const ACCESS_USAGE = `  URL                 an access endpoint or a development provider; with --grant, a chain node; default: REMUDA_URL
   --token TOKEN       for the access endpoint; default: REMUDA_TOKEN
   --grant FILE        your own grant, as bytes, hex or base64; the file is read again to renew it
   --key FILE          the holder's Ed25519 private key, as PEM, DER or hex

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { parseArgs } from "node:util";
 
+import { logOutages, urlArgument } from "../dist/cli/address.js";
 import { openStream } from "../dist/monitor/access.js";
 import { connect } from "../dist/node.js";
 import { withVerifier } from "../dist/verify/load-node.js";
@@ -9,7 +10,7 @@ import { positive } from "./audit-input.mjs";
 import { demoAccess } from "./demo-access.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
-export const USAGE = `remuda tail URL [--unverified] [--count N] [--json]
+export const USAGE = `remuda tail [URL] [--unverified] [--count N] [--json]
   Prints verified records: new ones of a fast stream, and all retained ones of a standard stream.
 ${ACCESS_USAGE}
   --unverified        print records of a fast stream as they come, before any proof
@@ -24,16 +25,17 @@ const hex = (bytes) => Buffer.from(bytes).toString("hex");
 export async function run(args) {
   const options = { ...ACCESS_OPTIONS, count: { type: "string" }, unverified: { type: "boolean" }, json: { type: "boolean" } };
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
-  if (positionals.length !== 1) throw new TypeError(USAGE);
+  const url = urlArgument(positionals, USAGE);
   let left = positive("count", values.count) ?? Infinity;
   const access = await streamAccess(values);
   const { signal } = access;
-  const open = (credentials) => withVerifier((verifier) => openStream(connect, verifier, positionals[0], { ...access, ...credentials }));
+  const open = (credentials) => withVerifier((verifier) => openStream(connect, verifier, url, { ...access, ...credentials }));
   const { remuda, spec } = await open({}).catch(async (error) => {
-    const credentials = error.code === "client/access-invalid" && (await demoAccess(positionals[0], signal));
+    const credentials = error.code === "client/access-invalid" && (await demoAccess(url, signal));
     if (!credentials) throw error;
     return open(credentials);
   });
+  logOutages(remuda, values.endpoint ?? url);
   try {
     // A standard record arrives with its receipt, so there is nothing to print earlier.
     const isEarly = values.unverified && spec.verification !== "receipts";

@@ -7,11 +7,12 @@ import { parseArgs } from "node:util";
 import { watch } from "remuda/monitor";
 import { RemudaError } from "remuda/verify";
 
+import { shownUrl, urlArgument } from "../dist/cli/address.js";
 import { positive } from "./audit-input.mjs";
 import { printable, resultLine } from "./audit-summary.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
-export const USAGE = `remuda watch URL [--data DIR] [--strict] [--json]
+export const USAGE = `remuda watch [URL] [--data DIR] [--strict] [--json]
   Verifies a stream until it is interrupted or finds a violation. Reports stalls and rollbacks.
 ${ACCESS_USAGE}
   --data DIR          holds the position and the recording; default: remuda-watch
@@ -24,10 +25,7 @@ ${ACCESS_USAGE}
 
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
-  const {
-    values,
-    positionals: [url, ...others],
-  } = parseArgs({
+  const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
     options: {
@@ -41,7 +39,7 @@ export async function run(args) {
       json: { type: "boolean" },
     },
   });
-  if (url === undefined || others.length > 0) throw new TypeError(USAGE);
+  const url = urlArgument(positionals, USAGE);
   const { data } = values;
   const [segmentMs, stallMs, idleMs, durationMs] = /** @type {const} */ (["segment", "stall", "idle", "for"]).map(
     (name) => {
@@ -59,17 +57,19 @@ export async function run(args) {
     const saved = bytes
       ? await store(data, `${time.replace(/[-:.]/g, "")}-${++count}-${event.type}.audit`, bytes)
       : undefined;
+    const address = ["stall", "warning"].includes(event.type) ? shownUrl(values.endpoint ?? url) : undefined;
     const words = [
       time,
       `${event.type}:`,
       "code" in event && `${event.code}:`,
       event.message,
+      address && `(${address})`,
       "isSigned" in event && event.isSigned && "Its own signatures prove this.",
       saved && `Saved ${saved}`,
     ];
     console.log(
       values.json
-        ? JSON.stringify({ time, ...event, file: saved, position: undefined })
+        ? JSON.stringify({ time, ...event, address, file: saved, position: undefined })
         : printable(words.filter(Boolean).join(" ")),
     );
   }

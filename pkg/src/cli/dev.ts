@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { invalid } from "../common/arguments.js";
 import { isLoopback } from "../common/http.js";
+import { onLauncherExit } from "./launcher.js";
 
 export const USAGE = `remuda dev [OPTIONS]
   Starts a provider for development. Everybody who can reach it gets full access.
@@ -15,7 +16,8 @@ export const USAGE = `remuda dev [OPTIONS]
   --encrypted           encrypts a new data folder's stream
   --control             enables the fault and lie routes of remuda/testing
 
-  It also takes the stream options of remuda-dev-provider, such as --writer and --retention-ms.`;
+  It also takes the stream options of remuda-dev-provider, such as --writer and --retention-ms.
+  With the platform package it also serves gRPC-Web topics, Watchtower and BPS, and takes their options.`;
 
 const OPTIONS = {
   port: { type: "string" },
@@ -28,7 +30,7 @@ const OPTIONS = {
 export async function run(args: string[]): Promise<never> {
   const { tokens, values: all } = parseArgs({
     args,
-    options: { ...OPTIONS, class: { type: "string" } },
+    options: { ...OPTIONS, class: { type: "string" }, writer: { type: "string" } },
     strict: false,
     tokens: true,
   });
@@ -43,6 +45,8 @@ export async function run(args: string[]): Promise<never> {
   if (!/^\d+$/.test(port) || Number(port) > 65_535) throw invalid("--port", "from 0 to 65535", port);
   const pages = values.pages ?? (existsSync("index.html") && isLoopback(hostname) ? "." : undefined);
   if (pages && !existsSync(pages)) throw invalid("--pages", "an existing folder", pages);
+  if (all.encrypted && Number(all.writer) > 0)
+    throw new Error("The writer has no key for an encrypted stream. Leave out --writer.");
   if (!isLoopback(hostname)) {
     console.error(`WARNING: DEMO MODE IS LISTENING ON ${hostname}, WHICH OTHER MACHINES CAN REACH.`);
     console.error(
@@ -53,8 +57,9 @@ export async function run(args: string[]): Promise<never> {
   const { startDevServer } = await import("../dev/server.js");
   const forwarded = args.filter((_, index) => !own.includes(index));
   const server = await startDevServer({ hostname, port: Number(port), data: values.data, pages, arguments: forwarded });
-  const stopped = new Promise((resolve) => {
+  const stopped = new Promise<unknown>((resolve) => {
     process.once("SIGINT", resolve).once("SIGTERM", resolve);
+    onLauncherExit(() => resolve(null));
     if (values["stop-on-stdin-close"]) process.stdin.once("end", resolve).resume();
   });
   const stream = `${server.isEncrypted ? "an encrypted" : "an unencrypted"} ${server.class} stream`;
@@ -64,7 +69,13 @@ export async function run(args: string[]): Promise<never> {
     process.exit(3);
   }
   console.log(`remuda dev listening on ${server.url}\nIt serves ${stream} from ${values.data}. Press Ctrl-C to stop.`);
-  await stopped;
-  await server.stop();
+  try {
+    await Promise.race([stopped, server.ended]);
+    await server.stop();
+  } catch (thrown) {
+    // The open port would keep the process alive.
+    console.error(`remuda: ${(thrown as Error).message}`);
+    process.exit(3);
+  }
   process.exit(0);
 }

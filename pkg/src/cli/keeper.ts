@@ -1,11 +1,12 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
 import { connect } from "../node.js";
+import { logOutages, urlArgument } from "./address.js";
 
-export const USAGE = `remuda keeper URL [--token TOKEN] [--interval SECONDS]
+export const USAGE = `remuda keeper [URL] [--token TOKEN] [--interval SECONDS]
   Publishes snapshots of Yjs documents whose authors have left, until it is interrupted. It needs the package yjs.
 
-  URL                 an access endpoint that grants APPEND, CONSUME and REPLAY
+  URL                 an access endpoint that grants APPEND, CONSUME and REPLAY; default: REMUDA_URL
   --token TOKEN       for the access endpoint; default: REMUDA_TOKEN
   --interval SECONDS  between two rounds; default: 10`;
 
@@ -15,8 +16,7 @@ export async function run(args: string[]): Promise<number> {
     allowPositionals: true,
     options: { token: { type: "string" }, interval: { type: "string" } },
   });
-  const [url, ...surplus] = positionals;
-  if (!url || surplus.length > 0) throw new TypeError(`usage: ${USAGE}`);
+  const url = urlArgument(positionals, USAGE);
   const { token = process.env.REMUDA_TOKEN, interval = "10" } = values;
   if (!(Number(interval) > 0)) throw new TypeError(`--interval must be a positive number of seconds, not ${interval}`);
   await import("yjs").catch((cause) => {
@@ -27,6 +27,7 @@ export async function run(args: string[]): Promise<number> {
   const end = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => end.abort());
   remuda.addEventListener("failure", ({ detail: { failure } }) => console.error(`${failure.code}: ${failure.meaning}`));
+  logOutages(remuda, url);
   console.log(`keeping the documents of ${url}`);
   await keepDocuments(remuda, {
     signal: end.signal,

@@ -4,10 +4,11 @@ import { readFile } from "node:fs/promises";
 import type { OpenStreamOptions, OwnerKeys } from "../admin-node.js";
 import { invalid, isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
+import { environmentUrl } from "./address.js";
 
 export const KEYS_FILE = ".remuda-keys.json";
 
-export const OWNER_USAGE = `  --node URL            the provider; default http://127.0.0.1:8339
+export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then http://127.0.0.1:8339
   --provider-key HEX    refuses a provider with another key
   --keys FILE           default ${KEYS_FILE}
   --state FOLDER        the member list; default .remuda-state
@@ -15,7 +16,7 @@ export const OWNER_USAGE = `  --node URL            the provider; default http:/
   A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
 
 export const OWNER_OPTIONS = {
-  node: { type: "string", default: "http://127.0.0.1:8339" },
+  node: { type: "string", default: environmentUrl() ?? "http://127.0.0.1:8339" },
   "provider-key": { type: "string" },
   keys: { type: "string", default: KEYS_FILE },
   state: { type: "string", default: ".remuda-state" },

@@ -1,17 +1,17 @@
 /// <reference types="node" />
-/** Puts the WebAssembly provider behind Node's HTTP and WebSocket servers. */
+/** The HTTP server of `remuda dev`. It serves pages itself, and passes everything else to a provider. */
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { WebSocket } from "ws";
-import { WebSocketServer } from "ws";
-import init, { Provider } from "../../generated/testing/remuda_testing.js";
-import { MAX_WIRE_FRAME_BYTES } from "../cbqs/limits.js";
 import { isLoopback, jsonObject } from "../common/http.js";
-import { readWasm } from "../node/files.js";
-import { DataFolder } from "./data-folder.js";
+import { findProgram } from "../node/platform-package.js";
+import type { Backend, BackendOptions } from "./backend.js";
+import { refuse } from "./backend.js";
+import { startNativeBackend } from "./native-backend.js";
+import { awaitOrphans } from "./native-lock.js";
 import { pages } from "./pages.js";
+import { startWasmBackend } from "./wasm-backend.js";
 
 /** The largest snapshot with its proof. The provider applies each route's own limit. */
 const MAX_SNAPSHOT_BYTES = 66 << 20;
@@ -28,17 +28,16 @@ export interface DevOptions {
   arguments: string[];
 }
 
-export interface DevServer {
+export interface DevServer extends Pick<Backend, "ended" | "stop"> {
   url: string;
   class: string;
   isEncrypted: boolean;
-  /** Resolves when every record is durable. */
-  stop(): Promise<void>;
 }
 
+/** Uses the native provider if the platform package is installed, and WebAssembly otherwise. */
 export async function startDevServer(options: DevOptions): Promise<DevServer> {
   const { hostname, port } = options;
-  await init({ module_or_path: await readWasm("testing") });
+  const program = findProgram("remuda-dev-provider");
   const server = createServer().listen(port, hostname.replace(/[[\]]/g, ""));
   await once(server, "listening").catch((error: NodeJS.ErrnoException) => {
     throw error.code === "EADDRINUSE"
@@ -46,13 +45,8 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
       : error;
   });
   const host = `${hostname}:${(server.address() as AddressInfo).port}`;
-  let provider: Provider;
-  try {
-    provider = new Provider(host, options.arguments, new DataFolder(options.data));
-  } catch (thrown) {
-    server.close();
-    throw thrown;
-  }
+  // Requests that arrive during the start wait for it.
+  const starting = startBackend(program, { host, data: options.data, arguments: options.arguments });
   const servePage = pages(options.pages);
   server.on("request", (request, response) => {
     // Another name that resolves to this machine would let a remote site read local files.
@@ -60,28 +54,37 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
       return refuse(response, 403, "host-denied", "Use localhost or 127.0.0.1 to reach remuda dev.");
     }
     servePage(request, response, () =>
-      answer(provider, request, response).catch((thrown: unknown) => refuse(response, 500, "failed", String(thrown))),
+      starting
+        .then((backend) => answer(backend, request, response))
+        .catch((thrown: unknown) => refuse(response, 500, "failed", String(thrown))),
     );
   });
-  new WebSocketServer({ server, maxPayload: MAX_WIRE_FRAME_BYTES }).on("connection", (socket, request) =>
-    bridge(provider, socket, request),
-  );
-  const info = jsonObject((await provider.answer("GET", "/demo/info", [], new Uint8Array())).body);
+  server.on("upgrade", (request, socket, head) => {
+    const drop = (): void => void socket.destroy();
+    socket.on("error", drop);
+    starting.then((backend) => socket.destroyed || backend.upgrade(request, socket, head), drop);
+  });
+  const backend = await starting.catch((thrown: unknown) => {
+    server.close().closeAllConnections();
+    throw thrown;
+  });
+  const info = jsonObject(await backend.info());
   return {
     url: `http://${host}`,
     class: String(info?.class),
     isEncrypted: Boolean(info?.keyStreamId),
-    stop: () => provider.stop(),
+    ended: backend.ended,
+    stop: () => backend.stop(),
   };
 }
 
-function refuse(response: ServerResponse, status: number, code: string, message: string): void {
-  response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify({ code, message }));
+async function startBackend(program: string | undefined, options: BackendOptions): Promise<Backend> {
+  await awaitOrphans(options.data);
+  return program ? startNativeBackend(program, options) : startWasmBackend(options);
 }
 
-async function answer(provider: Provider, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { method = "GET", url = "/", rawHeaders } = request;
-  const maxBytes = url.startsWith("/snapshots/") ? MAX_SNAPSHOT_BYTES : MAX_BODY_BYTES;
+async function answer(backend: Backend, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const maxBytes = request.url?.startsWith("/snapshots/") ? MAX_SNAPSHOT_BYTES : MAX_BODY_BYTES;
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request) {
@@ -89,22 +92,5 @@ async function answer(provider: Provider, request: IncomingMessage, response: Se
     if (length <= maxBytes) chunks.push(chunk);
   }
   if (length > maxBytes) return refuse(response, 413, "too-large", `The body exceeds ${maxBytes} bytes.`);
-  const answered = await provider.answer(method, url, rawHeaders, Buffer.concat(chunks));
-  if (!answered) return refuse(response, 503, "stopping", "The provider is stopping.");
-  response.writeHead(answered.status, answered.headers).end(answered.body);
-  answered.free();
-}
-
-function bridge(provider: Provider, socket: WebSocket, { url = "/", headers }: IncomingMessage): void {
-  socket.on("error", (error) => console.error(`A WebSocket failed: ${error.message}`));
-  const send = (what: Uint8Array | number): void => (typeof what === "number" ? socket.close(what) : socket.send(what));
-  const connection = provider.connect(send, url, headers.origin);
-  if (!connection) {
-    socket.close(1008, "offline, or no such stream, or not from this origin");
-    return;
-  }
-  socket.on("message", (data: Buffer, isBinary) =>
-    isBinary ? connection.send(data) : socket.close(1003, "binary messages only"),
-  );
-  socket.on("close", () => connection.free());
+  await backend.answer(request, Buffer.concat(chunks), response);
 }

@@ -22,7 +22,7 @@ export type * from "./types.js";
 const LISTENING = " listening on ";
 
 export interface StartOptions extends ProviderOptions {
-  /** The native program. Defaults to `REMUDA_DEV_PROVIDER`, then `remuda-dev-provider` on PATH. Without one, `remuda dev` runs. */
+  /** The native program. Defaults to `REMUDA_DEV_PROVIDER`, then `remuda-dev-provider` on PATH. Without one, `remuda dev` runs, with the platform package if that is installed. */
   program?: string;
   /** A directory of pages to serve. */
   pages?: string;
@@ -107,11 +107,16 @@ class Run {
     private readonly options: string[],
   ) {}
 
+  /** `remuda dev` gets a process group, so that one SIGKILL also reaches its native provider. */
+  get #hasGroup(): boolean {
+    return !this.program && process.platform !== "win32";
+  }
+
   async start(): Promise<string> {
     const args = ["--control", "--data", this.data, "--listen", this.#address, ...this.options];
     const child = this.program
       ? spawn(this.program, ["serve", ...args])
-      : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...args]);
+      : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...args], { detached: this.#hasGroup });
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => this.log.push(line));
     const url = await new Promise<string>((resolve, reject) => {
@@ -128,7 +133,8 @@ class Run {
     this.#child = null;
     if (!child?.pid || child.exitCode !== null || child.signalCode !== null) return;
     const exited = new Promise((resolve) => child.once("exit", resolve));
-    child.kill(signal);
+    if (signal === "SIGKILL" && this.#hasGroup) process.kill(-child.pid, signal);
+    else child.kill(signal);
     await exited;
   }
 

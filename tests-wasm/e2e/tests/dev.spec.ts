@@ -7,33 +7,77 @@ import { connect } from "remuda";
 import { test as withProvider } from "remuda/testing/playwright";
 import { WebSocket } from "ws";
 import { follow, put } from "../support/hosted.js";
+import { linkPlatformPackage } from "../support/platform-package.js";
 import { expect, PROVIDER, REMUDA, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
 
-test("its folder survives kill -9, is used by one process at a time, and opens in the native provider", async ({
-  programs,
-}) => {
-  writeFileSync(join(programs.folder, "index.html"), "page");
-  const dev = await programs.dev("--class", "standard");
-  await put(await programs.own(connect(dev.url)), "kept");
-  const refused = async (...flags: string[]) => (await programs.run([...REMUDA, "dev", ...flags])).stderr;
-  expect(await refused("--port", "0")).toContain("is using .remuda");
-  expect(await refused("--port", new URL(dev.url).port)).toContain("pass --port");
-  const status = async (path: string, headers = {}) =>
-    (await once(get(dev.url + path, { headers }), "response"))[0].resume().statusCode;
-  const statuses = [
-    status("/"),
-    status("/.remuda/provider.redb"),
-    status("/%2eremuda/provider.redb"),
-    status("/", { host: "other.example" }),
-  ];
-  expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
-  expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
-  await dev.end();
-  expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an unencrypted standard stream");
-  const native = await programs.start([PROVIDER, "serve", "--data", ".remuda", "--listen", "127.0.0.1:0"]);
-  const { texts } = follow(await programs.own(connect(native.url)));
-  await expect.poll(() => texts).toEqual(["kept"]);
-});
+const ENVIRONMENTS = { WebAssembly: () => ({}), "platform package": linkPlatformPackage };
+
+for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
+  test(`${name}: its folder survives kill -9, is used by one process at a time, and opens in the native provider`, async ({
+    programs,
+  }) => {
+    writeFileSync(join(programs.folder, "index.html"), "page");
+    const env = environment(programs);
+    const dev = await programs.start([...REMUDA, "dev", "--port", "0", "--class", "standard"], undefined, env);
+    await put(await programs.own(connect(dev.url)), "kept");
+    const refused = async (...flags: string[]) => (await programs.run([...REMUDA, "dev", ...flags], env)).stderr;
+    expect(await refused("--port", "0")).toContain(`Process ${dev.child.pid} is using .remuda`);
+    expect(await refused("--port", new URL(dev.url).port)).toContain("pass --port");
+    const status = async (path: string, headers = {}) =>
+      (await once(get(dev.url + path, { headers }), "response"))[0].resume().statusCode;
+    const statuses = [
+      status("/"),
+      status("/.remuda/provider.redb"),
+      status("/%2eremuda/provider.redb"),
+      status("/", { host: "other.example" }),
+    ];
+    expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
+    expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
+    await dev.end();
+    expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an unencrypted standard stream");
+    const native = await programs.start([PROVIDER, "serve", "--data", ".remuda", "--listen", "127.0.0.1:0"]);
+    const { texts } = follow(await programs.own(connect(native.url)));
+    await expect.poll(() => texts).toEqual(["kept"]);
+  });
+
+  test(`${name}: it serves a page with an inline script, names bad input, and stops cleanly`, async ({
+    page,
+    programs,
+  }) => {
+    const env = environment(programs);
+    const refused = (...flags: string[]) => programs.run([...REMUDA, "dev", "--port", "0", ...flags], env);
+    expect(await refused("--unknown")).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/^remuda: .*'--unknown'.*Usage: remuda dev/s),
+    });
+    expect((await refused("--encrypted", "--writer", "1")).stderr).toContain("Leave out --writer");
+    const dev = await programs.start(
+      [...REMUDA, "dev", "--port", "0", "--pages", join(ROOT, "examples/feed")],
+      undefined,
+      env,
+    );
+    await page.goto(dev.url);
+    await page.getByRole("button").click();
+    await expect(page.locator("pre")).toContainText("Verified: Hello");
+    await page.close();
+    expect(await (await fetch(`${dev.url}/demo/info`)).json()).toMatchObject({ endpoint: `${dev.url}/cbqs` });
+    for (const mebibytes of [6, 17]) {
+      const { status } = await fetch(`${dev.url}/cbqs`, { method: "POST", body: new Uint8Array(mebibytes << 20) });
+      expect(status, `${mebibytes} MiB`).toBe(413);
+    }
+    // The provider refuses these before it has read them, which must not crash the server.
+    for (let count = 0; count < 10; count++) {
+      const { ok } = await fetch(`${dev.url}/access`, { method: "POST", body: new Uint8Array(12 << 20) });
+      expect(ok).toBe(false);
+    }
+    await dev.end("SIGTERM");
+    expect(dev.child.exitCode).toBe(0);
+    expect(dev.output).toContain(
+      `remuda dev listening on ${dev.url}\nIt serves an unencrypted fast stream from .remuda. Press Ctrl-C to stop.\n`,
+    );
+  });
+}
 
 test("demo mode warns about an address that other machines can reach", async ({ programs }) => {
   // A file in the data folder's place stops each before it serves anything.
@@ -50,7 +94,9 @@ test("demo mode warns about an address that other machines can reach", async ({ 
 
 test("every command answers --help and --version", async ({ programs }) => {
   const names = (await programs.run([...REMUDA, "--help"])).stdout.match(/(?<=^ {2}remuda )\w+/gm);
-  expect(names).toEqual(expect.arrayContaining(["dev", "keygen", "stream", "grant", "audit", "inspect", "tail"]));
+  expect(names).toEqual(
+    expect.arrayContaining(["dev", "host", "keygen", "stream", "grant", "audit", "inspect", "tail"]),
+  );
   for (const command of [
     REMUDA,
     ...names.map((name) => [...REMUDA, name]),
