@@ -9,7 +9,7 @@ if (!startedIn.startsWith(realpathSync(".") + sep)) {
   // The installing project's settings, such as `--omit=dev` or `--global`, do not apply to this build.
   const isInherited = /^(npm_config_(omit|production|global|location|prefix|local_prefix|workspaces?)|node_env)$/i;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isInherited.test(name)));
-  const { error, status } = spawnSync("cargo", ["xtask", "package"], { stdio: "inherit", env });
+  const { error, status } = spawnSync("cargo", ["xtask", "package", "--build-only"], { stdio: "inherit", env });
   if (error)
     console.error(`Installing Remuda from git needs Rust (${error.message}). Install rustup, or use the tarball.`);
   process.exitCode = status ?? 1;

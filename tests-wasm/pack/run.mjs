@@ -1,4 +1,4 @@
-// Installs the packed package into small projects and runs each: node run.mjs TARBALL FOLDER [NAME…]
+// Installs the packed package into small projects and runs each: node run.mjs TARBALL PLATFORM_TARBALL FOLDER [NAME…]
 //
 // FOLDER is where this folder is copied to, with the packages of its lockfile. CHROMIUM, FIREFOX and WEBKIT name the browsers,
 // REMUDA_DEV_PROVIDER the provider whose checkpoints are verified. Prints a line for each project and their counts, and ends with 1
@@ -11,14 +11,15 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
+import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
 import { tutorial } from "./tutorial.mjs";
 
 const run = promisify(execFile);
 const here = dirname(fileURLToPath(import.meta.url));
 const root = resolve(here, "../..");
-const [tarball, folder] = process.argv.slice(2, 4).map((path) => resolve(path));
-const chosen = process.argv.slice(4);
+const [tarball, platformTarball, folder] = process.argv.slice(2, 5).map((path) => resolve(path));
+const chosen = process.argv.slice(5);
 
 const SAMPLE = join(root, "www/public/samples/honest-fast.audit");
 const PATIENCE_MS = 60_000;
@@ -26,7 +27,8 @@ const PATIENCE_MS = 60_000;
 /** Builds what is to be built, and returns what runs it. */
 const projects = {
   quickstart: () => quickstart(tarball),
-  tutorial: () => tutorial(tarball),
+  platform: () => platform(tarball, platformTarball),
+  tutorial: () => tutorial(tarball, platformTarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
   types: () => tool("attw", [tarball, "--profile", "esm-only", "--exclude-entrypoints", ...wasmEntries()]),

@@ -4,22 +4,22 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, join } from "node:path";
 import { expect } from "@playwright/test";
 import { chromium } from "playwright-core";
 import { LAUNCH_OPTIONS } from "../support/machine.mjs";
 
-export async function tutorial(tarball) {
+/** @type {(...tarballs: string[]) => Promise<void>} */
+export async function tutorial(...tarballs) {
   const page = readFileSync(new URL("../../pkg/docs/tutorial.md", import.meta.url), "utf8");
   const cwd = mkdtempSync(join(tmpdir(), "remuda-tutorial-"));
-  cpSync(tarball, join(cwd, basename(tarball)));
+  for (const tarball of tarballs) cpSync(tarball, join(cwd, basename(tarball)));
   for (const [, name, text] of page.matchAll(/^`(\S+)`:\n\n```\w+\n(.*?)^```/gms)) writeFileSync(join(cwd, name), text);
   const [install, start, remove] = [...page.matchAll(/^```sh\n(.*?)^```/gms)].map(([, commands]) => commands);
-  const env = { ...process.env, PATH: `${dirname(process.env.REMUDA_DEV_PROVIDER)}:${process.env.PATH}` };
   const shell = spawn(
     "bash",
     ["-ec", `exec 2>&1; trap 'kill $(jobs -p)' EXIT\n${install}${start}read\n${remove}read`],
-    { cwd, env },
+    { cwd },
   );
   const closed = once(shell, "close");
   let output = "";

@@ -24,7 +24,7 @@ const WIKI_LANES: &str = "512";
 /// Serves until interrupted. `arguments` go to the provider that serves the pages.
 pub fn run(workspace: &Workspace, setup: &Setup, arguments: &[String]) -> Result<()> {
     let (provider, _) = join(
-        || timed("provider", || native::build(workspace, native::PROVIDER, "dev")),
+        || timed("provider", || native::build(workspace, native::DEV_PROVIDER, "dev")),
         || setup.node().and_then(|_| setup.wasm_toolchain()),
     )?;
     pages::build_pages(workspace, setup, Modules::Demo)?;

@@ -26,6 +26,7 @@ mod stamp;
 mod step;
 mod suites;
 mod tally;
+mod tarballs;
 mod validation;
 mod vectors;
 mod wasm;
@@ -101,8 +102,12 @@ enum Command {
         #[arg(long)]
         quick: bool,
     },
-    /// Build the npm package as it ships. `npm pack -w pkg` then makes its tarball.
-    Package,
+    /// Write the tarballs of the npm package and of this machine's platform package into dist.
+    Package {
+        /// Only build the npm package in pkg: no native programs and no tarballs.
+        #[arg(long)]
+        build_only: bool,
+    },
     /// Build examples/rust-page.
     RustExample,
     /// Run the wasm test suites in a headless browser.
@@ -162,7 +167,8 @@ fn run(command: Command) -> anyhow::Result<()> {
             artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
         }
-        Command::Package => pages::build_package(workspace, setup, Modules::Release).map(drop),
+        Command::Package { build_only: true } => pages::build_package(workspace, setup, Modules::Release).map(drop),
+        Command::Package { build_only: false } => tarballs::release(workspace, setup),
         Command::RustExample => playwright::rust_example(workspace, setup),
         Command::Browser(selection) => playwright::browser(workspace, setup, &selection, tally),
         Command::E2e { arguments } => {

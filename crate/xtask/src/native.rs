@@ -5,11 +5,14 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::artifact;
+use crate::artifact::{self, Artifact};
 use crate::workspace::Workspace;
 
 /// The provider of the demo and of the browser tests.
-pub const PROVIDER: &str = "remuda-dev-provider";
+pub const DEV_PROVIDER: &str = "remuda-dev-provider";
+
+/// The provider for real data.
+const PROVIDER: &str = "remuda-provider";
 
 /// Selects no target, because the workspace has no examples, but resolves features as `cargo test` does.
 pub const TEST_FEATURES: &str = "--examples";
@@ -27,8 +30,42 @@ pub fn cargo(workspace: &Workspace, subcommand: &str) -> Command {
 /// Builds one binary with a cargo profile and returns its path.
 pub fn build(workspace: &Workspace, name: &str, profile: &str) -> Result<PathBuf> {
     let built = artifact::build(cargo(workspace, "build").args([TEST_FEATURES, "--profile", profile, "--bin", name]))?;
-    let mut named = built.into_iter().filter(|artifact| artifact.name == name);
-    named.find_map(|artifact| artifact.executable).with_context(|| format!("cargo built no binary named {name}"))
+    executable(&built, name)
+}
+
+fn executable(built: &[Artifact], name: &str) -> Result<PathBuf> {
+    let mut named = built.iter().filter(|artifact| artifact.name == name);
+    let path = named.find_map(|artifact| artifact.executable.clone());
+    path.with_context(|| format!("cargo built no binary named {name}"))
+}
+
+/// The paths of both provider binaries.
+pub struct Providers {
+    pub production: PathBuf,
+    pub development: PathBuf,
+}
+
+impl Providers {
+    /// Builds both with a cargo profile.
+    pub fn build(workspace: &Workspace, profile: &str) -> Result<Self> {
+        let mut command = if profile == "release" {
+            // Programs that ship must not get the features that tests and tools enable.
+            let mut command = Command::new("cargo");
+            command.current_dir(&workspace.root).args(["build", "--locked", "-p", PROVIDER, "-p", DEV_PROVIDER]);
+            command
+        } else {
+            let mut command = cargo(workspace, "build");
+            command.arg(TEST_FEATURES);
+            command
+        };
+        let built = artifact::build(command.args(["--profile", profile, "--bin", PROVIDER, "--bin", DEV_PROVIDER]))?;
+        Ok(Self { production: executable(&built, PROVIDER)?, development: executable(&built, DEV_PROVIDER)? })
+    }
+
+    /// Passes both paths to tests in Node.js.
+    pub fn export(&self, command: &mut Command) {
+        command.env("REMUDA_PROVIDER", &self.production).env("REMUDA_DEV_PROVIDER", &self.development);
+    }
 }
 
 /// Builds one binary and returns a command that runs it at the workspace root.

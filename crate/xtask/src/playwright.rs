@@ -6,12 +6,13 @@ use anyhow::{Context, Result};
 
 use crate::artefacts::{self, Modules};
 use crate::glue::{Glue, Host};
+use crate::native::Providers;
 use crate::setup::{Engine, Setup};
 use crate::suites::Selection;
 use crate::tally::{Runner, Tally};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-use crate::{native, pages, process};
+use crate::{pages, process};
 
 /// The npm workspace of these tests.
 const E2E: &str = "tests-wasm/e2e";
@@ -84,7 +85,7 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
     pages::build_pages(workspace, setup, Modules::Release)?;
     let mut command = script(workspace, setup, &Selection::default(), "bench")?;
     // An unoptimised provider would take processor time from the measured page.
-    command.args(file).env("REMUDA_DEV_PROVIDER", native::build(workspace, native::PROVIDER, "simulation")?);
+    Providers::build(workspace, "simulation")?.export(command.args(file));
     Ok(command)
 }
 
@@ -95,7 +96,7 @@ fn script(workspace: &Workspace, setup: &Setup, selection: &Selection, name: &st
     Ok(command)
 }
 
-/// Passes the browsers, the provider and the test depth to tests in Node.js.
+/// Passes the browsers, the providers and the test depth to tests in Node.js.
 pub fn set_environment(
     command: &mut Command,
     workspace: &Workspace,
@@ -113,6 +114,6 @@ pub fn set_environment(
     }
     let engines: Vec<_> = selection.engines().iter().map(|engine| format!("{engine:?}").to_lowercase()).collect();
     command.env("REMUDA_ENGINES", engines.join(",")).env("REMUDA_FULL", if selection.full { "1" } else { "" });
-    command.env("REMUDA_DEV_PROVIDER", native::build(workspace, native::PROVIDER, "dev")?);
+    Providers::build(workspace, "dev")?.export(command);
     Ok(())
 }
