@@ -25,7 +25,6 @@ pub(crate) async fn answer(
     State(site): State<Arc<Site>>,
     Json(keys): Json<Keys>,
 ) -> Result<Json<Value>, (StatusCode, String)> {
-    let broker = &site.exchange.broker;
     let request = GrantRequest {
         holder_key: keys.holder_key,
         hpke_key: keys.member_key,
@@ -33,12 +32,12 @@ pub(crate) async fn answer(
         lane_creates_per_min: Some(256),
         ..GrantRequest::default()
     };
-    let granted = demo::grant(&request, &broker.chain, &broker.keys);
-    let stream = broker.chain.stream();
-    let data_key = |generation: u64| json!({ "generation": generation.to_string(), "key": broker.keys.demo_data_key(generation).to_string() });
+    let granted = demo::grant(&request, &site);
+    let stream = site.exchange.env.stream();
+    let data_key = |generation: u64| json!({ "generation": generation.to_string(), "key": site.keys.demo_data_key(generation).to_string() });
     Ok(Json(json!({
         "version": 1,
-        "context": hex::encode(broker.chain.context().to_bytes()),
+        "context": hex::encode(site.keys.identity.context.to_bytes()),
         "streamId": stream.stream_id.to_string(),
         "class": stream.delivery_class.name().to_lowercase(),
         "providerKey": stream.provider_signing_key.0.to_string(),

@@ -22,14 +22,15 @@ use clap::ValueEnum;
 use remuda_wire::Bytes;
 use serde::Deserialize;
 
-use crate::broker::application_header;
-use crate::chain::{NodeFault, Operation};
-use crate::demo::bytes32;
-use crate::keys::random32;
 use crate::lie::Lie;
-use crate::refusal::Code;
+use crate::node::NodeFault;
+use crate::operation::Operation;
 use crate::site::Site;
-use crate::store::StoredRecord;
+use remuda_broker::record::application_header;
+use remuda_broker::record::StoredRecord;
+use remuda_broker::refusal::Code;
+use remuda_broker::signer::random32;
+use remuda_provider::http::bytes32;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -94,7 +95,7 @@ pub fn routes() -> Router<Arc<Site>> {
 
 /// Whoever waits looks again.
 fn done(site: &Site) -> Response {
-    site.exchange.signal.raise();
+    site.exchange.env.signal.raise();
     StatusCode::NO_CONTENT.into_response()
 }
 
@@ -106,7 +107,7 @@ async fn lies(State(site): State<Arc<Site>>, Json(body): Json<Lies>) -> Response
     let named: Result<Vec<_>, _> = body.lies.iter().map(|name| Lie::from_str(name, false)).collect();
     match named {
         Ok(lies) => {
-            site.exchange.tell(lies, body.after);
+            site.liar.tell(lies, body.after);
             done(&site)
         }
         Err(error) => wrong(error),
@@ -114,11 +115,10 @@ async fn lies(State(site): State<Arc<Site>>, Json(body): Json<Lies>) -> Response
 }
 
 async fn on_chain(State(site): State<Arc<Site>>, Json(body): Json<OnChain>) -> Response {
-    let exchange = &site.exchange;
     for _ in 0..body.times.unwrap_or(1) {
         let done = match body.operation {
-            Operation::ActivateGeneration => exchange.activate_generation(),
-            operation => exchange.broker.chain.perform(operation, &exchange.broker.keys).map(|()| true),
+            Operation::ActivateGeneration => site.activate_generation(),
+            operation => site.perform(operation).map(|()| true),
         };
         match done {
             Ok(true) => {}
@@ -130,7 +130,7 @@ async fn on_chain(State(site): State<Arc<Site>>, Json(body): Json<OnChain>) -> R
 }
 
 async fn node(State(site): State<Arc<Site>>, Json(body): Json<Node>) -> Response {
-    site.exchange.broker.chain.set_fault(body.fault);
+    site.node.set_fault(body.fault);
     done(&site)
 }
 
@@ -138,12 +138,12 @@ async fn refuse(State(site): State<Arc<Site>>, Json(body): Json<Refuse>) -> Resp
     let Some(code) = Code::ALL.iter().copied().find(|code| code.number() == body.code) else {
         return wrong("no such code in §17");
     };
-    site.exchange.faults.refuse(code, usize::from(body.times.unwrap_or(1)));
+    site.faults.refuse(code, usize::from(body.times.unwrap_or(1)));
     done(&site)
 }
 
 async fn link(State(site): State<Arc<Site>>, Json(body): Json<Link>) -> Response {
-    let faults = &site.exchange.faults;
+    let faults = &site.faults;
     body.delay_ms.into_iter().for_each(|delay| faults.set_delay(Duration::from_millis(delay)));
     body.offline.into_iter().for_each(|offline| faults.set_offline(offline));
     if body.cut == Some(true) {
@@ -154,30 +154,30 @@ async fn link(State(site): State<Arc<Site>>, Json(body): Json<Link>) -> Response
 
 async fn collect(State(site): State<Arc<Site>>, Json(body): Json<Collect>) -> Response {
     let collecting = Arc::clone(&site);
-    match site.exchange.broker.chain.clock().write(move || collecting.exchange.collect(body.keep_ms)).await {
+    match site.exchange.env.clock.write(move || collecting.exchange.collect(body.keep_ms)).await {
         Ok(_) => done(&site),
         Err(error) => failed(&error),
     }
 }
 
 async fn write(State(site): State<Arc<Site>>, Json(body): Json<Write>) -> Response {
-    let (exchange, chain) = (&site.exchange, &site.exchange.broker.chain);
+    let env = &site.exchange.env;
     let (Ok(lane), Ok(payload)) = (bytes32(&body.lane), Bytes::new(body.text.into_bytes())) else {
         return wrong("a lane is 64 hexadecimal digits, and a text within a message's bound");
     };
-    match exchange.lanes.check_open(&lane) {
-        Ok(Ok(())) if !chain.stream().encrypted => {}
+    match remuda_broker::lane_book::check_open(&*env.store, &lane) {
+        Ok(Ok(())) if !env.stream().encrypted => {}
         Ok(Ok(())) => return wrong("nobody but a member has a key of an encrypted stream"),
         Ok(Err(refusal)) => return wrong(refusal.message),
         Err(error) => return failed(&error),
     }
     for _ in 0..body.times.unwrap_or(1) {
         let record = random32().map(|id| StoredRecord {
-            header: application_header(&chain.stream_id(), &lane, &id, chain.now_ms()),
+            header: application_header(&env.stream_id(), &lane, &id, env.now_ms()),
             payload: payload.clone(),
         });
         let written = match record {
-            Ok(record) => exchange.write(record).await,
+            Ok(record) => site.write(record).await,
             Err(error) => Err(error),
         };
         if let Err(error) = written {

@@ -5,14 +5,15 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::key::{HpkePublicKey, SigningPublicKey};
 use remuda_wire::scope::{GroupScope, LaneScope, LaneSet};
-use remuda_wire::{Bytes32, Canonical, Signature};
+use remuda_wire::{Canonical, Signature};
 use serde::{Deserialize, Serialize};
 
-use crate::chain::Chain;
-use crate::grant::MAX_GRANT_TTL_MS;
-use crate::keys::{random32, sign, DevKeys};
 use crate::lie::Lie;
+use crate::owner::Owner;
 use crate::site::Site;
+use remuda_broker::grant::MAX_GRANT_TTL_MS;
+use remuda_broker::signer::{random32, sign};
+use remuda_provider::http::bytes32;
 
 /// `GET /demo/info`.
 #[derive(Debug, Serialize)]
@@ -42,9 +43,10 @@ struct InfoLane {
 }
 
 /// The facts of this chain and stream, for whoever reaches the site at `address`.
-pub fn info(chain: &Chain, site: &Site, address: &str) -> Info {
+pub fn info(site: &Site, address: &str) -> Info {
+    let chain = &site.exchange.env.chain;
     let (context, records) = (chain.context(), chain.records());
-    let (stream, keys) = (&records.stream, &site.exchange.broker.keys);
+    let (stream, keys) = (&records.stream, &site.keys);
     Info {
         chain_id: context.chain_id,
         chain_instance_id: context.chain_instance_id.to_string(),
@@ -57,14 +59,14 @@ pub fn info(chain: &Chain, site: &Site, address: &str) -> Info {
         key_stream_id: stream.linked_stream_id.map(|id| id.to_string()),
         rotation_seed: keys
             .rotation_number(stream)
-            .filter(|_| !crate::application::owns_keys(site))
+            .filter(|_| matches!(Owner::stored(site), Ok(None)))
             .map(|number| hex::encode(keys.rotation(number).to_bytes())),
         admin_key: stream.admin_key.0.to_string(),
         provider_key: stream.provider_signing_key.0.to_string(),
         endpoint: format!("http://{address}/cbqs"),
         web_socket: format!("ws://{address}/cbqs"),
         lanes: site.lanes.iter().map(|lane| InfoLane { id: lane.id.to_string(), name: lane.name.clone() }).collect(),
-        lies: names(&site.exchange.liar.lies()),
+        lies: names(&site.liar.lies()),
     }
 }
 
@@ -103,8 +105,9 @@ pub struct GrantAnswer {
 ///
 /// # Errors
 /// A sentence about what is wrong with the request.
-pub fn grant(request: &GrantRequest, chain: &Chain, keys: &DevKeys) -> anyhow::Result<GrantAnswer> {
-    let (records, now) = (chain.records(), chain.now_ms());
+pub fn grant(request: &GrantRequest, site: &Site) -> anyhow::Result<GrantAnswer> {
+    let (chain, keys) = (&site.exchange.env.chain, &site.keys);
+    let (records, now) = (chain.records(), site.exchange.env.now_ms());
     let stream = match &request.stream {
         None => &records.stream,
         Some(stream) => records.of(&bytes32(stream)?).ok_or_else(|| anyhow::anyhow!("no such stream"))?,
@@ -131,16 +134,6 @@ pub fn grant(request: &GrantRequest, chain: &Chain, keys: &DevKeys) -> anyhow::R
     };
     grant.signature = sign(&keys.admin(records.admin_number), &grant);
     Ok(GrantAnswer { grant: hex::encode(grant.to_bytes()) })
-}
-
-/// 64 hexadecimal digits.
-///
-/// # Errors
-/// When they are not.
-pub fn bytes32(text: &str) -> anyhow::Result<Bytes32> {
-    let mut bytes = Bytes32::ZERO;
-    hex::decode_to_slice(text, &mut bytes.0).map_err(|_| anyhow::anyhow!("expected 64 hexadecimal digits"))?;
-    Ok(bytes)
 }
 
 fn verbs(names: Option<&[String]>) -> anyhow::Result<Verbs> {

@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::refusal::{Code, Refusal};
+use remuda_broker::refusal::{Code, Refusal};
+use tokio::sync::watch;
 
 /// Faults in force.
 #[derive(Debug, Default)]
@@ -15,7 +16,7 @@ struct State {
     refusals: VecDeque<Code>,
     delay: Duration,
     is_offline: bool,
-    cuts: u64,
+    cuts: watch::Sender<()>,
 }
 
 impl Faults {
@@ -51,7 +52,9 @@ impl Faults {
     pub fn set_offline(&self, is_offline: bool) {
         let mut state = self.state();
         state.is_offline = is_offline;
-        state.cuts = state.cuts.wrapping_add(u64::from(is_offline));
+        if is_offline {
+            state.cuts.send_replace(());
+        }
     }
 
     /// True while nothing is answered.
@@ -61,12 +64,11 @@ impl Faults {
 
     /// Every open connection ends.
     pub fn cut(&self) {
-        let mut state = self.state();
-        state.cuts = state.cuts.wrapping_add(1);
+        self.state().cuts.send_replace(());
     }
 
     /// Changes when connections that are open have to end.
-    pub fn cuts(&self) -> u64 {
-        self.state().cuts
+    pub fn cuts(&self) -> watch::Receiver<()> {
+        self.state().cuts.subscribe()
     }
 }

@@ -15,7 +15,7 @@ mod fast;
 mod group;
 mod standard;
 
-pub use fast::Told;
+pub(crate) use fast::BentBatch;
 
 /// Where a lie is met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +57,8 @@ macro_rules! lies {
 lies! {
     /// One in-scope record of the batch is not delivered; on `FullStream` that is `verify/batch-incomplete`.
     WithholdRecord, Fast, "verify/lane-count";
-    /// A record that was never committed is delivered. Needs a sequence of the batch that is outside the scope, so the
-    /// broker commits a record on the default lane in each batch.
+    /// A record that was never committed is delivered. Needs a sequence of the batch that is outside the scope, so a
+    /// record on the default lane follows each append.
     InjectRecord, Fast, "verify/lane-count";
     /// A record is delivered under another lane of the scope.
     RelabelLane, Fast, "verify/lane-count";

@@ -1,9 +1,9 @@
 //! `remuda-dev-provider serve --data DIR`.
 
 use clap::{Args, Parser, Subcommand};
-use remuda_dev_provider::host::{self, HostSettings};
 use remuda_dev_provider::server::{self, BesideSettings};
 use remuda_dev_provider::settings::Settings;
+use remuda_provider::host::{self, HostSettings};
 
 /// A provider of CBQS streams.
 #[derive(Debug, Parser)]
@@ -25,18 +25,13 @@ struct Serve {
 enum Command {
     /// Demo mode: serve one stream and give anyone access to it. Never for production.
     Serve(Box<Serve>),
-    /// Serve a team's streams. Set REMUDA_OPERATOR_TOKEN to the token that may create and change them.
+    /// The same as `remuda-provider`. Set REMUDA_OPERATOR_TOKEN to the token that may create and change them.
     Host(HostSettings),
 }
 
-#[tokio::main]
-async fn main() -> anyhow::Result<()> {
-    tracing_subscriber::fmt()
-        .with_env_filter(tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "info".into()))
-        .with_writer(std::io::stderr)
-        .init();
+fn main() -> std::process::ExitCode {
     match Arguments::parse().command {
-        Command::Serve(serve) => server::serve(serve.settings, serve.beside).await,
-        Command::Host(settings) => host::serve(settings).await,
+        Command::Serve(serve) => remuda_provider::server::run(server::serve(serve.settings, serve.beside)),
+        Command::Host(settings) => remuda_provider::server::run(host::serve("remuda-dev-provider", settings)),
     }
 }

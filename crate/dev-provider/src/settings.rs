@@ -4,7 +4,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use remuda_wire::chain::DeliveryClass;
+use remuda_broker::exchange::Options;
+use remuda_provider::chain::standard_config;
+use remuda_wire::chain::{DeliveryClass, StreamConfig};
 
 use crate::lie::Lie;
 
@@ -51,6 +53,7 @@ impl Default for Settings {
             blob_bytes: 256 << 20,
             session_ms: 3_600_000,
             slow_consumer_ms: 60_000,
+            history_ms: Options::DEFAULT.history_ms,
             clock_ahead_ms: 0,
         }
     }
@@ -119,7 +122,46 @@ pub struct Settings {
     /// A WebSocket whose peer takes nothing for so long is cut off, in milliseconds.
     #[arg(long, default_value_t = 60_000)]
     pub slow_consumer_ms: u64,
+    /// How long replaced snapshots and the records between them are kept, in milliseconds.
+    #[arg(long, default_value_t = Options::DEFAULT.history_ms)]
+    pub history_ms: u64,
     /// How far its clock is ahead of this machine's, in milliseconds: to its clients, their clocks are off.
     #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
     pub clock_ahead_ms: i64,
+}
+
+impl Settings {
+    /// The timeouts of each stream.
+    pub const fn options(&self) -> Options {
+        Options {
+            poll: std::time::Duration::from_millis(self.poll_ms),
+            session_ms: self.session_ms,
+            slow_consumer: std::time::Duration::from_millis(self.slow_consumer_ms),
+            history_ms: self.history_ms,
+        }
+    }
+
+    /// The configuration of a new demo stream. The largest message of a fast one fills a batch to exactly the limit of §4.2.
+    pub fn config(&self) -> StreamConfig {
+        let config = match self.class {
+            Class::Standard => standard_config(),
+            Class::Fast => StreamConfig {
+                retention_ms: 3_600_000,
+                max_message_bytes: (268_435_456 / self.batch_records.max(1)).min(262_144),
+                idempotency_horizon_ms: 0,
+                default_visibility_ms: 0,
+                max_visibility_ms: 0,
+                default_max_attempts: 1,
+                fast_batch_max_ms: self.batch_ms,
+                fast_batch_max_records: self.batch_records,
+                ..standard_config()
+            },
+        };
+        StreamConfig {
+            retention_ms: self.retention_ms.unwrap_or(config.retention_ms),
+            retained_bytes_limit: self.retained_bytes.unwrap_or(config.retained_bytes_limit),
+            max_lanes: self.max_lanes.unwrap_or(config.max_lanes),
+            ..config
+        }
+    }
 }

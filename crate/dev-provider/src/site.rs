@@ -1,33 +1,44 @@
-//! Everything of a provider but its listener: what the routes share, and what happens by itself.
+//! The demo stream: a production broker, with the keys of its owner and the faults and lies that are in force.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
+use remuda_broker::chain::{Chain, Records};
+use remuda_broker::clock::Clock;
+use remuda_broker::env::Env;
+use remuda_broker::exchange::Exchange;
+use remuda_broker::record::{application_header, StoredRecord};
+use remuda_broker::signer::random32;
+use remuda_provider::chain::{endpoints, new_records, LocalChain};
+use remuda_provider::identity::{public_key, Identity};
+use remuda_registry::instruction::CreateStream;
+use remuda_store::Store;
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::{Bytes, Bytes32};
 use tokio::sync::watch;
 
-use crate::broker::Broker;
-use crate::chain::{stream_config, Chain, Genesis};
-use crate::exchange::Exchange;
 use crate::fault::Faults;
-use crate::groups::Groups;
-use crate::key_stream::KeyStream;
 use crate::keys::DevKeys;
-use crate::lane_book::LaneBook;
 use crate::lanes::{demo_lanes, DemoLane};
 use crate::lie::{Liar, Lie};
-use crate::log::{Log, LogOf};
-use crate::session::Sessions;
+use crate::node::Node;
+use crate::operation::{apply, Operation};
 use crate::settings::Settings;
-use crate::signal::Signal;
-use crate::store::Store;
-use crate::time::Clock;
-use crate::writer;
 
-/// A provider without a listener.
+/// The demo stream without a listener. Its methods fail when the store does.
 #[derive(Debug)]
 pub struct Site {
-    /// Sessions and the broker behind them.
-    pub exchange: Exchange,
+    /// The honest broker.
+    pub exchange: Arc<Exchange>,
+    /// Its chain.
+    pub node: Arc<Node>,
+    /// The keys of the provider and of the stream's owner.
+    pub keys: DevKeys,
+    /// The lies in force.
+    pub liar: Liar,
+    /// The faults in force.
+    pub faults: Faults,
     /// The demo lanes, by name.
     pub lanes: Vec<DemoLane>,
     /// Host and port that it is reached at.
@@ -38,108 +49,106 @@ pub struct Site {
 
 impl Site {
     /// Begins the next epoch of `store`. `address` is where it is reached; `closing` becomes true when it ends.
-    ///
-    /// # Errors
-    /// When the store fails.
     pub fn open(
         settings: &Settings,
         store: Arc<Store>,
         clock: Clock,
         address: &str,
         closing: watch::Receiver<bool>,
-    ) -> anyhow::Result<Self> {
-        Self::with_keys(settings, Arc::new(DevKeys::open(&store)?), store, clock, address, closing)
-    }
-
-    /// As [`Self::open`], with keys that are stored elsewhere.
-    pub(crate) fn with_keys(
-        settings: &Settings,
-        keys: Arc<DevKeys>,
-        store: Arc<Store>,
-        clock: Clock,
-        address: &str,
-        closing: watch::Receiver<bool>,
-    ) -> anyhow::Result<Self> {
-        let class = settings.class.delivery();
-        let mut config = stream_config(class, settings.batch_ms, settings.batch_records);
-        config.retention_ms = settings.retention_ms.unwrap_or(config.retention_ms);
-        config.retained_bytes_limit = settings.retained_bytes.unwrap_or(config.retained_bytes_limit);
-        config.max_lanes = settings.max_lanes.unwrap_or(config.max_lanes);
-        let genesis = Genesis { config, class, encrypted: settings.encrypted };
-        // A chain record can only hold an https endpoint; what is dialled in development is the same address without TLS.
-        let chain = Chain::open(Arc::clone(&store), &keys, &format!("https://{address}/cbqs"), &genesis, clock)?;
-        let (chain, signal) = (Arc::new(chain), Signal::default());
-        let stream_id = chain.stream_id();
+    ) -> Result<Self> {
+        let keys = DevKeys::new(Identity::open(&store)?);
+        if LocalChain::stored(&store)?.is_none() {
+            LocalChain::create(&store, 0, &genesis(settings, &keys, address)?)?;
+        }
+        let node = Arc::new(Node::new(LocalChain::open(Arc::clone(&store), keys.identity.context.clone(), address)?));
+        let env =
+            Env { store, chain: node.clone(), signer: keys.identity.key.clone(), clock, signal: Default::default() };
+        let (stream_id, exchange) = (env.stream_id(), Arc::new(Exchange::open(env, settings.options(), closing)?));
         let lanes = demo_lanes(&stream_id, settings.lanes);
-        let book = LaneBook::open(Arc::clone(&store), &stream_id, lanes.iter().map(|lane| lane.id))?;
-        let log = |of, stream_id| {
-            let (store, chain, keys) = (Arc::clone(&store), Arc::clone(&chain), Arc::clone(&keys));
-            Log::open(of, stream_id, store, chain, keys, signal.clone()).map(Arc::new)
-        };
-        let key_stream = chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
-        let main = log(LogOf::Main, stream_id)?;
-        let key_stream = match key_stream {
-            Some(id) => Some(Arc::new(KeyStream::open(log(LogOf::Key, id)?, stream_id)?)),
-            None => None,
-        };
-        let decoys = settings.lies.contains(&Lie::InjectRecord);
-        let broker = Broker::open(store, chain, keys, signal.clone(), decoys)?;
-        let exchange = Exchange {
-            broker,
-            liar: Liar::new(settings.lies.clone(), settings.lie_after),
-            append_window: std::sync::Mutex::default(),
-            faults: Faults::default(),
-            sessions: Sessions::default(),
-            groups: Arc::new(Groups::open(Arc::clone(&main))?),
-            log: main,
-            key_stream,
-            lanes: book,
-            lane_changes: tokio::sync::Mutex::default(),
-            signal,
-            poll: Duration::from_millis(settings.poll_ms),
-            session_ms: settings.session_ms,
-            slow_consumer: Duration::from_millis(settings.slow_consumer_ms),
-            closing,
-        };
-        Ok(Self { exchange, lanes, address: address.to_owned(), blob_bytes: settings.blob_bytes })
+        exchange.lanes.preset(&stream_id, lanes.iter().map(|lane| lane.id))?;
+        let (liar, faults) = (Liar::new(settings.lies.clone(), settings.lie_after), Faults::default());
+        Ok(Self {
+            exchange,
+            node,
+            keys,
+            liar,
+            faults,
+            lanes,
+            address: address.to_owned(),
+            blob_bytes: settings.blob_bytes,
+        })
     }
 
-    /// What happens by itself until the provider closes: batches become durable, blocks are finalized, records grow too old,
-    /// and the writer writes. It ends when whoever runs it drops it.
-    ///
-    /// # Errors
-    /// When there is no randomness for the writer.
-    pub async fn run(self: Arc<Self>, block_ms: u64, writer: u32) -> anyhow::Result<()> {
-        let broker = Arc::clone(&self.exchange.broker);
-        let clock = broker.chain.clock().clone();
-        let writing = writer::run(Arc::clone(&self), writer);
-        let ((), (), (), written) =
-            futures_util::join!(broker.run(), self.advance(block_ms, &clock), self.collect(&clock), writing);
-        written
+    /// Runs the broker and finalizes a block every `block_ms`, until it is dropped.
+    pub async fn run(&self, block_ms: u64) {
+        futures_util::future::join(Arc::clone(&self.exchange).run(), self.advance(block_ms)).await;
     }
 
-    async fn advance(&self, block_ms: u64, clock: &Clock) {
+    async fn advance(&self, block_ms: u64) {
         if block_ms == 0 {
             return;
         }
+        let clock = &self.exchange.env.clock;
         loop {
             clock.sleep(Duration::from_millis(block_ms)).await;
-            let chain = Arc::clone(&self.exchange.broker.chain);
-            if let Err(error) = clock.write(move || chain.advance()).await {
+            if let Err(error) = clock.write_here(|| self.perform(Operation::Advance)) {
                 tracing::error!(%error, "the chain stands still");
             }
         }
     }
 
-    /// Prunes ten times in the retention of the stream, at most each tenth of a second.
-    async fn collect(self: &Arc<Self>, clock: &Clock) {
-        loop {
-            let retention_ms = self.exchange.broker.chain.records().stream.config.retention_ms;
-            clock.sleep(Duration::from_millis((retention_ms / 10).clamp(100, 60_000))).await;
-            let collecting = Arc::clone(self);
-            if let Err(error) = clock.write(move || collecting.exchange.collect(None)).await {
-                tracing::error!(%error, "nothing is pruned");
-            }
+    /// Finalizes one more block with this change.
+    pub fn perform(&self, operation: Operation) -> Result<()> {
+        let chain = &self.node.chain;
+        chain.change(|records| apply(records, operation, &self.keys, chain.view().height.saturating_add(1)))
+    }
+
+    /// Activates the next encryption generation (§9.4). Returns false if no batch of it is committed.
+    pub fn activate_generation(&self) -> Result<bool> {
+        let is_ready = self.exchange.key_stream.as_ref().map_or(Ok(false), |keys| keys.has_next_generation())?;
+        if is_ready {
+            self.perform(Operation::ActivateGeneration)?;
+        }
+        Ok(is_ready)
+    }
+
+    /// Waits as long as each frame is to be delayed.
+    pub(crate) async fn delay(&self) {
+        if !self.faults.delay().is_zero() {
+            self.exchange.env.clock.sleep(self.faults.delay()).await;
         }
     }
+
+    /// Appends a record of a writer inside the process.
+    pub async fn write(&self, record: StoredRecord) -> Result<()> {
+        self.exchange.write(record).await?;
+        self.write_decoy().await
+    }
+
+    /// [`Lie::InjectRecord`] needs a sequence that the reader does not see, so a record on the default lane follows each append.
+    pub(crate) async fn write_decoy(&self) -> Result<()> {
+        let env = &self.exchange.env;
+        if !self.liar.tells(Lie::InjectRecord) || env.stream().delivery_class != DeliveryClass::Fast {
+            return Ok(());
+        }
+        let header = application_header(&env.stream_id(), &Bytes32::ZERO, &random32()?, env.now_ms());
+        self.exchange.write(StoredRecord { header, payload: Bytes::new(b"{\"decoy\":true}".to_vec())? }).await
+    }
+}
+
+fn genesis(settings: &Settings, keys: &DevKeys, address: &str) -> Result<Records> {
+    let args = CreateStream {
+        owner_nonce: 0,
+        initial_escrow: 1_000_000_000_000,
+        admin_key: public_key(&keys.admin(0)),
+        rotation_key: settings.encrypted.then(|| public_key(&keys.rotation(0))),
+        delivery_class: settings.class.delivery(),
+        encrypted: settings.encrypted,
+        provider: keys.identity.account(),
+        config: settings.config(),
+        price_quote: None,
+    };
+    let mut records = new_records(&keys.identity, endpoints(address)?, keys.identity.address("owner"), &args);
+    records.stream.rate_per_block = 8_000;
+    Ok(records)
 }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use remuda_wire::Bytes;
 
-use crate::broker::application_header;
-use crate::keys::random32;
 use crate::site::Site;
-use crate::store::StoredRecord;
+use remuda_broker::record::application_header;
+use remuda_broker::record::StoredRecord;
+use remuda_broker::signer::random32;
 
 /// How often it wakes.
 const TICK: Duration = Duration::from_millis(20);
@@ -16,21 +16,30 @@ const TICK: Duration = Duration::from_millis(20);
 const LINES: [&str; 6] =
     ["moved a card", "wrote a line", "joined", "answered a question", "renamed a page", "left a comment"];
 
+/// Runs a site together with its writer, until it is dropped.
+pub async fn run_beside(site: Arc<Site>, block_ms: u64, rate: u32) {
+    let writing = async {
+        if let Err(error) = run(&site, rate).await {
+            tracing::error!(%error, "the writer stopped");
+        }
+    };
+    futures_util::future::join(site.run(block_ms), writing).await;
+}
+
 /// Appends about `rate` records a second to the lanes in turn, until the broker closes; none when it is zero.
 ///
 /// # Errors
 /// When there is no randomness.
-pub async fn run(site: Arc<Site>, rate: u32) -> anyhow::Result<()> {
+async fn run(site: &Site, rate: u32) -> anyhow::Result<()> {
     if rate == 0 {
         return Ok(());
     }
-    let (exchange, lanes) = (&site.exchange, &site.lanes);
-    let chain = &exchange.broker.chain;
-    let stream_id = chain.stream_id();
-    let (mut owed, mut written, mut last_ms) = (0, 0usize, chain.now_ms());
+    let (env, lanes) = (&site.exchange.env, &site.lanes);
+    let stream_id = env.stream_id();
+    let (mut owed, mut written, mut last_ms) = (0, 0usize, env.now_ms());
     loop {
-        chain.clock().sleep(TICK).await;
-        let now_ms = chain.now_ms();
+        env.clock.sleep(TICK).await;
+        let now_ms = env.now_ms();
         // Thousandths of a record; what a second or more of standstill would owe is not made up for.
         owed += u64::from(rate) * now_ms.saturating_sub(last_ms).min(1_000);
         last_ms = now_ms;
@@ -42,10 +51,10 @@ pub async fn run(site: Arc<Site>, rate: u32) -> anyhow::Result<()> {
             };
             let payload = format!("{{\"lane\":\"{}\",\"number\":{written},\"text\":\"{line}\"}}", lane.name);
             let record = StoredRecord {
-                header: application_header(&stream_id, &lane.id, &random32()?, chain.now_ms()),
+                header: application_header(&stream_id, &lane.id, &random32()?, env.now_ms()),
                 payload: Bytes::new(payload.into_bytes())?,
             };
-            if exchange.write(record).await.is_err() {
+            if site.write(record).await.is_err() {
                 return Ok(());
             }
             written += 1;

@@ -15,9 +15,9 @@ use remuda_bps::soc::UnsignedChunk;
 use remuda_bps::subscriber::{Subscriber, SubscriberConfig, SubscriberOutput};
 use remuda_bps::topic::{session_topic, update_id, KIND_AUTH, KIND_DATA};
 use remuda_bps::{Address, Broadcast, Cohort};
+use remuda_broker::clock::Clock;
 use remuda_dev_provider::bps::broker::{Bounds, Broker, Counters, Joined, Violation};
 use remuda_dev_provider::bps::lie::BrokerLie;
-use remuda_dev_provider::time::Clock;
 use remuda_wire::Bytes32;
 use tungstenite::{Message, WebSocket};
 

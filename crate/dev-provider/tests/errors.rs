@@ -5,7 +5,7 @@ use crate::common::group::{ack, config, create, full_session, nack, Followed};
 use crate::common::keys::{batch, requests};
 use crate::common::standard::{answered, append, append_request, replay_request, standard_id};
 use crate::common::{error_code, exchange, fresh_directory, holder, sign, Directory, Provider, Session};
-use remuda_dev_provider::refusal::Code;
+use remuda_broker::refusal::Code;
 use remuda_wire::frame::ClientMessage;
 use remuda_wire::group::GroupMode;
 use remuda_wire::preimage::keccak256;

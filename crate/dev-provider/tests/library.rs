@@ -8,12 +8,12 @@ use crate::common::keys::{batch, requests};
 use crate::common::standard::append_request;
 use crate::common::{bytes32, holder, sign, Session, Stream};
 use ed25519_dalek::SigningKey;
+use remuda_broker::clock::Clock;
+use remuda_broker::exchange::Connection;
 use remuda_dev_provider::demo;
-use remuda_dev_provider::exchange::Connection;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_dev_provider::site::Site;
-use remuda_dev_provider::store::Store;
-use remuda_dev_provider::time::Clock;
+use remuda_store::Store;
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerMessage};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::group::{DeliveryStateAction as Action, GroupMode};
@@ -40,23 +40,23 @@ fn frames(bytes: Vec<Vec<u8>>) -> Vec<ServerMessage> {
 }
 
 async fn ask(connection: &mut Connection<'_>, message: ClientMessage) -> Vec<ServerMessage> {
-    frames(connection.receive(ClientFrame(message)).await.expect("a store"))
+    frames(connection.receive(vec![ClientFrame(message)]).await.expect("a store"))
 }
 
 /// Opens a session with every verb of the main stream; `more` is of its grant.
 async fn open(site: &Site, connection: &mut Connection<'_>, more: serde_json::Value) -> Session {
-    let (broker, key) = (&site.exchange.broker, holder(1));
+    let (env, key) = (&site.exchange.env, holder(1));
     let stream = Stream {
-        context: broker.chain.context().clone(),
-        stream_id: broker.chain.stream_id(),
-        provider_key: broker.chain.stream().provider_signing_key.0,
+        context: env.chain.context().clone(),
+        stream_id: env.stream_id(),
+        provider_key: env.stream().provider_signing_key.0,
         lanes: site.lanes.iter().map(|lane| lane.id).collect(),
     };
     let verbs = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "LANE_ADMIN"];
     let mut request = json!({ "holderKey": hex::encode(key.verifying_key().to_bytes()), "verbs": verbs });
     request.as_object_mut().expect("an object").extend(more.as_object().cloned().into_iter().flatten());
     let request = serde_json::from_value(request).expect("a request");
-    let answer = serde_json::to_value(demo::grant(&request, &broker.chain, &broker.keys).expect("a grant"));
+    let answer = serde_json::to_value(demo::grant(&request, site).expect("a grant"));
     let bytes = hex::decode(answer.expect("JSON")["grant"].as_str().expect("text")).expect("hexadecimal");
     let grant = StreamGrant::from_bytes(&bytes).expect("a canonical grant");
     let (request_id, stream_id, grant_id) = (keccak256(b"open"), grant.stream_id, grant.digest());
@@ -89,7 +89,7 @@ async fn request(connection: &mut Connection<'_>, session: &mut Session, body: R
 #[tokio::test(start_paused = true)]
 async fn a_lease_runs_out_when_the_virtual_clock_says_so() {
     let settings = Settings { class: Class::Standard, ..Settings::default() };
-    let store = Arc::new(Store::in_memory().expect("memory"));
+    let store = Arc::new(Store::in_memory());
     let clock = virtual_clock();
     let (_stop, closing) = watch::channel(false);
     let site = Site::open(&settings, store, clock.clone(), "127.0.0.1:1", closing).expect("a site");
@@ -135,7 +135,7 @@ async fn a_lease_runs_out_when_the_virtual_clock_says_so() {
 /// all because it is one transaction.
 #[tokio::test(start_paused = true)]
 async fn each_commit_set_is_one_transaction() {
-    let store = Arc::new(Store::in_memory().expect("memory"));
+    let store = Arc::new(Store::in_memory());
     let (_stop, closing) = watch::channel(false);
     let settings = Settings { class: Class::Standard, encrypted: true, ..Settings::default() };
     let clock = virtual_clock();
@@ -180,7 +180,7 @@ async fn each_commit_set_is_one_transaction() {
     request(&mut connection, &mut session, ack(&leased.expect("a lease").reference)).await;
     assert_eq!(store.commits(), before + 2, "and settled");
 
-    let info = serde_json::to_value(demo::info(&site.exchange.broker.chain, &site, &site.address)).expect("JSON");
+    let info = serde_json::to_value(demo::info(&site, &site.address)).expect("JSON");
     let text = |name: &str| info[name].as_str().expect("text").to_owned();
     let key_stream = bytes32(&text("keyStreamId"));
     let main = session.stream.clone();

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use crate::common::{error_code, exchange, fresh_directory, holder, http, sign, Provider, Session};
-use remuda_dev_provider::chain::{stream_config, Chain, Genesis};
-use remuda_dev_provider::grant::admit;
-use remuda_dev_provider::keys::DevKeys;
-use remuda_dev_provider::store::Store;
-use remuda_dev_provider::time::Clock;
-use remuda_wire::chain::DeliveryClass;
+use remuda_broker::clock::Clock;
+use remuda_broker::grant::admit;
+use remuda_dev_provider::settings::Settings;
+use remuda_dev_provider::site::Site;
+use remuda_store::Store;
 use remuda_wire::frame::{ClientMessage, ServerMessage};
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::key::SigningPublicKey;
@@ -53,14 +52,13 @@ fn grants() {
 
 #[test]
 fn grants_out_of_their_time_or_bounds() {
-    let store = Arc::new(Store::open(&fresh_directory("standing")).expect("a store"));
-    let keys = DevKeys::from_seed(keccak256(b"seed"));
-    let class = DeliveryClass::Fast;
-    let genesis = Genesis { config: stream_config(class, 100, 1024), class, encrypted: false };
-    let chain = Chain::open(store, &keys, "https://127.0.0.1:1/cbqs", &genesis, Clock::System).expect("a chain");
+    let closing = tokio::sync::watch::channel(false).1;
+    let site = Site::open(&Settings::default(), Arc::new(Store::in_memory()), Clock::System, "127.0.0.1:1", closing);
+    let Site { keys, exchange, .. } = site.expect("a site");
+    let env = &exchange.env;
     let grant = StreamGrant {
-        context: chain.context().clone(),
-        stream_id: chain.stream().stream_id,
+        context: env.chain.context().clone(),
+        stream_id: env.stream().stream_id,
         authorization_generation: 1,
         grant_nonce: Bytes32::ZERO,
         holder_signing_key: SigningPublicKey(Bytes32(holder(1).verifying_key().to_bytes())),
@@ -80,7 +78,7 @@ fn grants_out_of_their_time_or_bounds() {
         let mut grant = grant.clone();
         change(&mut grant);
         grant.signature = sign(&keys.admin(0), &grant);
-        admit(grant, chain.context(), &chain.stream(), now_ms).map(drop).map_err(|refusal| refusal.code.number())
+        admit(grant, env.chain.context(), &env.stream(), now_ms).map(drop).map_err(|refusal| refusal.code.number())
     };
     let unchanged = |_: &mut StreamGrant| {};
     // Skew is inclusive on both ends.

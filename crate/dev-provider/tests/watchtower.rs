@@ -2,7 +2,7 @@
 
 use crate::common::{fresh_directory, Provider};
 use clap::ValueEnum;
-use remuda_dev_provider::time::Clock;
+use remuda_broker::clock::Clock;
 use remuda_dev_provider::watchtower::actor::{Answer, FeedActor};
 use remuda_dev_provider::watchtower::lie::FeedLie;
 use remuda_dev_provider::watchtower::FeedSettings;

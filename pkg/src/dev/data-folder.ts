@@ -1,7 +1,7 @@
 /// <reference types="node" />
 /** The files of the WebAssembly provider. Its database calls these synchronously, and syncs before it acknowledges. */
 import * as fs from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 class DataFile {
   constructor(private readonly fd: number) {}
@@ -27,6 +27,10 @@ class DataFile {
   sync(): void {
     fs.fdatasyncSync(this.fd);
   }
+
+  close(): void {
+    fs.closeSync(this.fd);
+  }
 }
 
 export class DataFolder {
@@ -48,11 +52,48 @@ export class DataFolder {
     }
   }
 
-  open(subfolder: string): DataFile {
-    fs.mkdirSync(join(this.path, subfolder), { recursive: true });
-    return new DataFile(
-      fs.openSync(join(this.path, subfolder, "provider.redb"), fs.constants.O_RDWR | fs.constants.O_CREAT),
-    );
+  /** Opens a file, private to the user. A missing file and its folders are created durably. */
+  open(name: string): DataFile {
+    const path = join(this.path, name);
+    const created = fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+    if (fs.fstatSync(fd).mode & 0o007) fs.fchmodSync(fd, 0o600);
+    for (const entry of created ? [path, dirname(path), created] : [path]) syncParent(entry);
+    return new DataFile(fd);
+  }
+
+  size(name: string): bigint {
+    return fs.statSync(join(this.path, name), { bigint: true, throwIfNoEntry: false })?.size ?? 0n;
+  }
+
+  rename(from: string, to: string): void {
+    fs.renameSync(join(this.path, from), join(this.path, to));
+    syncParent(join(this.path, to));
+  }
+
+  remove(name: string): void {
+    const path = join(this.path, name);
+    if (!fs.existsSync(path)) return;
+    fs.rmSync(path, { recursive: true });
+    syncParent(path);
+  }
+
+  /** The names of a folder's subfolders. */
+  list(name: string): string[] {
+    const path = join(this.path, name);
+    const entries = fs.existsSync(path) ? fs.readdirSync(path, { withFileTypes: true }) : [];
+    return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
+  }
+}
+
+/** Windows cannot open a folder as a file, and journals changes to folders by itself. */
+function syncParent(path: string): void {
+  if (process.platform === "win32") return;
+  const fd = fs.openSync(dirname(path), "r");
+  try {
+    fs.fsyncSync(fd);
+  } finally {
+    fs.closeSync(fd);
   }
 }
 

@@ -13,6 +13,7 @@ export { expect } from "./test.js";
 export const TOKEN = "0123456789abcdef0123456789abcdef";
 export const REMUDA = [process.execPath, join(ROOT, "pkg/bin/remuda.mjs")];
 export const PROVIDER = process.env.REMUDA_DEV_PROVIDER;
+export const PRODUCTION = process.env.REMUDA_PROVIDER;
 
 let turn = 0;
 
@@ -85,7 +86,7 @@ export class Programs {
   }
 
   async host(flags: string[] = [], data = "data") {
-    return this.start([PROVIDER, "host", "--data", data, "--listen", `127.0.0.1:${await freePort()}`, ...flags]);
+    return this.start([PRODUCTION, "--data", data, "--listen", `127.0.0.1:${await freePort()}`, ...flags]);
   }
 
   async dev(...flags: string[]) {

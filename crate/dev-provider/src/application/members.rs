@@ -1,19 +1,20 @@
 //! Members by the key that their grants are held with. Whoever was removed joins again only after somebody admits them.
 
 use axum::http::StatusCode;
-use redb::{ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
 use remuda_wire::key::HpkePublicKey;
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 
 use super::{Decided, Denied};
-use crate::broker::Broker;
-use crate::demo::{self, bytes32, GrantRequest};
+use remuda_broker::table::{Raw, Table};
+use remuda_provider::http::bytes32;
+use remuda_store::Transaction;
+
+use crate::demo::{self, GrantRequest};
 use crate::site::Site;
-use crate::store::Store;
 
 /// holder key -> [`Member`], as JSON
-pub(super) const MEMBERS: TableDefinition<'_, &[u8; 32], &[u8]> = TableDefinition::new("app-members");
+const MEMBERS: Table<Bytes32, Raw> = Table::new("app-members");
 const MAX_MEMBERS: u64 = 4_096;
 const MAX_NAME_BYTES: usize = 200;
 
@@ -73,21 +74,20 @@ pub(super) struct Joined {
 pub(super) fn join(site: &Site, request: Join) -> Decided<Joined> {
     let Join { holder_key, name, hpke_key } = request;
     let Some(holder) = checked(site, &holder_key, &name, hpke_key.as_deref()) else { return Ok(Err(WRONG)) };
-    let broker = &site.exchange.broker;
-    broker.store().write(|transaction| {
+    site.exchange.env.store.write(|transaction| {
         let known = row(transaction, &holder)?;
         if known.as_ref().is_some_and(|member| member.removed_at_ms.is_some()) {
             return Ok(Err(REMOVED));
         }
-        let member = match put(transaction, (&holder, known), Profile { name, hpke_key }, broker.chain.now_ms())? {
+        let member = match put(transaction, (&holder, known), Profile { name, hpke_key }, site.exchange.env.now_ms())? {
             Ok(member) => member,
             Err(denied) => return Ok(Err(denied)),
         };
-        with_grants(broker, member).map(Ok)
+        with_grants(site, member).map(Ok)
     })
 }
 
-pub(super) fn with_grants(broker: &Broker, member: Member) -> anyhow::Result<Joined> {
+pub(super) fn with_grants(site: &Site, member: Member) -> anyhow::Result<Joined> {
     let signed = |stream, verbs: &[&str]| {
         let request = GrantRequest {
             holder_key: member.holder_key.clone(),
@@ -97,50 +97,48 @@ pub(super) fn with_grants(broker: &Broker, member: Member) -> anyhow::Result<Joi
             lane_creates_per_min: Some(256),
             ..GrantRequest::default()
         };
-        Ok::<_, anyhow::Error>(demo::grant(&request, &broker.chain, &broker.keys)?.grant)
+        Ok::<_, anyhow::Error>(demo::grant(&request, site)?.grant)
     };
     let grant = signed(None, &["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"])?;
-    let key_stream = broker.chain.records().key_stream.as_ref().map(|stream| stream.stream_id.to_string());
+    let key_stream = site.exchange.env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id.to_string());
     let key_grant = key_stream.map(|stream| signed(Some(stream), &["APPEND", "REPLAY"])).transpose()?;
     Ok(Joined { member, grant, key_grant })
 }
 
 /// The member with this key, unless removed.
-pub(super) fn current(transaction: &WriteTransaction, holder: &str) -> anyhow::Result<Option<Member>> {
+pub(super) fn current(transaction: &Transaction<'_>, holder: &str) -> anyhow::Result<Option<Member>> {
     let Ok(holder) = bytes32(holder) else { return Ok(None) };
     Ok(row(transaction, &holder)?.filter(|member| member.removed_at_ms.is_none()))
 }
 
 /// The HPKE keys of the members who were not removed.
-pub(super) fn recipients(store: &Store) -> anyhow::Result<Vec<HpkePublicKey>> {
-    let members = list(store)?.members.into_iter().filter(|member| member.removed_at_ms.is_none());
+pub(super) fn recipients(site: &Site) -> anyhow::Result<Vec<HpkePublicKey>> {
+    let members = list(site)?.members.into_iter().filter(|member| member.removed_at_ms.is_none());
     members.filter_map(|member| member.hpke_key).map(|key| bytes32(&key).map(HpkePublicKey)).collect()
 }
 
 /// Adds, renames or readmits a member, whoever asks.
 pub(super) fn admit(site: &Site, holder: &str, profile: Profile) -> Decided<Member> {
     let Some(holder) = checked(site, holder, &profile.name, profile.hpke_key.as_deref()) else { return Ok(Err(WRONG)) };
-    let broker = &site.exchange.broker;
-    broker.store().write(|transaction| {
+    site.exchange.env.store.write(|transaction| {
         let known = row(transaction, &holder)?.filter(|member| member.removed_at_ms.is_none());
-        put(transaction, (&holder, known), profile, broker.chain.now_ms())
+        put(transaction, (&holder, known), profile, site.exchange.env.now_ms())
     })
 }
 
 /// Keeps a removed member's name: what they wrote is still there.
-pub(super) fn remove(broker: &Broker, holder: &Bytes32) -> Decided<()> {
-    broker.store().write(|transaction| {
+pub(super) fn remove(site: &Site, holder: &Bytes32) -> Decided<()> {
+    site.exchange.env.store.write(|transaction| {
         let Some(mut member) = row(transaction, holder)? else { return Ok(Err(NO_MEMBER)) };
-        member.removed_at_ms.get_or_insert(broker.chain.now_ms());
-        transaction.open_table(MEMBERS)?.insert(&holder.0, serde_json::to_vec(&member)?.as_slice())?;
+        member.removed_at_ms.get_or_insert(site.exchange.env.now_ms());
+        MEMBERS.put(transaction, *holder, &Raw(serde_json::to_vec(&member)?));
         Ok(Ok(()))
     })
 }
 
 /// Everybody, by key.
-pub(super) fn list(store: &Store) -> anyhow::Result<Members> {
-    let table = store.database().begin_read()?.open_table(MEMBERS)?;
-    let members = table.iter()?.map(|row| Ok(serde_json::from_slice(row?.1.value())?));
+pub(super) fn list(site: &Site) -> anyhow::Result<Members> {
+    let members = MEMBERS.all(&*site.exchange.env.store).map(|row| Ok(serde_json::from_slice(&row?.1 .0)?));
     Ok(Members { members: members.collect::<anyhow::Result<_>>()? })
 }
 
@@ -152,21 +150,17 @@ fn checked(site: &Site, holder: &str, name: &str, hpke_key: Option<&str>) -> Opt
     bytes32(holder).ok().filter(|_| is_sealable && is_named)
 }
 
-fn row(transaction: &WriteTransaction, holder: &Bytes32) -> anyhow::Result<Option<Member>> {
-    let table = transaction.open_table(MEMBERS)?;
-    let row = table.get(&holder.0)?;
-    Ok(row.map(|row| serde_json::from_slice(row.value())).transpose()?)
+fn row(transaction: &Transaction<'_>, holder: &Bytes32) -> anyhow::Result<Option<Member>> {
+    Ok(MEMBERS.get(transaction, *holder)?.map(|row| serde_json::from_slice(&row.0)).transpose()?)
 }
 
 fn put(
-    transaction: &WriteTransaction,
+    transaction: &Transaction<'_>,
     (holder, known): (&Bytes32, Option<Member>),
     profile: Profile,
     now_ms: u64,
 ) -> Decided<Member> {
-    use redb::ReadableTableMetadata;
-    let mut table = transaction.open_table(MEMBERS)?;
-    if known.is_none() && table.len()? >= MAX_MEMBERS {
+    if known.is_none() && MEMBERS.count(transaction)? >= MAX_MEMBERS {
         return Ok(Err(FULL));
     }
     let member = Member {
@@ -176,6 +170,6 @@ fn put(
         added_at_ms: known.map_or(now_ms, |member| member.added_at_ms),
         removed_at_ms: None,
     };
-    table.insert(&holder.0, serde_json::to_vec(&member)?.as_slice())?;
+    MEMBERS.put(transaction, *holder, &Raw(serde_json::to_vec(&member)?));
     Ok(Ok(member))
 }

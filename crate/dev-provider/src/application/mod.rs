@@ -18,29 +18,16 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use redb::WriteTransaction;
 
-use crate::chain::Operation;
-use crate::demo::bytes32;
+use crate::operation::Operation;
+use crate::owner::Owner;
 use crate::site::Site;
+use remuda_provider::http::bytes32;
 
 mod blobs;
 mod members;
-mod owner;
 mod values;
 mod wiki;
-
-/// Whether the wiki manages this stream's keys. The rotation seed is secret then, and also if the store cannot be read.
-pub(crate) fn owns_keys(site: &Site) -> bool {
-    !matches!(owner::Owner::stored(site.exchange.broker.store()), Ok(None))
-}
-
-pub(crate) fn create_tables(transaction: &WriteTransaction) -> anyhow::Result<()> {
-    transaction.open_table(members::MEMBERS)?;
-    transaction.open_table(values::VALUES)?;
-    transaction.open_table(blobs::BLOBS)?;
-    Ok(())
-}
 
 /// What the service does not do, with the status that says so.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,12 +65,12 @@ pub fn routes() -> Router<Arc<Site>> {
 }
 
 async fn join(State(site): State<Arc<Site>>, Json(request): Json<members::Join>) -> Response {
-    let clock = site.exchange.broker.chain.clock().clone();
+    let clock = site.exchange.env.clock.clone();
     answer(clock.write(move || members::join(&site, request)).await.map(|joined| joined.map(Json)))
 }
 
 async fn list(State(site): State<Arc<Site>>) -> Response {
-    answer(members::list(site.exchange.broker.store()).map(|members| Ok(Json(members))))
+    answer(members::list(&site).map(|members| Ok(Json(members))))
 }
 
 async fn admit(
@@ -91,27 +78,27 @@ async fn admit(
     Path(holder): Path<String>,
     Json(profile): Json<members::Profile>,
 ) -> Response {
-    let clock = site.exchange.broker.chain.clock().clone();
+    let clock = site.exchange.env.clock.clone();
     answer(clock.write(move || members::admit(&site, &holder, profile)).await.map(|member| member.map(Json)))
 }
 
 /// Every grant given before is void in the next block; whoever is still a member gets another by joining again.
 async fn remove(State(site): State<Arc<Site>>, Path(holder): Path<String>) -> Response {
     let Ok(holder) = bytes32(&holder) else { return answer::<()>(Ok(Err(members::NO_MEMBER))) };
-    let exchange = Arc::clone(&site);
+    let removing = Arc::clone(&site);
     let work = move || {
-        let exchange = &exchange.exchange;
-        if let Err(denied) = members::remove(&exchange.broker, &holder)? {
+        let site = &*removing;
+        if let Err(denied) = members::remove(site, &holder)? {
             return Ok(Err(denied));
         }
-        if let Some(owner) = owner::Owner::stored(exchange.broker.store())? {
-            owner.rotate(exchange, members::recipients(exchange.broker.store())?)?;
+        if let Some(owner) = Owner::stored(site)? {
+            owner.rotate(site, members::recipients(site)?)?;
         }
-        exchange.broker.chain.perform(Operation::BumpAuthorization, &exchange.broker.keys)?;
+        site.perform(Operation::BumpAuthorization)?;
         Ok(Ok(StatusCode::NO_CONTENT))
     };
-    let removed = site.exchange.broker.chain.clock().write(work).await;
-    site.exchange.signal.raise();
+    let removed = site.exchange.env.clock.write(work).await;
+    site.exchange.env.signal.raise();
     answer(removed)
 }
 
@@ -119,14 +106,14 @@ async fn activate(State(site): State<Arc<Site>>) -> Response {
     let activating = Arc::clone(&site);
     let work = move || {
         let no_batch = Denied(StatusCode::CONFLICT, "no batch of the next generation is committed (§9.4)");
-        Ok(if activating.exchange.activate_generation()? {
-            let generation = activating.exchange.broker.chain.stream().encryption_generation;
+        Ok(if activating.activate_generation()? {
+            let generation = activating.exchange.env.stream().encryption_generation;
             Ok(Json(serde_json::json!({ "generation": generation })))
         } else {
             Err(no_batch)
         })
     };
-    let activated = site.exchange.broker.chain.clock().write(work).await;
-    site.exchange.signal.raise();
+    let activated = site.exchange.env.clock.write(work).await;
+    site.exchange.env.signal.raise();
     answer(activated)
 }

@@ -8,23 +8,35 @@ use axum::extract::{Path, State};
 use axum::http::{header, HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::Json;
-use redb::{ReadableDatabase, ReadableTable, ReadableTableMetadata, TableDefinition};
 use serde_json::Value;
 
 use super::{answer, Denied};
 use crate::site::Site;
+use remuda_broker::table::{Table, Value as Row};
 
-/// name -> (version, JSON)
-pub(super) const VALUES: TableDefinition<'_, &str, (u64, &[u8])> = TableDefinition::new("app-values");
+const VALUES: Table<String, Versioned> = Table::new("app-values");
 pub(super) const MAX_VALUE_BYTES: usize = 1 << 20;
 const MAX_VALUES: u64 = 1_024;
 const MAX_NAME_BYTES: usize = 200;
 
+/// A version and JSON.
+struct Versioned(u64, Vec<u8>);
+
+impl Row for Versioned {
+    fn to_row(&self) -> Vec<u8> {
+        [&self.0.to_be_bytes(), self.1.as_slice()].concat()
+    }
+
+    fn from_row(bytes: Vec<u8>) -> anyhow::Result<Self> {
+        let (version, json) = bytes.split_first_chunk().ok_or_else(|| anyhow::anyhow!("a value has no version"))?;
+        Ok(Self(u64::from_be_bytes(*version), json.to_vec()))
+    }
+}
+
 /// The version of every value.
 pub(super) async fn list(State(site): State<Arc<Site>>) -> Response {
     let read = || {
-        let table = site.exchange.broker.store().database().begin_read()?.open_table(VALUES)?;
-        let versions = table.iter()?.map(|row| row.map(|(name, row)| (name.value().to_owned(), row.value().0)));
+        let versions = VALUES.all(&*site.exchange.env.store).map(|row| row.map(|(name, row)| (name, row.0)));
         Ok(Ok(Json(versions.collect::<Result<BTreeMap<_, _>, _>>()?)))
     };
     answer(read())
@@ -32,12 +44,12 @@ pub(super) async fn list(State(site): State<Arc<Site>>) -> Response {
 
 pub(super) async fn get(State(site): State<Arc<Site>>, Path(name): Path<String>) -> Response {
     let read = || {
-        let table = site.exchange.broker.store().database().begin_read()?.open_table(VALUES)?;
-        let row = table.get(name.as_str())?;
-        let Some(row) = row else { return Ok(Err(Denied(StatusCode::NOT_FOUND, "no such value"))) };
-        let (version, json) = row.value();
+        let row = VALUES.get(&*site.exchange.env.store, name)?;
+        let Some(Versioned(version, json)) = row else {
+            return Ok(Err(Denied(StatusCode::NOT_FOUND, "no such value")));
+        };
         let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-cache")];
-        Ok(Ok((headers, [(header::ETAG, tag(version))], json.to_vec())))
+        Ok(Ok((headers, [(header::ETAG, tag(version))], json)))
     };
     answer(read())
 }
@@ -54,19 +66,18 @@ pub(super) async fn put(
     if is_new == replaced.is_some() {
         return (StatusCode::PRECONDITION_REQUIRED, "If-Match with a version, or If-None-Match: *").into_response();
     }
-    let clock = site.exchange.broker.chain.clock().clone();
+    let clock = site.exchange.env.clock.clone();
     let work = move || {
-        site.exchange.broker.store().write(|transaction| {
-            let mut table = transaction.open_table(VALUES)?;
-            let version = table.get(name.as_str())?.map(|row| row.value().0);
+        site.exchange.env.store.write(|transaction| {
+            let version = VALUES.get(transaction, name.clone())?.map(|row| row.0);
             if version.map(tag).as_deref().map(str::as_bytes) != replaced.as_ref().map(|tag| tag.as_bytes()) {
                 return Ok(Err(Denied(StatusCode::PRECONDITION_FAILED, "somebody else was here: read it again")));
             }
-            if name.len() > MAX_NAME_BYTES || (is_new && table.len()? >= MAX_VALUES) {
+            if name.len() > MAX_NAME_BYTES || (is_new && VALUES.count(transaction)? >= MAX_VALUES) {
                 return Ok(Err(Denied(StatusCode::INSUFFICIENT_STORAGE, "1,024 values with names of 200 bytes")));
             }
             let version = version.unwrap_or(0).saturating_add(1);
-            table.insert(name.as_str(), (version, serde_json::to_vec(&value)?.as_slice()))?;
+            VALUES.put(transaction, name, &Versioned(version, serde_json::to_vec(&value)?));
             Ok(Ok((StatusCode::NO_CONTENT, [(header::ETAG, tag(version))])))
         })
     };

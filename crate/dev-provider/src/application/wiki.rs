@@ -11,8 +11,8 @@ use remuda_wire::Canonical;
 use serde::Deserialize;
 use serde_json::{json, Value};
 
-use super::owner::Owner;
 use super::{answer, members, Decided, Denied};
+use crate::owner::Owner;
 use crate::site::Site;
 
 /// The tree, the cursors and 463 sample pages.
@@ -29,7 +29,7 @@ pub(super) struct AccessRequest {
 }
 
 fn has_wiki(site: &Site) -> bool {
-    let is_fast = site.exchange.broker.chain.stream().delivery_class == DeliveryClass::Fast;
+    let is_fast = site.exchange.env.stream().delivery_class == DeliveryClass::Fast;
     is_fast && site.exchange.key_stream.is_some() && site.lanes.len() >= MIN_LANES
 }
 
@@ -42,15 +42,15 @@ pub(super) async fn info(State(site): State<Arc<Site>>) -> Response {
 /// The access endpoint of `connect(url)`.
 pub(super) async fn access(State(site): State<Arc<Site>>, Json(request): Json<AccessRequest>) -> Response {
     for_member(site, request.holder_key, |site, owner, member| {
-        let chain = &site.exchange.broker.chain;
-        let (stream, joined) = (chain.stream(), members::with_grants(&site.exchange.broker, member)?);
+        let env = &site.exchange.env;
+        let (stream, joined) = (env.stream(), members::with_grants(site, member)?);
         let keys = (0..=stream.encryption_generation).map(|generation| {
-            let key = hex::encode(owner.data_key(&site.exchange, generation)?.expose());
+            let key = hex::encode(owner.data_key(site, generation)?.expose());
             Ok(json!({ "generation": generation.to_string(), "key": key }))
         });
         Ok(json!({
             "version": 1,
-            "context": hex::encode(chain.context().to_bytes()),
+            "context": hex::encode(env.chain.context().to_bytes()),
             "streamId": stream.stream_id.to_string(),
             "class": "fast",
             "providerKey": stream.provider_signing_key.0.to_string(),
@@ -66,7 +66,7 @@ pub(super) async fn access(State(site): State<Arc<Site>>, Json(request): Json<Ac
 
 pub(super) async fn snapshot_keys(State(site): State<Arc<Site>>, Path(holder): Path<String>) -> Response {
     for_member(site, holder, |site, owner, _| {
-        Ok(owner.legacy_snapshot_keys(&site.exchange)?.iter().map(|key| hex::encode(key.expose())).collect())
+        Ok(owner.legacy_snapshot_keys(site)?.iter().map(|key| hex::encode(key.expose())).collect())
     })
     .await
 }
@@ -77,13 +77,13 @@ async fn for_member(
     holder: String,
     reply: fn(&Site, &Owner, members::Member) -> anyhow::Result<Value>,
 ) -> Response {
-    let clock = site.exchange.broker.chain.clock().clone();
+    let clock = site.exchange.env.clock.clone();
     let work = move || -> Decided<Json<Value>> {
         if !has_wiki(&site) {
             return Ok(Err(NO_WIKI));
         }
-        let owner = Owner::claim(&site.exchange)?;
-        site.exchange.broker.store().write(|transaction| match members::current(transaction, &holder)? {
+        let owner = Owner::claim(&site)?;
+        site.exchange.env.store.write(|transaction| match members::current(transaction, &holder)? {
             Some(member) => Ok(Ok(Json(reply(&site, &owner, member)?))),
             None => Ok(Err(Denied(StatusCode::FORBIDDEN, "You are not a member of this wiki."))),
         })

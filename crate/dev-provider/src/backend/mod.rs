@@ -95,7 +95,7 @@ impl Backend {
 
 fn cors() -> CorsLayer {
     CorsLayer::new()
-        .allow_origin(AllowOrigin::predicate(|origin, _| crate::http::is_loopback(origin)))
+        .allow_origin(AllowOrigin::predicate(|origin, _| remuda_provider::http::is_loopback(origin)))
         .allow_methods([Method::POST])
         .allow_headers(REQUEST_HEADERS.map(HeaderName::from_static))
         .expose_headers(

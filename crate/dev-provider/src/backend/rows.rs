@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::journal::Journal;
-use crate::time::Clock;
+use remuda_broker::clock::Clock;
 
 /// One row.
 #[derive(Debug)]

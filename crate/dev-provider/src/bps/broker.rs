@@ -12,8 +12,8 @@ use remuda_wire::Bytes32;
 use serde::Serialize;
 use tokio::sync::mpsc;
 
-use crate::keys::random32;
-use crate::time::Clock;
+use remuda_broker::clock::Clock;
+use remuda_broker::signer::random32;
 
 /// What a broker grants.
 #[derive(Clone, Copy, Debug)]

@@ -29,12 +29,12 @@ use remuda_wire::Bytes32;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::demo::bytes32;
-use crate::http::is_loopback;
-use crate::keys::random32;
-use crate::time::Clock;
 use broker::{Bounds, Broker};
 use lie::BrokerLie;
+use remuda_broker::clock::Clock;
+use remuda_broker::signer::random32;
+use remuda_provider::http::bytes32;
+use remuda_provider::http::is_loopback;
 
 /// What the broker is like.
 #[derive(Clone, Debug, Args)]

@@ -4,7 +4,8 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::response::ResponseBody;
 
 use super::{Liar, Lie};
-use crate::keys::{sign, DevKeys};
+use crate::keys::DevKeys;
+use remuda_broker::signer::sign;
 
 impl Liar {
     /// Bends the answer to a request, and signs it again.

@@ -5,7 +5,8 @@ use remuda_wire::preimage::{keccak256, record_header_hash};
 use remuda_wire::record::RecordId;
 
 use super::{Liar, Lie};
-use crate::keys::{sign, DevKeys};
+use crate::keys::DevKeys;
+use remuda_broker::signer::sign;
 
 /// Further on than any test has records.
 const BEYOND: u64 = 1 << 32;

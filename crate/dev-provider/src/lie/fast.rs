@@ -1,91 +1,116 @@
 //! Lies about batches of a fast stream.
 
-use remuda_wire::checkpoint::CheckpointReceipt;
+use std::sync::Arc;
+
+use anyhow::Result;
+use remuda_broker::batch::Batch;
+use remuda_broker::record::application_header;
+use remuda_broker::signer::sign;
+use remuda_wire::checkpoint::CheckpointFrame;
+use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::record::FastRecordId;
-use remuda_wire::request::VerificationMode;
+use remuda_wire::record::{FastRecordId, RecordId};
+use remuda_wire::response::DurableWatermark;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes, Bytes32, ProviderEpoch};
+use remuda_wire::{Bytes, Bytes32, List, ProviderEpoch};
 
 use super::{Liar, Lie};
-use crate::batch::Batch;
-use crate::broker::application_header;
-use crate::keys::{sign, DevKeys};
-use crate::store::StoredRecord;
+use crate::keys::DevKeys;
 
-/// One record as it will be delivered.
-#[derive(Clone, Debug)]
-pub struct Told {
-    /// Its id.
-    pub id: FastRecordId,
-    /// Header and payload.
-    pub record: StoredRecord,
+/// One batch on its way to one subscription that is lied to.
+#[derive(Debug)]
+pub struct BentBatch {
+    batch: Arc<Batch>,
+    subscription_id: Bytes32,
+    scope: LaneScope,
+    /// The sequence after the last honest record.
+    next: u64,
+    has_injected: bool,
 }
 
-impl Liar {
-    /// Bends what a subscription of this scope is told of a batch.
-    ///
-    /// # Errors
-    /// Never for the short payloads that it makes.
-    pub fn bend_records(&self, batch: &Batch, scope: &LaneScope, told: &mut Vec<Told>) -> anyhow::Result<()> {
-        for lie in self.lies() {
-            match lie {
-                Lie::WithholdRecord if !told.is_empty() => {
-                    told.remove(0);
-                }
-                Lie::InjectRecord => inject(batch, scope, told)?,
-                Lie::RelabelLane => relabel(scope, told),
-                Lie::VoidWithoutTransition => told.iter_mut().for_each(|told| told.id.broker_epoch += 1),
-                _ => {}
-            }
-        }
-        Ok(())
+impl BentBatch {
+    pub(crate) fn new(batch: Arc<Batch>, subscription_id: Bytes32, scope: LaneScope) -> Self {
+        Self { next: batch.receipt.first_sequence, batch, subscription_id, scope, has_injected: false }
     }
 
-    /// The lanes to prove: those of the scope, and maybe one more.
-    pub fn bend_lanes(&self, batch: &Batch, mode: VerificationMode, lanes: &mut Vec<Bytes32>) {
-        if mode != VerificationMode::None && self.tells(Lie::ExtraLane) {
-            let outside = batch.records.iter().map(|record| record.header.lane_id).find(|lane| !lanes.contains(lane));
+    pub(crate) fn covers(&self, epoch: u64, sequence: u64) -> bool {
+        self.batch.covers(epoch, sequence)
+    }
+
+    /// What is sent in place of an honest record.
+    pub(crate) fn bend_record(&mut self, liar: &Liar, mut delivery: RecordDelivery) -> Result<Vec<RecordDelivery>> {
+        let RecordId::Fast(id) = &mut delivery.record_id else { return Ok(vec![delivery]) };
+        let is_first = self.next == self.batch.receipt.first_sequence;
+        let mut sent = Vec::from_iter(self.inject_before(liar, id.sequence)?);
+        self.next = id.sequence + 1;
+        if let (true, Some(watermark)) = (liar.tells(Lie::VoidWithoutTransition), &mut delivery.durable_watermark) {
+            id.broker_epoch += 1;
+            watermark.broker_epoch += 1;
+        }
+        let other = self.scope.lanes().and_then(|lanes| lanes.iter().find(|lane| **lane != delivery.header.lane_id));
+        if let Some(other) = other.filter(|_| is_first && liar.tells(Lie::RelabelLane)) {
+            delivery.header.lane_id = *other;
+        }
+        sent.extend((!is_first || !liar.tells(Lie::WithholdRecord)).then_some(delivery));
+        Ok(sent)
+    }
+
+    /// Bends the checkpoint and signs it again. Returns a record to send before it.
+    pub(crate) fn bend_checkpoint(
+        &mut self,
+        liar: &Liar,
+        keys: &DevKeys,
+        frame: &mut CheckpointFrame,
+    ) -> Result<Option<RecordDelivery>> {
+        if liar.tells(Lie::ExtraLane) {
+            let (batch, mut proofs) = (&self.batch, frame.lanes.to_vec());
+            let mut lanes = batch.records.iter().map(|record| record.header.lane_id);
+            let outside = lanes.find(|lane| proofs.iter().all(|proof| proof.lane_id != *lane));
             // A lane of the batch if there is one outside; any other key is a genuine absence.
-            lanes.push(outside.unwrap_or_else(|| keccak256(&batch.digest.0)));
-            lanes.sort_unstable();
+            proofs.push(batch.lanes.prove(&outside.unwrap_or_else(|| keccak256(&batch.digest.0)))?);
+            proofs.sort_unstable_by_key(|proof| proof.lane_id);
+            frame.lanes = List::new(proofs)?;
         }
-    }
-
-    /// Bends a checkpoint, and signs it again.
-    pub fn bend_receipt(&self, receipt: &mut CheckpointReceipt, keys: &DevKeys) {
-        if self.tells(Lie::UnlinkedReceipt) {
+        let receipt = &mut frame.receipt;
+        if liar.tells(Lie::UnlinkedReceipt) {
             receipt.previous_checkpoint = keccak256(&receipt.previous_checkpoint.0);
         }
-        if self.tells(Lie::VoidWithoutTransition) {
+        if liar.tells(Lie::VoidWithoutTransition) {
             receipt.broker_epoch += 1;
         }
-        let key = if self.tells(Lie::WrongKey) { &keys.stranger } else { &keys.provider };
-        receipt.signature = sign(key, receipt);
+        receipt.signature = sign(if liar.tells(Lie::WrongKey) { &keys.stranger } else { &keys.provider }, receipt);
+        self.inject_before(liar, receipt.last_sequence + 1)
     }
-}
 
-/// A record at a sequence that the subscription does not see.
-fn inject(batch: &Batch, scope: &LaneScope, told: &mut Vec<Told>) -> anyhow::Result<()> {
-    let receipt = &batch.receipt;
-    let mut hidden = (receipt.first_sequence..=receipt.last_sequence)
-        .filter(|sequence| told.binary_search_by_key(sequence, |told| told.id.sequence).is_err());
-    let lane = scope.lanes().and_then(|lanes| lanes.first().copied());
-    let (Some(sequence), Some(lane)) = (hidden.next(), lane) else { return Ok(()) };
-    let record = StoredRecord {
-        header: application_header(&receipt.stream_id, &lane, &keccak256(&batch.digest.0), receipt.committed_at_ms),
-        payload: Bytes::new(b"{\"text\":\"never committed\"}".to_vec())?,
-    };
-    let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: receipt.broker_epoch, sequence };
-    told.push(Told { id, record });
-    told.sort_unstable_by_key(|told| told.id.sequence);
-    Ok(())
-}
-
-fn relabel(scope: &LaneScope, told: &mut [Told]) {
-    let Some(first) = told.first_mut() else { return };
-    let other = scope.lanes().and_then(|lanes| lanes.iter().find(|lane| **lane != first.record.header.lane_id));
-    if let Some(other) = other {
-        first.record.header.lane_id = *other;
+    /// One record per batch, at a sequence that the subscription does not see.
+    fn inject_before(&mut self, liar: &Liar, sequence: u64) -> Result<Option<RecordDelivery>> {
+        let lane = self.scope.lanes().and_then(|lanes| lanes.first());
+        let Some(lane) = lane.filter(|_| liar.tells(Lie::InjectRecord) && !self.has_injected && self.next < sequence)
+        else {
+            return Ok(None);
+        };
+        self.has_injected = true;
+        let Batch { receipt, digest, .. } = &*self.batch;
+        let (stream_id, broker_epoch) = (receipt.stream_id, receipt.broker_epoch);
+        Ok(Some(RecordDelivery {
+            subscription_id: self.subscription_id,
+            record_id: RecordId::Fast(FastRecordId {
+                provider_epoch: ProviderEpoch,
+                broker_epoch,
+                sequence: self.next,
+            }),
+            header: application_header(&stream_id, lane, &keccak256(&digest.0), receipt.committed_at_ms),
+            payload: Bytes::new(b"{\"text\":\"never committed\"}".to_vec())?,
+            append_receipt: None,
+            lease: None,
+            delivery_state_receipt: None,
+            durable_watermark: Some(DurableWatermark {
+                stream_id,
+                provider_epoch: ProviderEpoch,
+                broker_epoch,
+                last_durable_sequence: Some(receipt.last_sequence),
+                checkpoint_anchor: *digest,
+            }),
+        }))
     }
 }

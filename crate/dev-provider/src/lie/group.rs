@@ -4,7 +4,8 @@ use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::preimage::{delivery_result_state_digest, keccak256, lease_id, GroupKey};
 
 use super::{Liar, Lie};
-use crate::keys::{sign, DevKeys};
+use crate::keys::DevKeys;
+use remuda_broker::signer::sign;
 
 impl Liar {
     /// Bends a leased delivery, commits what it says now, and signs it again.

@@ -3,11 +3,11 @@
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::retention::StandardRetentionAnchor;
-use remuda_wire::Bytes32;
 
 use super::{Liar, Lie};
-use crate::broker::Broker;
-use crate::keys::{sign, DevKeys};
+use crate::keys::DevKeys;
+use remuda_broker::env::Env;
+use remuda_broker::signer::sign;
 
 impl Liar {
     /// Bends the receipt of a replayed record, and signs it again.
@@ -24,7 +24,7 @@ impl Liar {
     }
 
     /// Bends the anchor of a refusal, and signs it again.
-    pub fn bend_anchor(&self, anchor: &mut StandardRetentionAnchor, broker: &Broker) {
+    pub fn bend_anchor(&self, anchor: &mut StandardRetentionAnchor, env: &Env) {
         if self.tells(Lie::WrongAnchor) {
             anchor.lane_id = Some(keccak256(b"another lane"));
             anchor.previous_lane_receipt = Some(keccak256(b"its last receipt"));
@@ -34,14 +34,9 @@ impl Liar {
             self.state().floor = told.or(Some(anchor.first_retained_sequence));
             if let Some(told) = told {
                 anchor.first_retained_sequence = told.saturating_sub(1);
-                (anchor.served_at, anchor.committed_at_ms) = (broker.chain.view(), broker.chain.now_ms());
+                (anchor.served_at, anchor.committed_at_ms) = (env.chain.view(), env.now_ms());
             }
         }
-        anchor.signature = sign(&broker.keys.provider, anchor);
-    }
-
-    /// True when `holder` is refused whatever it asks for.
-    pub fn refuses_all(&self, holder: &Bytes32) -> bool {
-        self.tells(Lie::UnjustifiedFloor) && self.is_armed(holder)
+        anchor.signature = env.sign(anchor);
     }
 }

@@ -17,7 +17,7 @@ use serde_json::json;
 use super::author::Author;
 use super::lie::FeedLie;
 use super::FeedSettings;
-use crate::time::Clock;
+use remuda_broker::clock::Clock;
 
 /// `MAX_GET_SINCE_LIMIT`.
 const MAX_LIMIT: u64 = 500;

@@ -10,8 +10,8 @@ use remuda_watchtower::{StreamId, StreamMessage};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::{Bytes24, Bytes32, Signature};
 
-use crate::chain::CHAIN_ID;
-use crate::keys::random32;
+use remuda_broker::signer::random32;
+use remuda_provider::identity::CHAIN_ID;
 
 /// The author of one stream.
 pub struct Author {

@@ -29,10 +29,10 @@ use remuda_watchtower::StreamId;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::keys::random32;
-use crate::time::Clock;
 use actor::{Answer, FeedActor};
 use lie::FeedLie;
+use remuda_broker::clock::Clock;
+use remuda_broker::signer::random32;
 
 /// What the feed is like.
 #[derive(Clone, Debug, Args)]

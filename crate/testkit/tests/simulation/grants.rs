@@ -1,7 +1,7 @@
 //! Grants that end and grants that are withdrawn, while the conversation goes on (§7, §17).
 
 use remuda_client::{CommandId, CommandOutcome, Connection, SubscriptionSpec};
-use remuda_dev_provider::chain::Operation;
+use remuda_dev_provider::operation::Operation;
 use remuda_position::outbox::OutboxState;
 use remuda_session::Transports;
 use remuda_wire::request::{ListLanesRequest, RequestBody};

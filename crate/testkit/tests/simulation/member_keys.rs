@@ -8,8 +8,8 @@ use remuda_client::member_keys::{
 use remuda_client::{
     CommandId, CommandOutcome, Connection, Event, Keyring, OpenedPayload, SubscriptionSpec, SubscriptionState,
 };
-use remuda_dev_provider::chain::Operation;
 use remuda_dev_provider::lie::Lie;
+use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_position::{PositionKey, Store, StoredItemBody};

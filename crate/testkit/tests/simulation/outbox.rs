@@ -1,7 +1,7 @@
 //! Appends through the outbox: whatever breaks, nothing is lost, nothing is repeated, and every lane keeps its order.
 
+use remuda_broker::refusal::Code;
 use remuda_client::{Append, Connection, Event, SubscriptionSpec};
-use remuda_dev_provider::refusal::Code;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_session::Transports;

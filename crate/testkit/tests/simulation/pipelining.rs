@@ -1,6 +1,6 @@
 //! Appends with `ordered: false` share a window. Ordered ones keep their place among them.
 
-use remuda_dev_provider::refusal::Code;
+use remuda_broker::refusal::Code;
 use remuda_position::outbox::AppendOrder::{self, Ordered, Unordered};
 use remuda_session::Transports;
 

@@ -5,23 +5,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::Signer;
+use remuda_broker::batches;
+use remuda_broker::clock::Clock;
+use remuda_broker::groups::{self, Attempt, Consumer, Settlement};
+use remuda_broker::outbox::Outbox;
+use remuda_broker::outbox::Window;
+use remuda_broker::record::{application_header, StoredRecord};
+use remuda_broker::refusal::Code;
 use remuda_client::{ChainReadError, GroupId};
-use remuda_dev_provider::broker::application_header;
-use remuda_dev_provider::chain::{NodeFault, Operation};
 use remuda_dev_provider::demo;
-use remuda_dev_provider::exchange::Connection;
-use remuda_dev_provider::groups::{self, Attempt, Consumer, Settlement};
-use remuda_dev_provider::keys::public_key;
 use remuda_dev_provider::lie::Lie;
-use remuda_dev_provider::outbox::Outbox;
-use remuda_dev_provider::refusal::Code;
+use remuda_dev_provider::node::NodeFault;
+use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_dev_provider::site::Site;
-use remuda_dev_provider::store::{Store, StoredRecord};
-use remuda_dev_provider::subscription::Window;
-use remuda_dev_provider::time::Clock;
+use remuda_dev_provider::wrapper::Wrapper;
 use remuda_position::StreamPoint;
+use remuda_provider::identity::{public_key, SEED};
+use remuda_provider::stream::Endpoint;
 use remuda_session::TransportError;
+use remuda_store::Store;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::frame::ClientFrame;
 use remuda_wire::grant::StreamGrant;
@@ -50,14 +53,19 @@ pub struct Provider {
 
 struct Running {
     site: Arc<Site>,
+    wrapper: Arc<Wrapper>,
     run: JoinHandle<()>,
     stop: watch::Sender<bool>,
     requests: Vec<tokio::task::AbortHandle>,
 }
 
 fn new_store(seed: u64) -> Arc<Store> {
-    let store = Arc::new(Store::in_memory().expect("memory"));
-    store.put_meta("seed", &keccak256(&seed.to_be_bytes()).to_bytes()).expect("a new store");
+    let store = Arc::new(Store::in_memory());
+    let seeded = store.write(|transaction| {
+        SEED.put(transaction, &keccak256(&seed.to_be_bytes()));
+        remuda_store::Result::Ok(())
+    });
+    seeded.expect("a new store");
     store
 }
 
@@ -80,8 +88,10 @@ impl Provider {
         let (stop, closing) = watch::channel(false);
         let site = Site::open(&self.settings, Arc::clone(&self.store), self.clock.clone(), "127.0.0.1:1", closing);
         let site = Arc::new(site.expect("a site"));
-        let run = tokio::spawn(Arc::clone(&site.exchange.broker).run());
-        self.running = Some(Running { site, run, stop, requests: Vec::new() });
+        let exchange = Arc::clone(&site.exchange);
+        let run = tokio::spawn(async move { exchange.broker.run().await });
+        let wrapper = Arc::new(Wrapper::new(Arc::clone(&site)));
+        self.running = Some(Running { site, wrapper, run, stop, requests: Vec::new() });
     }
 
     /// `kill -9`.
@@ -117,11 +127,11 @@ impl Provider {
         body: Vec<u8>,
     ) -> impl Future<Output = Result<Vec<u8>, TransportError>> + Send + 'static {
         let task = self.running.as_mut().map(|running| {
-            let site = Arc::clone(&running.site);
+            let wrapper = Arc::clone(&running.wrapper);
             let task = tokio::spawn(async move {
                 tokio::time::sleep(there).await;
                 let frame = ClientFrame::from_bytes(&body).expect("we send canonical frames");
-                site.exchange.answer(frame).await.expect("the provider's store works")
+                wrapper.answer(frame).await.expect("the provider's store works")
             });
             running.requests.retain(|request| !request.is_finished());
             running.requests.push(task.abort_handle());
@@ -138,18 +148,17 @@ impl Provider {
     /// Accepts a WebSocket; `None` while nothing runs. It ends when the provider is killed.
     pub fn connect(&mut self) -> Option<Peer> {
         let running = self.running.as_mut()?;
-        let site = Arc::clone(&running.site);
+        let wrapper = Arc::clone(&running.wrapper);
         let (sent, mut messages) = unbounded_channel::<Vec<u8>>();
         let (answers, received) = unbounded_channel();
         let task = tokio::spawn(async move {
-            let mut connection = Connection::new(&site.exchange);
+            let mut connection = wrapper.connect();
             loop {
                 let frames = tokio::select! {
                     biased;
                     message = messages.recv() => {
                         let Some(message) = message else { return };
-                        let frame = ClientFrame::from_bytes(&message).expect("we send canonical frames");
-                        connection.receive(frame).await
+                        connection.take(&[message]).await.map(|taken| taken.expect("we send canonical frames"))
                     }
                     frames = connection.ready() => frames,
                 };
@@ -167,24 +176,24 @@ impl Provider {
     /// A chain read of one of its streams.
     pub fn read_chain(&self, stream_id: &Bytes32, view: Option<&FinalizedView>) -> Result<Vec<u8>, ChainReadError> {
         let running = self.running.as_ref().ok_or(ChainReadError::Transport(TransportError::Offline))?;
-        if view.is_some_and(|view| self.forgets_views && *view != running.site.exchange.broker.chain.view()) {
+        if view.is_some_and(|view| self.forgets_views && *view != running.site.exchange.env.chain.view()) {
             return Err(ChainReadError::Gone);
         }
-        let state = running.site.exchange.broker.chain.broker_state_of(stream_id, view.map(|view| &view.block_hash));
+        let state = running.site.node.chain.broker_state(stream_id, view.map(|view| &view.block_hash));
+        let state = state.expect("the provider's store works");
         Ok(state.ok_or(ChainReadError::Gone)?.to_bytes())
     }
 
     /// Finalizes one more block.
     pub fn advance(&self) {
         if let Some(running) = &self.running {
-            running.site.exchange.broker.chain.advance().expect("the provider's store works");
+            running.site.perform(Operation::Advance).expect("the provider's store works");
         }
     }
 
     /// Finalizes one more block with this change.
     pub fn operate(&self, operation: Operation) {
-        let broker = &self.site().exchange.broker;
-        broker.chain.perform(operation, &broker.keys).expect("the provider's store works");
+        self.site().perform(operation).expect("the provider's store works");
     }
 
     /// Takes one record of another writer.
@@ -195,7 +204,6 @@ impl Provider {
     /// Takes one record of at least `bytes`.
     pub async fn write_sized(&self, lane: Bytes32, number: u64, bytes: usize) {
         let Some(running) = &self.running else { return };
-        let broker = &running.site.exchange.broker;
         let id = keccak256(&number.to_be_bytes());
         let mut payload = format!("record {number}").into_bytes();
         payload.resize(payload.len().max(bytes), b' ');
@@ -203,41 +211,40 @@ impl Provider {
             header: application_header(&self.stream_id(), &lane, &id, self.clock.now_ms()),
             payload: Bytes::new(payload).expect("short"),
         };
-        broker.append(record).await.expect("an open broker");
+        running.site.write(record).await.expect("an open broker");
     }
 
     pub fn context(&self) -> SigningContext {
-        self.site().exchange.broker.chain.context().clone()
+        self.site().exchange.env.chain.context().clone()
     }
 
     pub fn stream_id(&self) -> Bytes32 {
-        self.site().exchange.broker.chain.stream().stream_id
+        self.site().exchange.env.stream().stream_id
     }
 
     /// The stream's rotation key signs, of the number that it has: the owner's rotation workload does.
     pub fn sign_rotation(&self, number: u32, digest: &Bytes32) -> Signature {
-        Signature(self.site().exchange.broker.keys.rotation(number).sign(&digest.0).to_bytes())
+        Signature(self.site().keys.rotation(number).sign(&digest.0).to_bytes())
     }
 
     /// The rotation key of this number.
     pub fn rotation_key(&self, number: u32) -> SigningPublicKey {
-        public_key(&self.site().exchange.broker.keys.rotation(number))
+        public_key(&self.site().keys.rotation(number))
     }
 
     /// The number of the rotation key that the chain names.
     pub fn rotation_number(&self) -> u32 {
-        let broker = &self.site().exchange.broker;
-        broker.keys.rotation_number(&broker.chain.stream()).expect("an encrypted stream")
+        self.site().keys.rotation_number(&self.site().exchange.env.stream()).expect("an encrypted stream")
     }
 
     /// What it tells from now on.
     pub fn tell(&self, lies: Vec<Lie>, after: u64) {
-        self.site().exchange.tell(lies, Some(after));
+        self.site().liar.tell(lies, Some(after));
     }
 
     /// The generation that appends are sealed under.
     pub fn encryption_generation(&self) -> u64 {
-        self.site().exchange.broker.chain.stream().encryption_generation
+        self.site().exchange.env.stream().encryption_generation
     }
 
     /// The demo lanes.
@@ -266,17 +273,16 @@ impl Provider {
     }
 
     fn grant_of(&self, stream_id: &Bytes32, verbs: &[&str], holder: &Bytes32, ttl_ms: u64) -> StreamGrant {
-        let broker = &self.site().exchange.broker;
         let request = serde_json::json!({
             "holderKey": holder.to_string(),
             "stream": stream_id.to_string(),
             "ttlMs": ttl_ms,
             "verbs": verbs,
             // Envelopes are not opened here, so any other key will do.
-            "hpkeKey": broker.chain.stream().encrypted.then(|| keccak256(&holder.0).to_string()),
+            "hpkeKey": self.site().exchange.env.stream().encrypted.then(|| keccak256(&holder.0).to_string()),
         });
         let request = serde_json::from_value(request).expect("a request");
-        let answer = demo::grant(&request, &broker.chain, &broker.keys).expect("a grant");
+        let answer = demo::grant(&request, self.site()).expect("a grant");
         let answer = serde_json::to_value(answer).expect("JSON");
         let bytes = hex::decode(answer["grant"].as_str().expect("text")).expect("hexadecimal");
         StreamGrant::from_bytes(&bytes).expect("a canonical grant")
@@ -290,12 +296,12 @@ impl Provider {
 
     /// Every durable record of `scope`, in order.
     pub fn durable(&self, scope: &LaneScope) -> Vec<(FastRecordId, StoredRecord)> {
-        let last_epoch = self.store.last_run().expect("a store").map_or(0, |run| run.epoch);
+        let last_epoch = batches::EPOCH.get(&*self.store).expect("a store").unwrap_or(0);
         let mut records = Vec::new();
         for broker_epoch in 0..=last_epoch {
             let mut next = 0;
-            while let Some(receipt) = self.store.checkpoint_covering(broker_epoch, next).expect("a store") {
-                let all = (receipt.first_sequence..).zip(self.store.records(&receipt).expect("a store"));
+            while let Some(receipt) = batches::checkpoint_covering(&*self.store, broker_epoch, next).expect("a store") {
+                let all = (receipt.first_sequence..).zip(batches::records(&*self.store, &receipt).expect("a store"));
                 records.extend(all.filter(|(_, record)| scope.contains(&record.header.lane_id)).map(
                     |(sequence, record)| {
                         (FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence }, record)
@@ -310,7 +316,7 @@ impl Provider {
     /// The message ids of all durable records, of either class, in order.
     pub fn messages(&self) -> Vec<Bytes32> {
         let log = &self.site().exchange.log;
-        let standard = (0..).map_while(|sequence| log.record(sequence).expect("a store"));
+        let standard = (0..).map_while(|sequence| log.record(&*self.store, sequence).expect("a store"));
         let standard = standard.map(|logged| logged.header.client_message_id);
         let fast = self.durable(&LaneScope::Any).into_iter().map(|(_, record)| record.header.client_message_id);
         fast.chain(standard).collect()
@@ -354,18 +360,22 @@ impl Provider {
 
     /// Acknowledges what another holder was leased.
     pub fn ack_for(&self, holder: &Bytes32, lease: &DeliveryLeaseRef) {
-        let settled = self.site().exchange.groups.settle(lease, holder, Settlement::Ack).expect("a store");
+        let exchange = &self.site().exchange;
+        let settled = exchange
+            .env
+            .write(|transaction| exchange.groups.settle(transaction, lease, holder, Settlement::Ack))
+            .expect("a store");
         assert!(settled.is_ok(), "its lease is live");
     }
 
     /// What its chain node does wrong.
     pub fn set_node_fault(&self, fault: Option<NodeFault>) {
-        self.site().exchange.broker.chain.set_fault(fault);
+        self.site().node.set_fault(fault);
     }
 
     /// The next requests are refused with this code.
     pub fn refuse(&self, code: Code, times: usize) {
-        self.site().exchange.faults.refuse(code, times);
+        self.site().faults.refuse(code, times);
     }
 
     fn site(&self) -> &Site {

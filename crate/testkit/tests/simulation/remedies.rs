@@ -3,9 +3,10 @@
 
 use std::fmt::Write;
 
+use remuda_broker::refusal::Code;
 use remuda_client::{CommandId, CommandOutcome, Connection, SubscriptionSpec, SubscriptionState};
-use remuda_dev_provider::chain::{NodeFault, Operation};
-use remuda_dev_provider::refusal::Code;
+use remuda_dev_provider::node::NodeFault;
+use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_session::Transports;

@@ -1,8 +1,8 @@
 //! The owner sets another rotation key (§5, §9.2): what the former one signed in its time is believed by everyone, and nothing that it signs since.
 
 use remuda_client::member_keys::MemberKeyEvent;
-use remuda_dev_provider::chain::Operation;
 use remuda_dev_provider::lie::Lie;
+use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::Class;
 use remuda_position::memory::MemoryStore;
 

@@ -1,7 +1,7 @@
 //! Appends that wait while the encryption generation changes (§9.4), where they are sealed anew.
 
 use remuda_client::{Keyring, OpenedPayload, StalePolicy, SubscriptionSpec};
-use remuda_dev_provider::chain::Operation;
+use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_position::StoredItemBody;

@@ -1,9 +1,9 @@
 //! Behind a floor, and what leads on from there: a hole that is accepted, or snapshots that are verified (§15).
 
 use ed25519_dalek::{Signer, SigningKey};
+use remuda_broker::refusal::Code;
 use remuda_client::{CommandId, Event, Failure, Hydrated, SnapshotPart, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::Lie;
-use remuda_dev_provider::refusal::Code;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::memory::MemoryStore;
 use remuda_position::{Anchor, ItemAssurance, PositionKey, StoredItem, StoredItemBody};

@@ -14,12 +14,12 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use ed25519_dalek::{Signer, SigningKey};
+use remuda_broker::clock::Clock;
 use remuda_client::{
     ChainReadError, CommandId, CommandOutcome, Engine, EngineConfig, Event, Keyring, Output, StalePolicy,
     SubscriptionSpec, VoidPolicy,
 };
 use remuda_dev_provider::settings::Settings;
-use remuda_dev_provider::time::Clock;
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{AppendOrder, OutboxKey, OutboxWrite};
 use remuda_position::{commit, Admission, AdmissionBudget, Committed, Fence, PositionKey, Store, StoreError};

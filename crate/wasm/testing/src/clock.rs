@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_channel::oneshot;
 use futures_util::future::{select, BoxFuture};
 use futures_util::FutureExt;
-use remuda_dev_provider::time::Host;
+use remuda_broker::clock::Host;
 use remuda_web::clock::{now_ms, sleep_until};
 use wasm_bindgen_futures::spawn_local;
 

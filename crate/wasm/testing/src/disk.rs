@@ -1,20 +1,27 @@
-//! The provider's databases: in files that Node opens, or in memory. The files are the same as the native provider's.
+//! A data folder whose files Node opens. They are the same as the native provider's.
 
-use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-use redb::StorageBackend;
-use remuda_dev_provider::store::Store;
+use remuda_store::embedded::{self, Volume};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast, JsValue};
 
 #[wasm_bindgen]
 extern "C" {
     /// `DataFolder` of `pkg/src/dev/data-folder.ts`.
+    #[derive(Debug)]
     pub type Folder;
     #[wasm_bindgen(method, catch)]
-    fn open(this: &Folder, subfolder: &str) -> Result<File, JsValue>;
+    fn open(this: &Folder, path: &str) -> Result<File, JsValue>;
+    #[wasm_bindgen(method, catch, js_name = size)]
+    fn size_of(this: &Folder, path: &str) -> Result<u64, JsValue>;
+    #[wasm_bindgen(method, catch)]
+    fn rename(this: &Folder, from: &str, to: &str) -> Result<(), JsValue>;
+    #[wasm_bindgen(method, catch)]
+    fn remove(this: &Folder, path: &str) -> Result<(), JsValue>;
+    #[wasm_bindgen(method, catch)]
+    fn list(this: &Folder, path: &str) -> Result<Vec<String>, JsValue>;
 
     #[derive(Debug)]
     type File;
@@ -28,55 +35,63 @@ extern "C" {
     fn resize(this: &File, size: u64) -> Result<(), JsValue>;
     #[wasm_bindgen(method, catch)]
     fn sync(this: &File) -> Result<(), JsValue>;
+    #[wasm_bindgen(method)]
+    fn close(this: &File);
 }
 
 fn io_error(thrown: JsValue) -> io::Error {
     io::Error::other(String::from(thrown.unchecked_into::<js_sys::Error>().message()))
 }
 
-impl StorageBackend for File {
-    fn len(&self) -> io::Result<u64> {
-        self.size().map_err(io_error)
-    }
+#[derive(Debug)]
+struct OpenFile(File);
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.read_at(offset, out).map_err(io_error)
-    }
-
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.resize(len).map_err(io_error)
-    }
-
-    fn sync_data(&self) -> io::Result<()> {
-        self.sync().map_err(io_error)
-    }
-
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.write_at(offset, data).map_err(io_error)
+impl Drop for OpenFile {
+    fn drop(&mut self) {
+        self.0.close();
     }
 }
 
-/// Every database of one provider. They stay open over its simulated restarts.
-pub struct Disk {
-    folder: Option<Folder>,
-    stores: Mutex<BTreeMap<String, Arc<Store>>>,
-}
-
-impl Disk {
-    pub fn new(folder: Option<Folder>) -> Self {
-        Self { folder, stores: Mutex::default() }
+impl embedded::File for OpenFile {
+    fn size(&self) -> io::Result<u64> {
+        self.0.size().map_err(io_error)
     }
 
-    pub fn open(&self, subfolder: &str) -> anyhow::Result<Arc<Store>> {
-        let mut stores = self.stores.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(store) = stores.get(subfolder) {
-            return Ok(Arc::clone(store));
-        }
-        let store = Arc::new(match &self.folder {
-            Some(folder) => Store::on(folder.open(subfolder).map_err(io_error)?)?,
-            None => Store::in_memory()?,
-        });
-        stores.insert(subfolder.to_owned(), Arc::clone(&store));
-        Ok(store)
+    fn read_at(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.0.read_at(offset, out).map_err(io_error)
+    }
+
+    fn write_at(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        self.0.write_at(offset, data).map_err(io_error)
+    }
+
+    fn resize(&self, size: u64) -> io::Result<()> {
+        self.0.resize(size).map_err(io_error)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.0.sync().map_err(io_error)
+    }
+}
+
+impl Volume for Folder {
+    fn open(&self, path: &str) -> io::Result<Arc<dyn embedded::File>> {
+        Ok(Arc::new(OpenFile(Self::open(self, path).map_err(io_error)?)))
+    }
+
+    fn size(&self, path: &str) -> io::Result<u64> {
+        self.size_of(path).map_err(io_error)
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        Self::rename(self, from, to).map_err(io_error)
+    }
+
+    fn remove(&self, path: &str) -> io::Result<()> {
+        Self::remove(self, path).map_err(io_error)
+    }
+
+    fn list(&self, path: &str) -> io::Result<Vec<String>> {
+        Self::list(self, path).map_err(io_error)
     }
 }

@@ -10,18 +10,25 @@ use axum::Router;
 use clap::Parser;
 use futures_util::future::{AbortHandle, Abortable};
 use js_sys::Function;
-use remuda_dev_provider::http::{cors, is_loopback, router};
-use remuda_dev_provider::registry::{Options, Registry, MAX_STREAMS};
+use remuda_broker::clock::Clock;
+use remuda_dev_provider::http::router;
 use remuda_dev_provider::settings::Settings;
 use remuda_dev_provider::site::Site;
-use remuda_dev_provider::time::Clock;
+use remuda_dev_provider::wrapper::Wrapper;
+use remuda_dev_provider::writer;
+use remuda_provider::http::{cors, is_loopback};
+use remuda_provider::registry::{Options, Registry, MAX_STREAMS};
+use remuda_provider::stream::Endpoint;
+use remuda_store::embedded::DataFolder;
+use remuda_store::memory::MemoryCatalog;
+use remuda_store::Catalog;
 use tokio::sync::watch;
 use tower::ServiceExt;
 use wasm_bindgen::prelude::{wasm_bindgen, JsError};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::clock::Page;
-use crate::disk::{Disk, Folder};
+use crate::disk::Folder;
 use crate::web_socket::{self, Connection};
 
 /// Close codes of RFC 6455 §7.4: a server that goes away, and one that nobody heard of again.
@@ -39,6 +46,7 @@ struct Arguments {
 /// What lives from a start to its end.
 struct Running {
     site: Arc<Site>,
+    endpoint: Arc<dyn Endpoint>,
     registry: Arc<Registry>,
     routes: Router,
     stop: watch::Sender<bool>,
@@ -52,7 +60,7 @@ struct Running {
 pub struct Provider {
     host: String,
     settings: Settings,
-    disk: Arc<Disk>,
+    catalog: Arc<dyn Catalog>,
     running: Option<Running>,
 }
 
@@ -81,7 +89,7 @@ impl Answer {
 }
 
 fn thrown(error: impl std::fmt::Display) -> JsError {
-    JsError::new(&error.to_string())
+    JsError::new(&format!("{error:#}"))
 }
 
 #[wasm_bindgen]
@@ -97,7 +105,11 @@ impl Provider {
         if settings.writer > 0 && settings.encrypted {
             return Err(thrown("The writer has no key for an encrypted stream. Leave out --writer."));
         }
-        let mut provider = Self { host, settings, disk: Arc::new(Disk::new(folder)), running: None };
+        let catalog: Arc<dyn Catalog> = match folder {
+            Some(folder) => Arc::new(DataFolder::new(folder)),
+            None => Arc::new(MemoryCatalog::default()),
+        };
+        let mut provider = Self { host, settings, catalog, running: None };
         provider.start()?;
         Ok(provider)
     }
@@ -112,40 +124,52 @@ impl Provider {
         }
         let (stop, closing) = watch::channel(false);
         let clock = Clock::Host(Arc::new(Page));
-        let (store, disk) = (self.disk.open("").map_err(thrown)?, Arc::clone(&self.disk));
         let options = Options {
             address: self.host.clone(),
-            operator_token: None,
+            operator_tokens: Vec::new(),
             max_streams: MAX_STREAMS,
-            settings: self.settings.clone(),
+            streams: self.settings.options(),
             cors: cors(),
-            open_store: Box::new(move |subfolder| disk.open(subfolder)),
+            catalog: Arc::clone(&self.catalog),
+            backups: None,
             spawn: spawn_local,
             sockets: |_, _| Router::new(),
             clock: clock.clone(),
-            closing: closing.clone(),
         };
-        let registry = Registry::open(Arc::clone(&store), options).map_err(thrown)?;
-        let site = Site::open(&self.settings, store, clock, &self.host, closing).map_err(thrown)?;
+        let registry = Registry::open(options).map_err(thrown)?;
+        let site =
+            Site::open(&self.settings, Arc::clone(registry.root()), clock, &self.host, closing).map_err(thrown)?;
         let site = Arc::new(site);
         let (tasks, registration) = AbortHandle::new_pair();
-        let running = Abortable::new(Arc::clone(&site).run(self.settings.block_ms, self.settings.writer), registration);
+        let running = Abortable::new(
+            writer::run_beside(Arc::clone(&site), self.settings.block_ms, self.settings.writer),
+            registration,
+        );
         spawn_local(async move {
             // It ends when it is killed.
             let _ = running.await;
         });
-        let routes = registry.routes(router(Arc::clone(&site), Router::new(), self.settings.control));
-        self.running = Some(Running { site, registry, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
+        let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(Arc::clone(&site)));
+        let routes = registry.routes(
+            Router::new(),
+            router(Arc::clone(&site), Arc::clone(&endpoint), Router::new(), self.settings.control),
+        );
+        self.running = Some(Running { site, endpoint, registry, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
         Ok(())
     }
 
     /// Ends it as SIGKILL ends a process: what was only provisional is lost.
-    pub fn kill(&mut self) {
+    ///
+    /// # Errors
+    /// When a database cannot be released.
+    pub fn kill(&mut self) -> Result<(), JsError> {
         if let Some(running) = self.running.take() {
             running.code.set(LOST);
             running.tasks.abort();
             running.stop.send_replace(true);
+            running.registry.release().map_err(thrown)?;
         }
+        Ok(())
     }
 
     /// Ends it as SIGTERM ends a process. The promise resolves when every record is durable.
@@ -156,7 +180,7 @@ impl Provider {
                 let closed = site.exchange.broker.close().await.and(registry.close().await);
                 tasks.abort();
                 stop.send_replace(true);
-                closed.map_err(thrown)?;
+                closed.and(registry.release()).map_err(thrown)?;
             }
             Ok(wasm_bindgen::JsValue::UNDEFINED)
         })
@@ -195,12 +219,15 @@ impl Provider {
     /// not run or accepts none.
     pub fn connect(&self, told: Function, path: Option<String>, origin: Option<String>) -> Option<Connection> {
         let path = path.unwrap_or_else(|| "/cbqs".into());
-        let running = self.running.as_ref().filter(|running| !running.site.exchange.faults.is_offline())?;
+        let running = self.running.as_ref().filter(|running| !running.site.faults.is_offline())?;
         if origin.is_some_and(|origin| !origin.parse().is_ok_and(|origin| is_loopback(&origin))) {
             return None;
         }
-        let site =
-            if path == "/cbqs" { Arc::clone(&running.site) } else { running.registry.site(&path.parse().ok()?)? };
-        Some(web_socket::open(site, Rc::clone(&running.code), told))
+        let endpoint = if path == "/cbqs" {
+            Arc::clone(&running.endpoint)
+        } else {
+            running.registry.stream(&path.parse().ok()?)?
+        };
+        Some(web_socket::open(endpoint, Rc::clone(&running.code), told))
     }
 }

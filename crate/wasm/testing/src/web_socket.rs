@@ -7,8 +7,7 @@ use std::sync::Arc;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::StreamExt;
 use js_sys::{Function, Uint8Array};
-use remuda_dev_provider::exchange;
-use remuda_dev_provider::site::Site;
+use remuda_provider::stream::Endpoint;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::spawn_local;
@@ -27,24 +26,28 @@ impl Connection {
 }
 
 /// Serves a connection until either side ends it. `code` is what it ends with when the provider does.
-pub fn open(site: Arc<Site>, code: Rc<Cell<u16>>, told: Function) -> Connection {
+pub fn open(endpoint: Arc<dyn Endpoint>, code: Rc<Cell<u16>>, told: Function) -> Connection {
     let (sender, messages) = unbounded();
     spawn_local(async move {
         let tell = |what: &JsValue| {
             let _ = told.call1(&JsValue::UNDEFINED, what);
         };
-        let ended = converse(&site, messages, |frame| tell(&Uint8Array::from(frame).into())).await;
+        let ended = converse(&*endpoint, messages, |frame| tell(&Uint8Array::from(frame).into())).await;
         tell(&JsValue::from(ended.unwrap_or_else(|| code.get())));
     });
     Connection(sender)
 }
 
 /// Answers the code that it closes with; `None` when the provider is what ends.
-async fn converse(site: &Site, mut messages: UnboundedReceiver<Vec<u8>>, tell: impl Fn(&[u8])) -> Option<u16> {
-    let mut connection = exchange::Connection::new(&site.exchange);
+async fn converse(
+    endpoint: &dyn Endpoint,
+    mut messages: UnboundedReceiver<Vec<u8>>,
+    tell: impl Fn(&[u8]),
+) -> Option<u16> {
+    let mut connection = endpoint.connect();
     loop {
         let frames = tokio::select! {
-            message = messages.next() => match connection.take(&message?).await {
+            message = messages.next() => match connection.take(&[message?]).await {
                 Ok(Ok(frames)) => frames,
                 Ok(Err((code, _))) => return Some(code),
                 Err(_) => return Some(1011),

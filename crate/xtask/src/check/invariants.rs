@@ -87,7 +87,7 @@ fn uses<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
         .map(|(index, _)| index + 1)
 }
 
-fn source_files(dir: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
+pub(super) fn source_files(dir: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
     if !dir.is_dir() {
         return Ok(());
     }

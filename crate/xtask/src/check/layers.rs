@@ -4,6 +4,7 @@
 //! wire <- verify <- position <- client <- web <- wasm
 //! wire <- session <- client          wire <- streaming <- position, session
 //! verify <- watchtower <- web     wire <- bps <- web
+//! store <- broker <- provider <- dev-provider
 //! ```
 //!
 //! The provider shares no machine with the client: it never names session, position or client, so that one
@@ -11,11 +12,11 @@
 
 use anyhow::{bail, Result};
 
-use super::invariants;
+use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 31] = [
+const MAY_NAME: [(&str, &[&str]); 34] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
@@ -41,10 +42,13 @@ const MAY_NAME: [(&str, &[&str]); 31] = [
     ("wasm-recovery", &["watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
-    ("wasm-testing", &["dev-provider", "web"]),
+    ("wasm-testing", &["store", "broker", "provider", "dev-provider", "web"]),
     ("wasm-streaming", &["wire", "position", "session", "client", "web", "streaming", "wasm-js"]),
     ("wasm-verifier", &["wasm-simd-link", "wire", "verify", "streaming", "watchtower", "bps"]),
-    ("dev-provider", &["wire", "verify", "registry", "streaming", "watchtower", "bps"]),
+    ("store", &[]),
+    ("broker", &["wire", "verify", "store"]),
+    ("provider", &["wire", "verify", "registry", "store", "broker"]),
+    ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
     ("codegen", &[]),
@@ -71,6 +75,7 @@ const MAY_NAME: [(&str, &[&str]); 31] = [
 pub fn run(workspace: &Workspace) -> Result<()> {
     let mut violations: Vec<_> = workspace.packages.iter().flat_map(violations_of).collect();
     violations.extend(invariants::violations(workspace)?);
+    violations.extend(provider_layers::violations(workspace)?);
     if violations.is_empty() {
         println!("{} crates name only what they may", workspace.packages.len());
         return Ok(());
@@ -91,7 +96,9 @@ fn violations_of(package: &Package) -> Vec<String> {
         let for_tests = dependency.dev
             && match other {
                 "testkit" => true,
-                "dev-provider" => matches!(name, "client" | "testkit"),
+                "store" | "broker" | "provider" | "dev-provider" => {
+                    other == name || matches!(name, "client" | "testkit")
+                }
                 // A crate's own tests switch features of it on that way.
                 own => own == name,
             };
@@ -127,6 +134,15 @@ mod tests {
         for machine in ["remuda-session", "remuda-position", "remuda-client"] {
             assert_eq!(violations_of(&package("remuda-dev-provider", machine, false)).len(), 1);
             assert_eq!(violations_of(&package("remuda-dev-provider", machine, true)).len(), 1);
+        }
+    }
+
+    #[test]
+    fn the_production_provider_links_nothing_for_tests() {
+        for name in ["remuda-store", "remuda-broker", "remuda-provider"] {
+            for other in ["remuda-dev-provider", "remuda-testkit", "remuda-watchtower", "remuda-bps", "remuda-client"] {
+                assert_eq!(violations_of(&package(name, other, false)).len(), 1, "{name}: {other}");
+            }
         }
     }
 

@@ -1,0 +1,72 @@
+//! The snapshot store of a fast stream (§15): each document's snapshots, and its records beyond retention.
+//!
+//! The provider cannot tell a good snapshot from an empty one. It therefore keeps the snapshots and records that a
+//! snapshot replaces for a period, and no member's upload deletes another member's data.
+
+pub mod files;
+pub mod heads;
+pub mod history;
+pub(crate) mod retention;
+pub(crate) mod versions;
+
+use remuda_wire::Bytes32;
+
+pub use crate::lane_index::Place;
+
+/// A refused request. Nothing was changed.
+#[derive(Debug)]
+pub enum Denied {
+    /// The request or snapshot is invalid.
+    Malformed(String),
+    /// The grant does not allow it.
+    Forbidden(String),
+    /// Another encryption generation is active.
+    StaleGeneration,
+    /// The budget or the member's share is used up.
+    Full(String),
+    /// The store failed.
+    Failed(anyhow::Error),
+}
+
+impl From<anyhow::Error> for Denied {
+    fn from(error: anyhow::Error) -> Self {
+        Self::Failed(error)
+    }
+}
+
+impl From<remuda_store::Error> for Denied {
+    fn from(error: remuda_store::Error) -> Self {
+        Self::Failed(error.into())
+    }
+}
+
+impl Denied {
+    /// An invalid request.
+    pub fn malformed(cause: impl std::fmt::Display) -> Self {
+        Self::Malformed(cause.to_string())
+    }
+}
+
+/// Parses 64 hexadecimal digits.
+///
+/// # Errors
+/// For any other text.
+pub fn parse_lane(text: &str) -> Result<Bytes32, Denied> {
+    let mut lane = Bytes32::ZERO;
+    hex::decode_to_slice(text, &mut lane.0).map_err(|_| Denied::malformed("a lane is 64 hexadecimal digits"))?;
+    Ok(lane)
+}
+
+/// Checks a grant's lane scope.
+///
+/// # Errors
+/// When the lane is outside it.
+pub fn require_lane(grant: &remuda_wire::grant::StreamGrant, lane: &Bytes32) -> Result<(), Denied> {
+    let outside = || Denied::Forbidden(format!("the grant does not cover lane {lane}"));
+    grant.lane_scope.contains(lane).then_some(()).ok_or_else(outside)
+}
+
+/// Places are hexadecimal, so they compare as text. An absent one is empty.
+fn text(place: Option<Place>) -> String {
+    place.map(|place| hex::encode(remuda_wire::Canonical::to_bytes(&place))).unwrap_or_default()
+}

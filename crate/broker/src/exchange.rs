@@ -1,0 +1,288 @@
+//! What a frame may do, whatever carried it (§13): authorisation, order and receipts are the same over both transports.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use remuda_store::Ticket;
+use remuda_wire::chain::StreamStatus;
+use remuda_wire::frame::ServerMessage;
+use remuda_wire::request::{AuthenticatedRequest, RequestBody};
+use remuda_wire::response::{Response, ResponseBody, SubscriptionState};
+use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionOpened};
+use remuda_wire::{Bytes32, ProviderEpoch};
+use tokio::sync::watch;
+
+use crate::broker::Broker;
+use crate::env::Env;
+use crate::grant::{admit, check_context, check_standing};
+use crate::groups::Groups;
+use crate::key_stream::KeyStream;
+use crate::lane_book::LaneBook;
+use crate::log::{Log, LogOf};
+use crate::refusal::{Code, Refusal};
+use crate::session::{Session, SessionState, Sessions, Transport};
+use crate::signer::random32;
+use crate::upgrade;
+
+mod append;
+mod body;
+mod connection;
+mod groups;
+mod keys;
+mod lanes;
+mod long_poll;
+mod maintenance;
+mod monitor;
+mod open;
+mod wait;
+
+pub use connection::{Connection, Ended};
+pub use maintenance::Usage;
+pub use monitor::Counters;
+
+use self::monitor::Monitor;
+
+/// The timeouts and periods of a stream that its chain record does not set.
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    /// The longest time that a poll is held.
+    pub poll: Duration,
+    /// The longest life of a session, in milliseconds.
+    pub session_ms: u64,
+    /// How long a peer may take nothing: `CBQS_SLOW_CONSUMER_TIMEOUT_MS` (§13.2).
+    pub slow_consumer: Duration,
+    /// How long replaced snapshots, and the records that a snapshot covers, are kept. In milliseconds.
+    pub history_ms: u64,
+}
+
+impl Options {
+    /// The defaults of the provider.
+    pub const DEFAULT: Self = Self {
+        poll: Duration::from_secs(20),
+        session_ms: 3_600_000,
+        slow_consumer: Duration::from_secs(60),
+        history_ms: 7 * 86_400_000,
+    };
+}
+
+/// An answer, and the commit that must succeed before it is sent.
+type Staged = (Result<ResponseBody, Refusal>, Option<Ticket>);
+
+/// Everything that a request may touch.
+#[derive(Debug)]
+pub struct Exchange {
+    /// The caller's parts.
+    pub env: Arc<Env>,
+    /// The batches of a fast stream.
+    pub broker: Broker,
+    /// The timeouts.
+    pub options: Options,
+    monitor: Monitor,
+    /// A second, and the payload bytes appended to the stream in it.
+    append_window: Mutex<(u64, u64)>,
+    /// Challenges and sessions.
+    sessions: Sessions,
+    /// Receipts of the stream: all of a standard one, of a fast one those of lane events.
+    pub log: Arc<Log>,
+    /// The key stream, when there is one.
+    pub key_stream: Option<Arc<KeyStream>>,
+    /// Its groups, when it is a standard stream.
+    pub groups: Arc<Groups>,
+    /// The lanes.
+    pub lanes: LaneBook,
+    /// Held while a lane is made or closed.
+    lane_changes: tokio::sync::Mutex<()>,
+    /// Locked while the storage is erased.
+    erasing: Mutex<()>,
+    /// Becomes true when the provider shuts down.
+    pub closing: watch::Receiver<bool>,
+}
+
+impl Exchange {
+    /// Opens a stream and begins its next broker epoch. `closing` ends its connections.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn open(env: Env, options: Options, closing: watch::Receiver<bool>) -> anyhow::Result<Self> {
+        let env = Arc::new(env);
+        upgrade::run(&env)?;
+        let log = |of, stream_id| Arc::new(Log { of, stream_id, env: Arc::clone(&env) });
+        let main = log(LogOf::Main, env.stream_id());
+        let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
+        Ok(Self {
+            broker: Broker::open(Arc::clone(&env))?,
+            options,
+            monitor: Monitor::default(),
+            append_window: Mutex::default(),
+            sessions: Sessions::default(),
+            key_stream: key_stream_id.map(|id| Arc::new(KeyStream::new(log(LogOf::Key, id), main.stream_id))),
+            groups: Arc::new(Groups::new(Arc::clone(&main))),
+            log: main,
+            lanes: LaneBook::new(Arc::clone(&env.store)),
+            lane_changes: tokio::sync::Mutex::default(),
+            erasing: Mutex::default(),
+            closing,
+            env,
+        })
+    }
+
+    /// Challenges the holder of a grant.
+    ///
+    /// # Errors
+    /// When there is no randomness.
+    pub(crate) fn challenge(&self, open: OpenSession) -> anyhow::Result<ServerMessage> {
+        let request_id = open.request_id;
+        Ok(match self.open_session(open, (random32()?, random32()?)) {
+            Ok(challenge) => ServerMessage::SessionChallenge(challenge),
+            Err(refusal) => self.refuse(refusal, request_id),
+        })
+    }
+
+    /// Opens the session whose challenge is answered.
+    pub(crate) fn complete(
+        &self,
+        complete: &CompleteSession,
+        transport: Transport,
+    ) -> (ServerMessage, Option<Arc<Session>>) {
+        match self.complete_session(complete, transport) {
+            Ok((opened, session)) => (ServerMessage::SessionOpened(opened), Some(session)),
+            Err(refusal) => (self.refuse(refusal, complete.request_id), None),
+        }
+    }
+
+    fn open_session(&self, open: OpenSession, ids: (Bytes32, Bytes32)) -> Result<SessionChallenge, Refusal> {
+        let chain = &self.env.chain;
+        let now = self.env.now_ms();
+        chain.check()?;
+        let (served_at, records) = (chain.view(), chain.records());
+        let no_stream = || Refusal::new(Code::StreamNotFound, "no such stream here");
+        check_context(&open.grant.context, chain.context())?;
+        let stream = records.of(&open.stream_id).ok_or_else(no_stream)?;
+        let admitted = admit(open.grant, chain.context(), stream, now)?;
+        let grant_id = admitted.id;
+        let expires_at_ms = self.sessions.challenge(admitted, ids, now)?;
+        Ok(SessionChallenge {
+            request_id: open.request_id,
+            context: chain.context().clone(),
+            served_at,
+            stream_id: open.stream_id,
+            grant_id,
+            provider_epoch: ProviderEpoch,
+            session_id: ids.0,
+            challenge: ids.1,
+            expires_at_ms,
+        })
+    }
+
+    fn complete_session(
+        &self,
+        complete: &CompleteSession,
+        transport: Transport,
+    ) -> Result<(SessionOpened, Arc<Session>), Refusal> {
+        let chain = &self.env.chain;
+        chain.check()?;
+        let (served_at, times) =
+            (chain.view(), (self.env.now_ms(), self.env.clock.steady_ms(), self.options.session_ms));
+        let session = self.sessions.complete(&complete.proof, chain.context(), transport, times)?;
+        let stream_id = session.admitted.grant.stream_id;
+        let opened = SessionOpened {
+            request_id: complete.request_id,
+            context: chain.context().clone(),
+            served_at,
+            stream_id,
+            grant_id: session.admitted.id,
+            provider_epoch: ProviderEpoch,
+            session_id: session.id,
+            expires_at_ms: session.expires_at_ms,
+        };
+        Ok((opened, session))
+    }
+
+    /// Proof, counter, standing and stream of a request; a refused proof spends nothing.
+    pub(crate) fn admit(
+        &self,
+        session: &Session,
+        request: &AuthenticatedRequest,
+        state: &mut SessionState,
+    ) -> Result<(), Refusal> {
+        let chain = &self.env.chain;
+        session.admit(&request.proof, chain.context(), state)?;
+        chain.check()?;
+        let (now, records, grant) = (self.env.now_ms(), chain.records(), &session.admitted.grant);
+        let no_stream = || Refusal::new(Code::StreamNotFound, "this session is of another stream");
+        let stream = records.of(&grant.stream_id).ok_or_else(no_stream)?;
+        check_standing(grant, stream, now).inspect_err(|_| self.sessions.end(&session.id, now))?;
+        if *body::stream_id(&request.body) != grant.stream_id {
+            return Err(no_stream());
+        }
+        if stream.status == StreamStatus::Suspended && body::is_refused_while_suspended(&request.body) {
+            return Err(Refusal::new(Code::StreamSuspended, "the stream is suspended"));
+        }
+        Ok(())
+    }
+
+    /// Waits until a request's changes are durable, and returns its answer.
+    async fn finish(&self, request_id: Bytes32, (answer, ticket): Staged) -> anyhow::Result<ServerMessage> {
+        if let Some(ticket) = ticket {
+            self.env.commit(ticket, self.monitor.writers(self.env.clock.steady_ms())).await?;
+        }
+        Ok(match answer {
+            Ok(body) => {
+                self.monitor.count_answer(&body);
+                ServerMessage::Response(Response { request_id, body })
+            }
+            Err(refusal) => self.refuse(refusal, request_id),
+        })
+    }
+
+    /// Stages a request's transaction, which shares a commit with those of other requests.
+    fn stage(
+        &self,
+        session: &Session,
+        work: impl FnOnce(&remuda_store::Transaction<'_>) -> anyhow::Result<Result<ResponseBody, Refusal>>,
+    ) -> anyhow::Result<Staged> {
+        self.monitor.note_writer(session.id, self.env.clock.steady_ms());
+        let (answer, ticket) = self.env.store.stage(work)?;
+        Ok((answer, Some(ticket)))
+    }
+
+    /// Performs an admitted request. Over a persistent connection credit is granted here and waits for nothing.
+    async fn perform(&self, body: RequestBody, session: &Session, state: &mut SessionState) -> anyhow::Result<Staged> {
+        let answer = match body {
+            RequestBody::Append(body) => return self.append(body, session, state).await,
+            RequestBody::OpenSubscription(body) => {
+                self.open_subscription(&body, session, state)?.map(ResponseBody::OpenSubscription)
+            }
+            RequestBody::CloseSubscription(body) => {
+                state.subscriptions.retain(|it| *it.id() != body.subscription_id);
+                let (stream_id, subscription_id) = (body.stream_id, body.subscription_id);
+                Ok(ResponseBody::CloseSubscription(SubscriptionState { stream_id, subscription_id }))
+            }
+            RequestBody::Credit(body) => match state.subscription(&body.credit.subscription_id) {
+                Some(subscription) => {
+                    subscription.grant_credit(&body.credit);
+                    Ok(ResponseBody::Credit(body.credit))
+                }
+                None => {
+                    Err(Refusal::new(Code::NotCheckpointBoundary, "no such subscription: open it again at a boundary")
+                        .ending(body.credit.subscription_id))
+                }
+            },
+            RequestBody::CreateLane(body) => self.create_lane(&body, session).await?.map(ResponseBody::CreateLane),
+            RequestBody::CloseLane(body) => self.close_lane(&body, session).await?.map(ResponseBody::CloseLane),
+            RequestBody::ListLanes(body) => self.list_lanes(&body, session)?.map(ResponseBody::ListLanes),
+            body @ (RequestBody::BeginKeyBatch(_)
+            | RequestBody::PutKeyBatchChunk(_)
+            | RequestBody::CommitKeyBatch(_)) => self.about_keys(body, session).await?,
+            body @ (RequestBody::CreateGroup(_)
+            | RequestBody::UpdateGroup(_)
+            | RequestBody::DeleteGroup(_)
+            | RequestBody::Ack(_)
+            | RequestBody::Nack(_)
+            | RequestBody::Extend(_)
+            | RequestBody::Reject(_)
+            | RequestBody::Redrive(_)) => return self.about_groups(body, session),
+        };
+        Ok((answer, None))
+    }
+}

@@ -1,0 +1,139 @@
+//! `Append` (§10): answered provisionally on a fast stream, with the durable watermark; durably on a standard one.
+
+use std::sync::PoisonError;
+
+use remuda_wire::chain::{DeliveryClass, Purpose};
+use remuda_wire::grant::Verb;
+use remuda_wire::preimage::signing_key_id;
+use remuda_wire::record::RecordId;
+use remuda_wire::request::AppendRequest;
+use remuda_wire::response::{AppendResult, ResponseBody};
+
+use super::{Exchange, Staged};
+use crate::lane_book;
+use crate::lane_index::LaneState;
+use crate::quota::{Budget, Member};
+use crate::record::StoredRecord;
+use crate::refusal::{Code, Refusal};
+use crate::session::{Session, SessionState};
+
+impl Exchange {
+    pub(super) async fn append(
+        &self,
+        body: AppendRequest,
+        session: &Session,
+        state: &mut SessionState,
+    ) -> anyhow::Result<Staged> {
+        let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
+        let admitted =
+            self.check_append(&body, session).and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
+        match admitted {
+            Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
+            Ok(DeliveryClass::Standard) => {
+                let holder = signing_key_id(&session.admitted.grant.holder_signing_key);
+                let session_ms = session.now_ms(self.env.clock.steady_ms());
+                self.stage(session, |transaction| {
+                    Ok(self.log.append(transaction, body, (&holder, member), session_ms)?.map(ResponseBody::Append))
+                })
+            }
+            Err(refusal) => Ok((Err(refusal), None)),
+        }
+    }
+
+    async fn append_fast(&self, body: AppendRequest, member: Member) -> anyhow::Result<Result<AppendResult, Refusal>> {
+        let (store, limit) = (&*self.env.store, self.env.limit());
+        let mut admitted = lane_book::check_open(store, &body.lane_id)?.and(Budget::Records.admit(
+            store,
+            limit,
+            member,
+            self.broker.provisional_bytes(),
+        )?);
+        if let Err(refusal) = Budget::Archive.admit(store, limit, member, 0)? {
+            if LaneState::read(store, body.lane_id)?.is_document {
+                admitted = admitted.and(Err(refusal));
+            }
+        }
+        if let Err(refusal) = admitted {
+            return Ok(Err(refusal));
+        }
+        Ok(self.broker.append(body.into(), member).await.map(|(id, watermark)| AppendResult {
+            record_id: RecordId::Fast(id),
+            append_receipt: None,
+            durable_watermark: Some(watermark),
+        }))
+    }
+
+    /// Takes a record from inside the process, without a grant or a quota.
+    ///
+    /// # Errors
+    /// When the provider is closing, or its store fails.
+    pub async fn write(&self, record: StoredRecord) -> anyhow::Result<()> {
+        anyhow::ensure!(!*self.closing.borrow(), "the provider is closing");
+        match self.env.chain.records().stream.delivery_class {
+            DeliveryClass::Fast => {
+                let appended = self.broker.append(record, Member::NOBODY).await;
+                appended.map(drop).map_err(|refusal| anyhow::anyhow!(refusal.message))
+            }
+            DeliveryClass::Standard => {
+                let append = |transaction: &remuda_store::Transaction<'_>| {
+                    self.log.append_in(transaction, record, Member::NOBODY)
+                };
+                self.env.clock.write_here(|| self.env.write(append)).map(drop)
+            }
+        }
+    }
+
+    fn check_append(&self, body: &AppendRequest, session: &Session) -> Result<DeliveryClass, Refusal> {
+        let (grant, records) = (&session.admitted.grant, self.env.chain.records());
+        let stream = &records.stream;
+        if records.of(&body.stream_id).is_some_and(|stream| stream.purpose == Purpose::Key) {
+            return Err(Refusal::new(Code::VerbDenied, "a key stream takes key batches alone"));
+        }
+        if !grant.verbs.contains(Verb::Append) {
+            return Err(Refusal::new(Code::VerbDenied, "the grant lacks APPEND"));
+        }
+        if !grant.lane_scope.contains(&body.lane_id) {
+            return Err(Refusal::new(Code::LaneScopeDenied, "the lane is outside the grant"));
+        }
+        if body.visible_after_ms != 0 || !(stream.encrypted || body.nonce.is_zero()) {
+            return Err(Refusal::new(
+                Code::UnsupportedVersion,
+                "visible_after_ms and an unencrypted stream's nonce are zero",
+            ));
+        }
+        if body.encryption_generation != stream.encryption_generation {
+            return Err(Refusal::new(Code::EncryptionGenerationStale, "another encryption generation is active"));
+        }
+        let limit = stream.config.max_message_bytes.min(grant.max_message_bytes);
+        if u32::try_from(body.payload.len()).map_or(true, |length| length > limit) {
+            return Err(Refusal::new(Code::MessageTooLarge, format!("a payload has at most {limit} bytes")));
+        }
+        Ok(stream.delivery_class)
+    }
+
+    /// The grant's bytes per second of this session and the stream's of all, by whole seconds.
+    fn spend_rate(&self, session: &Session, state: &mut SessionState, bytes: u64) -> Result<(), Refusal> {
+        let second = self.env.now_ms() / 1_000;
+        let limit = self.env.chain.records().stream.config.max_append_bytes_per_sec;
+        let mut of_stream = self.append_window.lock().unwrap_or_else(PoisonError::into_inner);
+        let total = spent(*of_stream, second).saturating_add(bytes);
+        if total > limit {
+            return Err(Refusal::new(Code::RateLimited, "the stream's append rate is used up for this second"));
+        }
+        let of_session = spent(state.append_window, second).saturating_add(bytes);
+        if of_session > session.admitted.grant.max_append_bytes_per_sec {
+            return Err(Refusal::new(Code::RateLimited, "the grant's append rate is used up for this second"));
+        }
+        *of_stream = (second, total);
+        state.append_window = (second, of_session);
+        Ok(())
+    }
+}
+
+const fn spent(window: (u64, u64), second: u64) -> u64 {
+    if window.0 == second {
+        window.1
+    } else {
+        0
+    }
+}

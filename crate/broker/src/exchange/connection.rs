@@ -1,0 +1,187 @@
+//! One persistent connection (§13): its sessions, their requests in order, and what is pushed without being asked for.
+//!
+//! It does no I/O: whoever has the socket hands frames in and sends those that come out, in order.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::wait::Wait;
+use super::{body, Exchange, Staged};
+use crate::deliver::fill;
+use crate::grant::check_standing;
+use crate::outbox::Outbox;
+use crate::refusal::{Code, Refusal};
+use crate::session::{Session, SessionState, Transport, CHALLENGE_MS};
+use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
+use remuda_wire::request::AuthenticatedRequest;
+use remuda_wire::Bytes32;
+
+/// RFC 6455 §7.4.1.
+const PROTOCOL_ERROR: u16 = 1002;
+/// Sessions of one connection.
+const MAX_SESSIONS: usize = 16;
+
+/// The close code and reason that end a connection.
+pub type Ended = (u16, &'static str);
+
+/// A connection. Its sessions end with it.
+#[derive(Debug)]
+pub struct Connection<'a> {
+    exchange: &'a Exchange,
+    sessions: Vec<Arc<Session>>,
+    /// Whose turn is next.
+    turn: usize,
+    /// A connection without a session ends then.
+    idle_until_ms: u64,
+    wait: Wait,
+}
+
+impl<'a> Connection<'a> {
+    /// A connection that nothing was said on.
+    pub fn new(exchange: &'a Exchange) -> Self {
+        let idle_until_ms = exchange.env.now_ms().saturating_add(CHALLENGE_MS);
+        Self { exchange, sessions: Vec::new(), turn: 0, idle_until_ms, wait: Wait::new(exchange) }
+    }
+
+    /// Takes binary messages that arrived together. The inner error is for one that is no canonical client frame.
+    ///
+    /// # Errors
+    /// When the store fails: the connection is of no more use.
+    pub async fn take(&mut self, messages: &[impl AsRef<[u8]>]) -> anyhow::Result<Result<Vec<Vec<u8>>, Ended>> {
+        match messages.iter().map(|message| ClientFrame::from_bytes(message.as_ref())).collect() {
+            Ok(frames) => self.receive(frames).await.map(Ok),
+            Err(error) => Ok(Err((PROTOCOL_ERROR, error.code()))),
+        }
+    }
+
+    /// Takes frames, and returns the frames to send, in order. Consecutive appends and settlements share a commit.
+    ///
+    /// # Errors
+    /// When the store fails: the connection is of no more use.
+    pub async fn receive(&mut self, frames: Vec<ClientFrame>) -> anyhow::Result<Vec<Vec<u8>>> {
+        let (mut sent, mut staged) = (Vec::new(), Vec::new());
+        let mut frames = frames.into_iter().peekable();
+        let is_pipelined =
+            |frame: &ClientFrame| matches!(&frame.0, ClientMessage::Request(it) if body::is_pipelined(&it.body));
+        while let Some(frame) = frames.next() {
+            let continues = is_pipelined(&frame) && frames.peek().is_some_and(is_pipelined);
+            match frame.0 {
+                ClientMessage::Request(request) => staged.push(self.request(request).await?),
+                ClientMessage::OpenSession(open) if self.sessions.len() >= MAX_SESSIONS => {
+                    let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
+                    sent.extend(single(&self.exchange.refuse(refusal, open.request_id)));
+                }
+                ClientMessage::OpenSession(open) => sent.extend(single(&self.exchange.challenge(open)?)),
+                ClientMessage::CompleteSession(complete) => {
+                    let (message, session) = self.exchange.complete(&complete, Transport::WebSocket);
+                    self.sessions.extend(session);
+                    sent.extend(single(&message));
+                }
+            }
+            if !continues {
+                sent.extend(self.answer(std::mem::take(&mut staged)).await?);
+            }
+        }
+        Ok(sent)
+    }
+
+    /// Performs a request. The session is returned if it admitted the request.
+    async fn request(&self, request: AuthenticatedRequest) -> anyhow::Result<(Bytes32, Staged, Option<Arc<Session>>)> {
+        let request_id = request.request_id;
+        let refused = |refusal: Refusal| Ok((request_id, (Err(refusal), None), None));
+        let Some(session) = self.sessions.iter().find(|session| session.id == request.proof.session_id) else {
+            return refused(Refusal::new(Code::InvalidProofOfPossession, "no such session on this connection"));
+        };
+        let mut state = session.state.lock().await;
+        if let Err(refusal) = self.exchange.admit(session, &request, &mut state) {
+            return refused(refusal);
+        }
+        Ok((request_id, self.exchange.perform(request.body, session, &mut state).await?, Some(Arc::clone(session))))
+    }
+
+    /// The answers to performed requests, and then what the last one's session is owed.
+    async fn answer(&self, staged: Vec<(Bytes32, Staged, Option<Arc<Session>>)>) -> anyhow::Result<Vec<Vec<u8>>> {
+        let (mut outbox, mut last) = (Outbox::round(), None);
+        for (request_id, staged, session) in staged {
+            outbox = outbox.answering(&self.exchange.finish(request_id, staged).await?);
+            last = session;
+        }
+        if let Some(session) = last {
+            fill(&mut *session.state.lock().await, &mut outbox, &self.exchange.broker)?;
+        }
+        Ok(outbox.into_frames())
+    }
+
+    /// Waits until a subscription is owed something that its credit covers, and takes one round of it. No frames: the
+    /// connection is over. Giving up the wait loses nothing.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn ready(&mut self) -> anyhow::Result<Vec<Vec<u8>>> {
+        loop {
+            let closing = self.wait.mark();
+            if closing {
+                return Ok(Vec::new());
+            }
+            let now = self.exchange.env.now_ms();
+            let frames = self.take_round(now)?;
+            let idle = self.sessions.is_empty() && now >= self.idle_until_ms;
+            if !frames.is_empty() || idle {
+                return Ok(frames);
+            }
+            let until = self.sessions.iter().map(|session| session.expires_at_ms.saturating_add(1)).min();
+            let longest = Duration::from_millis(until.unwrap_or(self.idle_until_ms).saturating_sub(now));
+            self.wait.change(longest).await;
+        }
+    }
+
+    /// What the sessions are owed, in turns; those that ended are said to have ended, subscription by subscription.
+    fn take_round(&mut self, now: u64) -> anyhow::Result<Vec<Vec<u8>>> {
+        let mut outbox = Outbox::round();
+        for index in 0..self.sessions.len() {
+            let Some(session) = self.sessions.get((self.turn + index) % self.sessions.len()).cloned() else { break };
+            // Nobody else has it: this connection is where it lives, and serves one thing at a time.
+            let Ok(mut state) = session.state.try_lock() else { continue };
+            match self.standing(&session, now) {
+                Ok(()) => fill(&mut state, &mut outbox, &self.exchange.broker)?,
+                Err(refusal) => end(&refusal, &mut state, &mut outbox),
+            }
+        }
+        self.turn = self.turn.wrapping_add(1);
+        let ended = |session: &Arc<Session>| self.standing(session, now).is_err();
+        let (over, open): (Vec<_>, Vec<_>) = self.sessions.iter().cloned().partition(ended);
+        over.iter().for_each(|session| self.exchange.sessions.end(&session.id, now));
+        if !over.is_empty() && open.is_empty() {
+            self.idle_until_ms = now;
+        }
+        self.sessions = open;
+        Ok(outbox.into_frames())
+    }
+
+    fn standing(&self, session: &Session, now: u64) -> Result<(), Refusal> {
+        if session.expires_at_ms < now {
+            return Err(Refusal::new(Code::InvalidProofOfPossession, "the session has ended"));
+        }
+        let (grant, records) = (&session.admitted.grant, self.exchange.env.chain.records());
+        let gone = || Refusal::new(Code::StreamNotFound, "no such stream here");
+        check_standing(grant, records.of(&grant.stream_id).ok_or_else(gone)?, now)
+    }
+}
+
+fn single(message: &ServerMessage) -> Vec<Vec<u8>> {
+    Outbox::round().answering(message).into_frames()
+}
+
+/// Each subscription is told why it ends: an error without a name would be of no use to its client.
+fn end(refusal: &Refusal, state: &mut SessionState, outbox: &mut Outbox) {
+    for subscription in state.subscriptions.drain(..) {
+        outbox.push(&refusal.clone().ending(*subscription.id()).unasked());
+    }
+}
+
+impl Drop for Connection<'_> {
+    fn drop(&mut self) {
+        let now = self.exchange.env.now_ms();
+        self.sessions.iter().for_each(|session| self.exchange.sessions.end(&session.id, now));
+    }
+}

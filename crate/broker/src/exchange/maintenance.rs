@@ -1,0 +1,259 @@
+//! Background work of a stream, and the operations of its operator.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{anyhow, Result};
+use remuda_store::{Read, Rows};
+use remuda_wire::chain::{DeliveryClass, StreamStatus};
+use remuda_wire::Bytes32;
+use serde::Serialize;
+
+use super::Exchange;
+use crate::documents::retention;
+use crate::documents::versions::DELETED;
+use crate::expiry::Cutoff;
+use crate::lane_index::{Place, BATCHES};
+use crate::quota::Budget;
+use crate::table::{Cell, Step};
+use crate::{floor, lane_book};
+
+/// When maintenance first found the stream closed.
+const CLOSED_AT: Cell<u64> = Cell::new("closed-at");
+/// Set while the storage may hold remains of rows that must be gone.
+const MUST_ERASE: Cell<bool> = Cell::new("must-erase");
+/// The tables of a closed stream that stay: its chain records and epochs, which auditors read.
+const KEPT: [&[u8]; 3] = [b"chain\0", b"meta\0", b"transitions\0"];
+/// How often the store is checked while nothing is due.
+const TICK_MS: u64 = 1_000;
+
+/// What a stream holds. Sizes are in bytes.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Usage {
+    /// The size of each budget.
+    pub limit_bytes: u64,
+    /// [`Budget::Records`].
+    pub record_bytes: u64,
+    /// [`Budget::Snapshots`].
+    pub snapshot_bytes: u64,
+    /// [`Budget::Archive`].
+    pub archive_bytes: u64,
+    /// [`Budget::Bookkeeping`].
+    pub bookkeeping_bytes: u64,
+    /// The space that the storage engine occupies.
+    pub disk_bytes: u64,
+    /// Lanes, including closed ones.
+    pub lanes: u64,
+    /// Open sessions.
+    pub sessions: usize,
+}
+
+impl Exchange {
+    /// Commits batches, prunes, and recovers from storage failures, until it is dropped.
+    pub async fn run(self: Arc<Self>) {
+        futures_util::future::join(self.broker.run(), self.maintain()).await;
+    }
+
+    /// Prunes ten times per retention period, but at least each minute and at most each tenth of a second.
+    async fn maintain(self: &Arc<Self>) {
+        let (mut waited_ms, mut was_failing) = (0, false);
+        loop {
+            let period_ms = (self.env.chain.records().stream.config.retention_ms / 10).clamp(100, 60_000);
+            self.env.clock.sleep(Duration::from_millis(period_ms.min(TICK_MS))).await;
+            waited_ms += period_ms.min(TICK_MS);
+            let is_failing = self.env.store.failure().is_some();
+            if waited_ms < period_ms && !is_failing {
+                continue;
+            }
+            waited_ms = 0;
+            let exchange = Arc::clone(self);
+            let work = move || {
+                // Pruning may be what frees the disk, so it is tried even if the store has not recovered.
+                let maintained = exchange.env.store.maintain();
+                exchange.collect(None).and(maintained.map_err(Into::into))
+            };
+            let outcome = self.env.clock.write(work).await;
+            match (&outcome, was_failing) {
+                (Err(error), false) => tracing::error!("maintenance failed and will be tried again: {error:#}"),
+                (Ok(()), true) => tracing::info!("maintenance succeeds again"),
+                _ => {}
+            }
+            was_failing = outcome.is_err();
+        }
+    }
+
+    /// Prunes what is older than `keep_ms`, or than its own retention. Returns whether records were pruned.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn collect(&self, keep_ms: Option<u64>) -> Result<bool> {
+        let (records, now_ms) = (self.env.chain.records(), self.env.now_ms());
+        let cutoff = |retention_ms| Cutoff::new(now_ms, keep_ms.unwrap_or(retention_ms));
+        let retention_ms = records.stream.config.retention_ms;
+        if matches!(records.stream.status, StreamStatus::Closed | StreamStatus::DataExpired) {
+            return self.purge(cutoff(retention_ms));
+        }
+        let mut has_pruned = match records.stream.delivery_class {
+            DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms), None)?,
+            DeliveryClass::Standard => self.groups.collect(cutoff(retention_ms))?,
+        };
+        if let (Some(keys), Some(record)) = (&self.key_stream, &records.key_stream) {
+            has_pruned |=
+                keys.log().prune_key_batches(&self.log, cutoff(retention_ms.max(record.config.retention_ms)))?;
+        }
+        if has_pruned {
+            self.env.signal.raise();
+        }
+        retention::prune(&self.env, cutoff(self.options.history_ms))?;
+        self.erase_deleted()?;
+        Ok(has_pruned)
+    }
+
+    /// Deletes a closed stream's data once its retention has passed. Nobody can read it any more.
+    fn purge(&self, cutoff: Cutoff) -> Result<bool> {
+        let has_purged = Step::repeat(&self.env.store, |transaction, step| {
+            match CLOSED_AT.get(transaction)? {
+                Some(at_ms) if at_ms < cutoff.before_ms => {}
+                Some(at_ms) if at_ms <= cutoff.now_ms => return Ok(()),
+                _ => {
+                    CLOSED_AT.put(transaction, &cutoff.now_ms);
+                    return Ok(());
+                }
+            }
+            let source: &dyn Read = transaction;
+            for row in Rows::new(source, vec![]..vec![0xff], false) {
+                let (key, value) = row?;
+                if step.is_full() {
+                    break;
+                }
+                if !KEPT.iter().any(|table| key.starts_with(table)) {
+                    transaction.delete(key);
+                    MUST_ERASE.put(transaction, &true);
+                    lane_book::COUNT.delete(transaction);
+                    step.spend(value.len());
+                }
+            }
+            Ok(())
+        })?;
+        if has_purged {
+            tracing::info!("the data of the closed stream was deleted");
+        }
+        self.erase()?;
+        Ok(has_purged)
+    }
+
+    /// Erases the remains of deleted lanes whose last record has been pruned.
+    fn erase_deleted(&self) -> Result<()> {
+        let emptied = retention::sweep_deleted(&self.env)?;
+        self.env.store.write(|transaction| {
+            for lane in emptied {
+                DELETED.put(transaction, lane, &false);
+                MUST_ERASE.put(transaction, &true);
+            }
+            anyhow::Ok(())
+        })?;
+        self.erase()
+    }
+
+    fn erase(&self) -> Result<()> {
+        let _one_at_a_time = self.erasing.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        let store = &*self.env.store;
+        // The value tells a request from during the erasure apart, which the erasure may have missed.
+        while MUST_ERASE.get(store)?.is_some() {
+            store.write(|transaction| {
+                MUST_ERASE.put(transaction, &false);
+                anyhow::Ok(())
+            })?;
+            store.erase()?;
+            store.write(|transaction| {
+                if MUST_ERASE.get(transaction)? == Some(false) {
+                    MUST_ERASE.delete(transaction);
+                }
+                anyhow::Ok(())
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Closes lanes of a fast stream and deletes their snapshots and archived records. Unknown lanes are ignored.
+    ///
+    /// Retained records share their proofs with other lanes, so they stay until they expire. With `now`, the stream is pruned
+    /// through them at once. Returns the time by which nothing of the lanes is stored.
+    ///
+    /// # Errors
+    /// When the store fails. The call can be repeated.
+    pub async fn delete_lanes(self: &Arc<Self>, lanes: &[Bytes32], now: bool) -> Result<u64> {
+        let _one_at_a_time = self.lane_changes.lock().await;
+        let mut known = Vec::new();
+        for lane in lanes {
+            if let Ok(change) = self.lanes.plan_closing(lane, self.env.now_ms())? {
+                self.change_lane(Ok(change)).await?.map_err(|refusal| anyhow!(refusal.message))?;
+                known.push(*lane);
+            }
+        }
+        // An append that was admitted before its lane closed may still be provisional.
+        self.broker.flush().await?;
+        let exchange = Arc::clone(self);
+        self.env.clock.write(move || exchange.delete_closed_lanes(&known, now)).await
+    }
+
+    fn delete_closed_lanes(&self, lanes: &[Bytes32], now: bool) -> Result<u64> {
+        let (store, mut last) = (&*self.env.store, None);
+        for lane in lanes {
+            store.write(|transaction| {
+                MUST_ERASE.put(transaction, &true);
+                retention::delete(transaction, *lane)
+            })?;
+            let retained =
+                BATCHES.last(store, Place::LAST.keys_through(*lane))?.filter(|(_, entry)| entry.archived.is_none());
+            last = last.max(retained.map(|((_, place), _)| place));
+            tracing::info!(stream = %self.log.stream_id, %lane, "a lane was deleted");
+        }
+        let (now_ms, retention_ms) = (self.env.now_ms(), self.env.chain.records().stream.config.retention_ms);
+        if now && floor::prune(&self.broker, Cutoff::new(now_ms, retention_ms), last.take())? {
+            self.env.signal.raise();
+        }
+        self.erase_deleted()?;
+        // Maintenance comes at most a tenth of the retention later.
+        Ok(now_ms + last.map_or(0, |_| retention_ms + (retention_ms / 5).clamp(TICK_MS, 120_000)))
+    }
+
+    /// Lets closed lanes take records again. The inner error is a lane that was deleted, and nothing is reopened then.
+    ///
+    /// # Errors
+    /// The outer when the store fails.
+    pub async fn reopen_lanes(&self, lanes: &[Bytes32]) -> Result<Result<(), Bytes32>> {
+        let _one_at_a_time = self.lane_changes.lock().await;
+        for lane in lanes {
+            if DELETED.get(&*self.env.store, *lane)?.is_some() {
+                return Ok(Err(*lane));
+            }
+        }
+        for lane in lanes {
+            if let Some(change) = self.lanes.plan_reopening(lane, self.env.now_ms())? {
+                self.change_lane(Ok(change)).await?.map_err(|refusal| anyhow!(refusal.message))?;
+                tracing::info!(stream = %self.log.stream_id, %lane, "a lane was reopened");
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// What the stream holds now.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn usage(&self) -> Result<Usage> {
+        let store = &*self.env.store;
+        Ok(Usage {
+            limit_bytes: self.env.limit(),
+            record_bytes: Budget::Records.used(store)?,
+            snapshot_bytes: Budget::Snapshots.used(store)?,
+            archive_bytes: Budget::Archive.used(store)?,
+            bookkeeping_bytes: Budget::Bookkeeping.used(store)?,
+            disk_bytes: store.stored_bytes()?,
+            lanes: lane_book::count(store)?,
+            sessions: self.sessions.count(self.env.now_ms()),
+        })
+    }
+}

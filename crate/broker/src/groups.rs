@@ -1,0 +1,255 @@
+//! Consumer groups of a standard stream (§11.2, §14.2): durable cycles and leases, and one receipt chain for each group.
+//!
+//! ```text
+//! groups           group                       -> GroupRow: configuration, chain tail, counters
+//! group-updates    (group, index)              -> the frame that carries the update: GroupState or DeliveryState
+//! group-receipts   (group, receipt digest)     -> index: where a cursor continues
+//! group-cycles     (group, queue sequence)     -> CycleRow
+//! group-cycle-ids  (group, cycle id)           -> queue sequence
+//! dead-letters     (group, index)              -> queue sequence: in the order in which they died
+//! holders          holder key id               -> live leases of this holder, in all groups
+//! ```
+//! Every mutation is one transaction: rows, update, receipt, index and tail.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use remuda_store::{Read, Transaction};
+use remuda_wire::frame::ServerMessage;
+use remuda_wire::group::{DeliveryStateAction, DeliveryStateReceipt};
+use remuda_wire::preimage::{group_genesis, GroupKey};
+use remuda_wire::record::StandardRecordId;
+use remuda_wire::retention::GroupRetentionAnchor;
+use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};
+
+use crate::log::Log;
+use crate::quota::{Budget, Member};
+use crate::table::Table;
+
+mod admin;
+mod cycle;
+mod lease;
+mod retention;
+mod rows;
+mod settle;
+
+pub use lease::{Attempt, Consumer};
+pub use rows::GroupId;
+pub use settle::Settlement;
+
+use rows::{CycleRow, GroupRow};
+
+const GROUPS: Table<GroupId, GroupRow> = Table::new("groups");
+pub(crate) const UPDATES: Table<(GroupId, u64), ServerMessage> = Table::new("group-updates");
+const RECEIPTS: Table<(GroupId, Bytes32), u64> = Table::new("group-receipts");
+pub(crate) const CYCLES: Table<(GroupId, u64), CycleRow> = Table::new("group-cycles");
+const CYCLE_IDS: Table<(GroupId, Bytes32), u64> = Table::new("group-cycle-ids");
+const DEAD_LETTERS: Table<(GroupId, u64), u64> = Table::new("dead-letters");
+const HOLDERS: Table<Bytes32, u32> = Table::new("holders");
+/// The charges to the bookkeeping budget, with the rows that index an update or a cycle.
+pub(crate) const UPDATE_BYTES: u64 = 1_000;
+pub(crate) const CYCLE_BYTES: u64 = 450;
+
+/// The groups of one stream.
+#[derive(Debug)]
+pub struct Groups {
+    log: Arc<Log>,
+    /// When something of a group falls due, in milliseconds since 1970. The number is the store's count of failed commits.
+    due: Mutex<(u64, HashMap<GroupId, u64>)>,
+}
+
+/// A receipt in the making: what it says beside its place in the chain.
+struct Said {
+    action: DeliveryStateAction,
+    record_id: Option<StandardRecordId>,
+    lease_id: Option<Bytes32>,
+    digest: Bytes32,
+}
+
+impl Groups {
+    pub(crate) fn new(log: Arc<Log>) -> Self {
+        Self { log, due: Mutex::default() }
+    }
+
+    /// The times are noted inside transactions, so a failed commit invalidates them.
+    fn due<T>(&self, work: impl FnOnce(&mut HashMap<GroupId, u64>) -> T) -> T {
+        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
+        let failed_commits = self.log.env.store.failed_commits();
+        if due.0 != failed_commits {
+            *due = (failed_commits, HashMap::new());
+        }
+        work(&mut due.1)
+    }
+
+    fn key<'a>(&'a self, group: &'a GroupId) -> GroupKey<'a> {
+        GroupKey {
+            context: self.log.env.chain.context(),
+            stream_id: &self.log.stream_id,
+            lane_id: &group.lane_id,
+            group_id: &group.group_id,
+        }
+    }
+
+    fn genesis(&self, group: &GroupId) -> Bytes32 {
+        group_genesis(&self.key(group))
+    }
+
+    /// A group's row.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn row(&self, group: &GroupId) -> anyhow::Result<Option<GroupRow>> {
+        GROUPS.get(&*self.log.env.store, *group)
+    }
+
+    /// The next link of a group's chain.
+    fn receipt(&self, group: &GroupId, tail: Bytes32, said: Said) -> DeliveryStateReceipt {
+        let mut receipt = DeliveryStateReceipt {
+            context: self.log.env.chain.context().clone(),
+            served_at: self.log.env.chain.view(),
+            stream_id: self.log.stream_id,
+            lane_id: group.lane_id,
+            group_id: group.group_id,
+            provider_epoch: ProviderEpoch,
+            action: said.action,
+            record_id: said.record_id,
+            lease_id: said.lease_id,
+            resulting_state_digest: said.digest,
+            previous_group_receipt: tail,
+            committed_at_ms: self.log.env.now_ms(),
+            signature: Signature::ZERO,
+        };
+        receipt.signature = self.log.env.sign(&receipt);
+        receipt
+    }
+
+    /// Keeps an update as the group's next one and moves the tail to its receipt. Answers its index.
+    fn publish_in(
+        &self,
+        transaction: &Transaction<'_>,
+        group: &GroupId,
+        row: &mut GroupRow,
+        receipt: &DeliveryStateReceipt,
+        frame: &ServerMessage,
+    ) -> anyhow::Result<u64> {
+        let (index, digest) = (row.updates, receipt.digest());
+        UPDATES.put(transaction, (*group, index), frame);
+        RECEIPTS.put(transaction, (*group, digest), &index);
+        Budget::Bookkeeping.charge(transaction, Member::NOBODY, UPDATE_BYTES)?;
+        row.updates = index.saturating_add(1);
+        row.tail = digest;
+        Ok(index)
+    }
+
+    /// The update at `index`, as the frame that carries it.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn update(&self, group: &GroupId, index: u64) -> anyhow::Result<Option<ServerMessage>> {
+        UPDATES.get(&*self.log.env.store, (*group, index))
+    }
+
+    /// Whether the update at `index` existed and was pruned.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn is_pruned(&self, group: &GroupId, index: u64) -> anyhow::Result<bool> {
+        Ok(self.row(group)?.is_some_and(|row| index < row.updates) && self.update(group, index)?.is_none())
+    }
+
+    fn update_in(transaction: &Transaction<'_>, group: &GroupId, index: u64) -> anyhow::Result<ServerMessage> {
+        UPDATES.get(transaction, (*group, index))?.ok_or_else(|| anyhow::anyhow!("no update {index}"))
+    }
+
+    /// Where the updates after this receipt begin; `None` for a receipt that is not of the group's retained chain.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn after(&self, group: &GroupId, receipt: Option<&Bytes32>) -> anyhow::Result<Option<u64>> {
+        let Some(receipt) = receipt else { return Ok((!self.is_pruned(group, 1)?).then_some(0)) };
+        Ok(RECEIPTS.get(&*self.log.env.store, (*group, *receipt))?.map(|index| index.saturating_add(1)))
+    }
+
+    /// The signed floor of a group: its latest receipt.
+    pub fn anchor(&self, group: &GroupId, row: &GroupRow) -> GroupRetentionAnchor {
+        let mut anchor = GroupRetentionAnchor {
+            context: self.log.env.chain.context().clone(),
+            served_at: self.log.env.chain.view(),
+            stream_id: self.log.stream_id,
+            provider_epoch: ProviderEpoch,
+            lane_id: group.lane_id,
+            group_id: group.group_id,
+            latest_retained_receipt: row.tail,
+            group_queue_sequence: row.next_queue.saturating_sub(1),
+            committed_at_ms: self.log.env.now_ms(),
+            signature: Signature::ZERO,
+        };
+        anchor.signature = self.log.env.sign(&anchor);
+        anchor
+    }
+
+    /// The first dead letter at or after this update: where it died, and its record.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn dead_letter(&self, group: &GroupId, index: u64) -> anyhow::Result<Option<(u64, u64)>> {
+        let store = &*self.log.env.store;
+        for row in DEAD_LETTERS.range(store, (*group, index)..=(*group, u64::MAX)) {
+            let ((_, index), queue) = row?;
+            let Some(cycle) = CYCLES.get(store, (*group, queue))? else { continue };
+            if cycle.is_dead_letter(self.log.env.now_ms()) {
+                return Ok(Some((index, cycle.record_sequence)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// When the next lease, deadline or delay of any group runs out.
+    pub fn next_due_ms(&self) -> Option<u64> {
+        self.due(|due| due.values().min().copied()).filter(|due| *due != u64::MAX)
+    }
+
+    fn due_of(&self, group: &GroupId) -> Option<u64> {
+        self.due(|due| due.get(group).copied())
+    }
+
+    /// Nothing of the group falls due before this.
+    fn set_due(&self, group: &GroupId, due: u64) {
+        self.due(|known| known.insert(*group, due));
+    }
+
+    /// Something may fall due then; a group that was never looked through stays so.
+    fn note_due(&self, group: &GroupId, due: u64) {
+        self.due(|known| known.get_mut(group).map(|known| *known = due.min(*known)));
+    }
+
+    /// Live leases of a holder.
+    fn held_in(source: &dyn Read, holder: &Bytes32) -> anyhow::Result<u32> {
+        Ok(HOLDERS.get(source, *holder)?.unwrap_or(0))
+    }
+
+    fn count_lease_in(transaction: &Transaction<'_>, row: &mut GroupRow, holder: &Bytes32) -> anyhow::Result<()> {
+        let held = Self::held_in(transaction, holder)?;
+        HOLDERS.put(transaction, *holder, &held.saturating_add(1));
+        row.in_flight = row.in_flight.saturating_add(1);
+        Ok(())
+    }
+
+    fn release_lease_in(transaction: &Transaction<'_>, row: &mut GroupRow, holder: &Bytes32) -> anyhow::Result<()> {
+        let held = Self::held_in(transaction, holder)?;
+        match held.saturating_sub(1) {
+            0 => HOLDERS.delete(transaction, *holder),
+            held => HOLDERS.put(transaction, *holder, &held),
+        }
+        row.in_flight = row.in_flight.saturating_sub(1);
+        Ok(())
+    }
+
+    /// Live leases of a holder, in all groups.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn held(&self, holder: &Bytes32) -> anyhow::Result<u32> {
+        Self::held_in(&*self.log.env.store, holder)
+    }
+}

@@ -1,0 +1,195 @@
+//! Retention of a standard stream (§15): what every group is done with, or whose pin has run out, may go.
+
+use anyhow::Result;
+use remuda_store::Transaction;
+use remuda_wire::frame::ServerMessage;
+
+use super::rows::{CycleRow, Ended, GroupId, GroupRow, Phase};
+use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
+use crate::expiry::Cutoff;
+use crate::log::LANES;
+use crate::quota::{Budget, Member};
+use crate::table::Step;
+
+/// No pin can be set further ahead than the longest retention. One that is was set before the clock stepped back.
+const LONGEST_PIN_MS: u64 = 30 * 86_400_000;
+
+impl Groups {
+    /// Prunes the expired records that no group pins, and then the groups' own rows. Returns whether anything changed.
+    pub(crate) fn collect(&self, cutoff: Cutoff) -> Result<bool> {
+        let store = &*self.log.env.store;
+        self.log.forget_accepted()?;
+        let mut has_changed =
+            self.each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;
+        has_changed |= Step::repeat(store, |transaction, step| {
+            let first = self.log.state(transaction)?.first_retained;
+            match self.log.record(transaction, first)? {
+                Some(oldest) if self.log.has_expired(transaction, cutoff, first, &oldest)? => {
+                    self.log.prune_in(transaction, step, cutoff, self.first_pinned_in(transaction)?)
+                }
+                _ => Ok(()),
+            }
+        })?;
+        self.each_group(|transaction, step, group, row| {
+            self.prune_cycles_in(transaction, step, group, row)?;
+            self.prune_updates_in(transaction, step, group, row, cutoff)
+        })?;
+        Ok(has_changed)
+    }
+
+    fn each_group(
+        &self,
+        work: impl Fn(&Transaction<'_>, &mut Step, GroupId, &mut GroupRow) -> Result<()>,
+    ) -> Result<bool> {
+        let (store, mut has_worked) = (&*self.log.env.store, false);
+        for row in GROUPS.all(store) {
+            let (group, _) = row?;
+            has_worked |= Step::repeat(store, |transaction, step| {
+                GROUPS.get(transaction, group)?.map_or(Ok(()), |mut row| work(transaction, step, group, &mut row))
+            })?;
+        }
+        Ok(has_worked)
+    }
+
+    fn is_pinning(&self, row: &GroupRow) -> bool {
+        let now = self.log.env.now_ms();
+        !row.deleted && (now..=now.saturating_add(LONGEST_PIN_MS)).contains(&row.config.retention_pin_until_ms)
+    }
+
+    /// Ends the cycles of expired records, unless the group pins them.
+    fn release_in(
+        &self,
+        transaction: &Transaction<'_>,
+        step: &mut Step,
+        group: GroupId,
+        row: &mut GroupRow,
+        cutoff: Cutoff,
+    ) -> Result<()> {
+        if row.deleted {
+            return Ok(());
+        }
+        self.sweep_step(transaction, &group, row, step)?;
+        if self.is_pinning(row) {
+            return Ok(());
+        }
+        let before = row.updates;
+        for live in Self::live_cycles_in(transaction, group, row.first_live) {
+            let (queue, mut cycle) = live?;
+            if step.is_full() {
+                break;
+            }
+            if let Some(record) = self.log.record(transaction, cycle.record_sequence)? {
+                if !self.log.has_expired(transaction, cutoff, cycle.record_sequence, &record)? {
+                    continue;
+                }
+            }
+            cycle.deadline_ms = 0;
+            self.expire_in(transaction, &group, row, (queue, &mut cycle), self.log.env.now_ms())?;
+            step.spend(0);
+        }
+        if row.updates == before {
+            return Ok(());
+        }
+        self.refresh_in(transaction, &group, row)
+    }
+
+    /// The first record that a group still needs: one that is about to enter, a live one or a dead letter.
+    fn first_pinned_in(&self, transaction: &Transaction<'_>) -> Result<u64> {
+        let (now, number, mut first) = (self.log.env.now_ms(), self.log.of.number(), u64::MAX);
+        for row in GROUPS.all(transaction) {
+            let (group, row @ GroupRow { deleted: false, .. }) = row? else { continue };
+            let waiting = LANES
+                .first(transaction, (number, group.lane_id, row.next_record)..=(number, group.lane_id, u64::MAX))?;
+            first = waiting.map_or(first, |((_, _, sequence), _)| first.min(sequence));
+            for live in Self::live_cycles_in(transaction, group, row.first_live) {
+                first = first.min(live?.1.record_sequence);
+            }
+            for letter in DEAD_LETTERS.range(transaction, (group, 0)..=(group, u64::MAX)) {
+                let cycle = CYCLES.get(transaction, (group, letter?.1))?.filter(|cycle| cycle.is_dead_letter(now));
+                first = cycle.map_or(first, |cycle| first.min(cycle.record_sequence));
+            }
+        }
+        Ok(first)
+    }
+
+    /// Deletes the entries of dead letters that are over, and the ended cycles of pruned records.
+    fn prune_cycles_in(
+        &self,
+        transaction: &Transaction<'_>,
+        step: &mut Step,
+        group: GroupId,
+        row: &GroupRow,
+    ) -> Result<()> {
+        let (now, floor) = (self.log.env.now_ms(), self.log.state(transaction)?.first_retained);
+        for letter in DEAD_LETTERS.range(transaction, (group, 0)..=(group, u64::MAX)) {
+            let (key, queue) = letter?;
+            if step.is_full() {
+                break;
+            }
+            match CYCLES.get(transaction, (group, queue))?.filter(|cycle| !row.deleted && cycle.is_dead_letter(now)) {
+                Some(cycle) => clamp_dead_letter(transaction, (group, queue), cycle, now),
+                None => {
+                    DEAD_LETTERS.delete(transaction, key);
+                    step.spend(0);
+                }
+            }
+        }
+        for cycle in CYCLES.range(transaction, (group, 0)..=(group, u64::MAX)) {
+            let (key, cycle) = cycle?;
+            if step.is_full() || !row.deleted && (key.1 >= row.first_live || cycle.record_sequence >= floor) {
+                break;
+            }
+            CYCLES.delete(transaction, key);
+            CYCLE_IDS.delete(transaction, (group, cycle.cycle_id));
+            Budget::Bookkeeping.refund(transaction, Member::NOBODY, CYCLE_BYTES)?;
+            step.spend(0);
+        }
+        Ok(())
+    }
+
+    /// Prunes a group's old updates. The first answers a repeated creation and the last is the anchor, so both stay.
+    fn prune_updates_in(
+        &self,
+        transaction: &Transaction<'_>,
+        step: &mut Step,
+        group: GroupId,
+        row: &GroupRow,
+        cutoff: Cutoff,
+    ) -> Result<()> {
+        // A reader that restarts at the anchor could not learn how a dead letter died. Only a full budget outweighs that.
+        let has_dead_letters = DEAD_LETTERS.first(transaction, (group, 0)..=(group, u64::MAX))?.is_some();
+        if row.updates < 3 || self.is_pinning(row) || has_dead_letters && self.admit_in(transaction)?.is_ok() {
+            return Ok(());
+        }
+        for update in UPDATES.range(transaction, (group, 1)..=(group, row.updates - 2)) {
+            let (key, update) = update?;
+            let receipt = match update {
+                ServerMessage::GroupState(update) => update.receipt,
+                ServerMessage::DeliveryState(update) => update.receipt,
+                _ => anyhow::bail!("a group's update has no receipt"),
+            };
+            let series = || format!("updates/{}/{}", group.lane_id, group.group_id);
+            if step.is_full()
+                || !cutoff.has_passed(transaction, series, (key.1, row.updates), receipt.committed_at_ms)?
+            {
+                break;
+            }
+            UPDATES.delete(transaction, key);
+            RECEIPTS.delete(transaction, (group, receipt.previous_group_receipt));
+            Budget::Bookkeeping.refund(transaction, Member::NOBODY, UPDATE_BYTES)?;
+            step.spend(0);
+        }
+        Ok(())
+    }
+}
+
+/// After the clock has stepped back, a dead letter's time to live starts again. It would otherwise pin the log for longer.
+fn clamp_dead_letter(transaction: &Transaction<'_>, key: (GroupId, u64), mut cycle: CycleRow, now_ms: u64) {
+    let latest = now_ms.saturating_add(cycle.terms.dead_letter_ttl_ms);
+    if let Phase::Ended(Ended { expires_at_ms, .. }) = &mut cycle.phase {
+        if *expires_at_ms > latest {
+            *expires_at_ms = latest;
+            CYCLES.put(transaction, key, &cycle);
+        }
+    }
+}

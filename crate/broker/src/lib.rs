@@ -1,0 +1,39 @@
+//! The CIP-39 rules of one stream. The caller supplies the store, clock, signer and chain as an [`env::Env`].
+//!
+//! | Modules, lowest first | Job |
+//! |---|---|
+//! | [`clock`], [`signer`], [`chain`], [`table`], [`mod@env`] | The caller's parts, and typed rows |
+//! | [`grant`], [`quota`], `expiry` | Access, budgets and the age of rows |
+//! | [`batch`], [`batches`], [`epoch`], [`broker`] | Fast batches, checkpoints and epochs (§12) |
+//! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
+//! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
+//! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
+
+pub mod batch;
+pub mod batches;
+pub mod broker;
+pub mod chain;
+pub mod clock;
+mod deliver;
+pub mod documents;
+pub mod env;
+pub mod epoch;
+pub mod exchange;
+mod expiry;
+mod floor;
+pub mod grant;
+pub mod groups;
+pub mod key_stream;
+pub mod lane_book;
+mod lane_index;
+pub mod log;
+pub mod outbox;
+pub mod quota;
+pub mod record;
+pub mod refusal;
+pub mod session;
+pub mod signal;
+pub mod signer;
+pub mod subscription;
+pub mod table;
+mod upgrade;

@@ -1,0 +1,204 @@
+//! The durable log of a standard stream (§11, §14.1): records with their append receipts, in one global chain and one
+//! chain for each lane. Of a fast stream it holds the receipts of lane events alone.
+//!
+//! ```text
+//! log          (log, sequence)        -> LogRecord
+//! log-lanes    (log, lane, sequence)  -> the author: the index of one lane
+//! log-state    log                    -> LogState: next sequence, global tail, bytes
+//! log-tails    (log, lane)            -> the lane's last receipt
+//! ```
+//! Whatever §14.3 commits together is one transaction here: callers hand it in.
+
+use std::sync::Arc;
+
+use remuda_store::{Read, Transaction};
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::preimage::{keccak256, lane_receipt_genesis, record_header_hash, stream_receipt_genesis};
+use remuda_wire::receipt::AppendReceipt;
+use remuda_wire::record::{RecordHeader, RecordId, StandardRecordId};
+use remuda_wire::scope::LaneScope;
+use remuda_wire::{bound, object, Bytes, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
+
+use crate::env::Env;
+use crate::quota::{Budget, Member};
+use crate::record::StoredRecord;
+use crate::table::{size, Raw, Table};
+
+mod append;
+mod retention;
+
+pub(crate) use append::Accepted;
+pub use retention::cursor_too_old;
+
+pub(crate) const LOG: Table<(u8, u64), LogRecord> = Table::new("log");
+/// Rows from before usage was counted per member are empty.
+pub(crate) const LANES: Table<(u8, Bytes32, u64), Raw> = Table::new("log-lanes");
+const STATE: Table<u8, LogState> = Table::new("log-state");
+const TAILS: Table<(u8, Bytes32), Bytes32> = Table::new("log-tails");
+
+/// The charge for a record: its payload, header, receipt and index rows.
+pub(crate) fn record_bytes(payload: usize) -> u64 {
+    size(payload) + 850
+}
+
+object! {
+    /// A record with its receipt.
+    pub struct LogRecord {
+        header: RecordHeader,
+        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        receipt: AppendReceipt,
+    }
+}
+
+impl LogRecord {
+    /// The record as a subscription without leases is sent it.
+    pub fn delivery(self, subscription_id: Bytes32) -> RecordDelivery {
+        RecordDelivery {
+            subscription_id,
+            record_id: self.receipt.record_id,
+            header: self.header,
+            payload: self.payload,
+            append_receipt: Some(self.receipt),
+            lease: None,
+            delivery_state_receipt: None,
+            durable_watermark: None,
+        }
+    }
+}
+
+object! {
+    /// Where a log stands.
+    pub struct LogState {
+        /// The sequence of the next record.
+        next_sequence: u64,
+        /// The last receipt, or the stream's genesis.
+        tail: Bytes32,
+        /// The first sequence that is still there.
+        first_retained: u64,
+        /// Payload bytes from there on.
+        retained_bytes: u64,
+    }
+}
+
+/// Which stream a log is of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogOf {
+    /// The main stream.
+    Main,
+    /// Its key stream.
+    Key,
+}
+
+impl LogOf {
+    pub(crate) const fn number(self) -> u8 {
+        match self {
+            Self::Main => 0,
+            Self::Key => 1,
+        }
+    }
+}
+
+/// One stream's log.
+#[derive(Debug)]
+pub struct Log {
+    pub(crate) of: LogOf,
+    /// The id of the stream.
+    pub stream_id: Bytes32,
+    pub(crate) env: Arc<Env>,
+}
+
+impl Log {
+    pub(crate) fn state(&self, source: &dyn Read) -> anyhow::Result<LogState> {
+        Ok(STATE.get(source, self.of.number())?.unwrap_or_else(|| {
+            let tail = stream_receipt_genesis(self.env.chain.context(), &self.stream_id);
+            LogState { next_sequence: 0, tail, first_retained: 0, retained_bytes: 0 }
+        }))
+    }
+
+    /// Appends a record: its bytes, its receipt and both tails. A record of the main stream is charged to `author`.
+    pub(crate) fn append_in(
+        &self,
+        transaction: &Transaction<'_>,
+        record: StoredRecord,
+        author: Member,
+    ) -> anyhow::Result<AppendReceipt> {
+        let mut state = self.state(transaction)?;
+        let (number, sequence) = (self.of.number(), state.next_sequence);
+        state.next_sequence = sequence.saturating_add(1);
+        state.retained_bytes = state.retained_bytes.saturating_add(size(record.payload.len()));
+        let id = RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence });
+        let receipt = self.link_in(transaction, state, &record, id)?;
+        if self.of == LogOf::Main {
+            Budget::Records.charge(transaction, author, record_bytes(record.payload.len()))?;
+        }
+        LANES.put(transaction, (number, record.header.lane_id, sequence), &Raw(author.to_bytes()));
+        let row = LogRecord { header: record.header, payload: record.payload, receipt };
+        LOG.put(transaction, (number, sequence), &row);
+        Ok(row.receipt)
+    }
+
+    /// Signs the receipt of a record under `id` and stores `state` with both tails moved to it.
+    pub(crate) fn link_in(
+        &self,
+        transaction: &Transaction<'_>,
+        mut state: LogState,
+        record: &StoredRecord,
+        id: RecordId,
+    ) -> anyhow::Result<AppendReceipt> {
+        let (header, context) = (&record.header, self.env.chain.context());
+        let key = (self.of.number(), header.lane_id);
+        let lane_tail = TAILS.get(transaction, key)?;
+        let mut receipt = AppendReceipt {
+            context: context.clone(),
+            served_at: self.env.chain.view(),
+            stream_id: self.stream_id,
+            lane_id: header.lane_id,
+            origin: header.origin,
+            kind: header.kind,
+            record_id: id,
+            client_message_id: header.client_message_id,
+            header_hash: record_header_hash(header),
+            payload_hash: keccak256(&record.payload),
+            visible_after_ms: header.visible_after_ms,
+            expires_at_ms: header.expires_at_ms,
+            encryption_generation: header.encryption_generation,
+            previous_global_receipt: state.tail,
+            previous_lane_receipt: lane_tail
+                .unwrap_or_else(|| lane_receipt_genesis(context, &self.stream_id, &header.lane_id)),
+            committed_at_ms: self.env.now_ms(),
+            signature: Signature::ZERO,
+        };
+        state.tail = receipt.digest();
+        receipt.signature = self.env.signer.sign_digest(&state.tail);
+        TAILS.put(transaction, key, &state.tail);
+        STATE.put(transaction, self.of.number(), &state);
+        Ok(receipt)
+    }
+
+    /// One record.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn record(&self, source: &dyn Read, sequence: u64) -> anyhow::Result<Option<LogRecord>> {
+        LOG.get(source, (self.of.number(), sequence))
+    }
+
+    /// The first record of `scope` at or after `sequence`.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn next_in(&self, scope: &LaneScope, sequence: u64) -> anyhow::Result<Option<(u64, LogRecord)>> {
+        let (store, number) = (&*self.env.store, self.of.number());
+        // A commit between two lanes' reads must not let a later record overtake an earlier one.
+        let Some(last) = self.state(store)?.next_sequence.checked_sub(1).filter(|last| *last >= sequence) else {
+            return Ok(None);
+        };
+        let mut found = scope.lanes().is_none().then_some(sequence);
+        for lane in scope.lanes().unwrap_or_default() {
+            let first = LANES.first(store, (number, *lane, sequence)..=(number, *lane, found.unwrap_or(last)))?;
+            found = first.map(|((_, _, sequence), _)| sequence).or(found);
+        }
+        let Some(sequence) = found else { return Ok(None) };
+        Ok(self.record(store, sequence)?.map(|record| (sequence, record)))
+    }
+}

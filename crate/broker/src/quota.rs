@@ -1,0 +1,129 @@
+//! Budgets that bound a stream's disk use, and each member's share of them.
+//!
+//! A full budget never evicts anything. It refuses the writes that would add to it.
+
+use anyhow::Result;
+use remuda_store::{Read, Transaction};
+use remuda_wire::{Bytes32, Canonical};
+
+use crate::refusal::{Code, Refusal};
+use crate::table::{fixed_keys, Key, Table};
+
+/// (budget, member) -> bytes. The row of [`Member::NOBODY`] has the total.
+const USAGE: Table<(u8, Member), u64> = Table::new("usage");
+/// A member may hold this many times a budget's free bytes. One member alone therefore leaves a fifth to the others.
+const SHARE: u64 = 4;
+/// A small limit must still leave room for a few groups and a day of retry entries.
+const BOOKKEEPING_SLACK: u64 = 4 << 20;
+
+remuda_wire::object! {
+    /// The person or device that usage is charged to.
+    #[derive(Copy, PartialOrd, Ord, Hash)]
+    pub struct Member { high: u64, low: u32, }
+}
+
+fixed_keys!(Member);
+
+impl Member {
+    /// Owns the provider's own rows, and those from before usage was counted per member.
+    pub const NOBODY: Self = Self { high: 0, low: 0 };
+
+    /// The member that 12 bytes of `bytes` name, from `offset` on.
+    pub(crate) fn at(bytes: &Bytes32, offset: usize) -> Self {
+        bytes.0.get(offset..offset + Self::MIN_BYTES).and_then(|tag| Self::from_bytes(tag).ok()).unwrap_or(Self::NOBODY)
+    }
+}
+
+/// A kind of stored data. Each has the stream's `retained_bytes_limit` to itself. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Budget {
+    /// Retained records with their receipts, checkpoints and indexes.
+    Records,
+    /// Current and earlier snapshots.
+    Snapshots,
+    /// Records of documents after their retention.
+    Archive,
+    /// Retry entries, and the cycles and receipts of groups.
+    Bookkeeping,
+}
+
+impl Budget {
+    const fn number(self) -> u8 {
+        match self {
+            Self::Records => 0,
+            Self::Snapshots => 1,
+            Self::Archive => 2,
+            Self::Bookkeeping => 3,
+        }
+    }
+
+    /// The bytes in use by all members.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn used(self, source: &dyn Read) -> Result<u64> {
+        self.used_by(source, Member::NOBODY)
+    }
+
+    fn used_by(self, source: &dyn Read, member: Member) -> Result<u64> {
+        Ok(USAGE.get(source, (self.number(), member))?.unwrap_or(0))
+    }
+
+    pub(crate) fn charge(self, transaction: &Transaction<'_>, member: Member, bytes: u64) -> Result<()> {
+        self.adjust(transaction, member, |used| used.saturating_add(bytes))
+    }
+
+    pub(crate) fn refund(self, transaction: &Transaction<'_>, member: Member, bytes: u64) -> Result<()> {
+        self.adjust(transaction, member, |used| used.saturating_sub(bytes))
+    }
+
+    fn adjust(self, transaction: &Transaction<'_>, member: Member, change: impl Fn(u64) -> u64) -> Result<()> {
+        for member in [Member::NOBODY].into_iter().chain((member != Member::NOBODY).then_some(member)) {
+            match change(self.used_by(transaction, member)?) {
+                0 => USAGE.delete(transaction, (self.number(), member)),
+                used => USAGE.put(transaction, (self.number(), member), &used),
+            }
+        }
+        Ok(())
+    }
+
+    /// A member who holds nothing is within any share, so every write that fits the limit can be made at some time.
+    fn is_beyond(self, source: &dyn Read, member: Member, bytes: u64, share: u64) -> Result<bool> {
+        let held = self.used_by(source, member)?;
+        Ok(held > 0 && held.saturating_add(bytes) > share)
+    }
+
+    /// Whether `member` may add `bytes`. The inner error is 3914.
+    pub(crate) fn admit(
+        self,
+        source: &dyn Read,
+        limit: u64,
+        member: Member,
+        bytes: u64,
+    ) -> Result<Result<(), Refusal>> {
+        let limit = limit.saturating_add(if self == Self::Bookkeeping { BOOKKEEPING_SLACK } else { 0 });
+        let used = self.used(source)?;
+        // The share is judged as it would be after the write, so one large write cannot take the others' room.
+        let share = limit.saturating_sub(used).saturating_sub(bytes).saturating_mul(SHARE);
+        let cause = if used.saturating_add(bytes) > limit {
+            "the stream's retained bytes are used up"
+        } else if member != Member::NOBODY
+            && used.saturating_add(bytes) > share
+            && self.is_beyond(source, member, bytes, share)?
+        {
+            "this member's share of the stream's retained bytes is used up"
+        } else {
+            return Ok(Ok(()));
+        };
+        let (data, fix) = match self {
+            Self::Records => ("records", "wait for retention"),
+            Self::Snapshots => ("snapshots", "delete documents"),
+            Self::Archive => ("document history", "run a keeper, wait for old history to expire"),
+            Self::Bookkeeping => {
+                ("retry entries and group receipts", "lower idempotencyHorizonMs, settle dead letters")
+            }
+        };
+        let message = format!("{cause} by {data} ({used} of {limit}); {fix} or raise retainedBytesLimit");
+        Ok(Err(Refusal::new(Code::Backpressure, message)))
+    }
+}

@@ -1,0 +1,89 @@
+//! `GET /metrics` in the OpenMetrics text format. The values are read from the streams at each scrape.
+
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use axum::http::header;
+use axum::response::IntoResponse;
+use axum::routing::get;
+use axum::Router;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Metric, Registry as Metrics};
+
+use super::guard::Guard;
+use crate::problem::Problem;
+use crate::registry::{Registry, Report};
+
+type Labels = Vec<(&'static str, String)>;
+type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
+
+pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>) -> Router {
+    let scrape = async move || {
+        let text = render(&registry.reports(), &guard).map_err(|error| Problem::from(anyhow::Error::from(error)))?;
+        Ok::<_, Problem>(
+            ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], text)
+                .into_response(),
+        )
+    };
+    Router::new().route("/metrics", get(scrape))
+}
+
+fn family<M: Default>(metrics: &mut Metrics, name: &str, help: &str) -> Family<Labels, M>
+where
+    Family<Labels, M>: Metric,
+{
+    let family = Family::default();
+    metrics.register(name, help, family.clone());
+    family
+}
+
+fn render(reports: &[Report], guard: &Guard) -> Result<String, std::fmt::Error> {
+    let metrics = &mut Metrics::with_prefix("remuda");
+    let up = family::<Level>(metrics, "stream_up", "1 unless the stream is quarantined or its storage fails");
+    let used = family::<Level>(metrics, "stream_used_bytes", "The use of each budget");
+    let limit = family::<Level>(metrics, "stream_limit_bytes", "The size of each budget");
+    let disk = family::<Level>(metrics, "stream_disk_bytes", "The size of the stream's files");
+    let sessions = family::<Level>(metrics, "stream_sessions", "Open sessions");
+    let requests = family::<Counter>(metrics, "requests", "Requests that succeeded");
+    let appends = family::<Counter>(metrics, "appends", "Appends that succeeded");
+    let refusals = family::<Counter>(metrics, "refusals", "Refused requests and sessions");
+    let commits = family::<Counter>(metrics, "commits", "Durable commits");
+    let failures = family::<Counter>(metrics, "failed_commits", "Commits that the storage refused");
+    for Report { stream_id, problem, usage, counters, commits: (succeeded, failed), .. } in reports {
+        let stream = vec![("stream", stream_id.clone())];
+        let with = |name, value: &str| [stream.clone(), vec![(name, value.to_owned())]].concat();
+        let open = u64::try_from(usage.sessions).unwrap_or(u64::MAX);
+        for (family, value) in
+            [(&up, problem.is_none().into()), (&limit, usage.limit_bytes), (&disk, usage.disk_bytes), (&sessions, open)]
+        {
+            family.get_or_create(&stream).set(value);
+        }
+        for (budget, bytes) in [
+            ("records", usage.record_bytes),
+            ("snapshots", usage.snapshot_bytes),
+            ("archive", usage.archive_bytes),
+            ("bookkeeping", usage.bookkeeping_bytes),
+        ] {
+            used.get_or_create(&with("budget", budget)).set(bytes);
+        }
+        for (family, count) in
+            [(&requests, counters.requests), (&appends, counters.appends), (&commits, *succeeded), (&failures, *failed)]
+        {
+            family.get_or_create(&stream).inc_by(count);
+        }
+        for (code, count) in &counters.refusals {
+            refusals.get_or_create(&with("code", code.name())).inc_by(*count);
+        }
+    }
+    metrics.register(
+        "rate_limited",
+        "Requests over --requests-per-second",
+        ConstCounter::new(guard.rate_limited.load(Ordering::Relaxed)),
+    );
+    let mut text = String::new();
+    encode(&mut text, metrics)?;
+    Ok(text)
+}

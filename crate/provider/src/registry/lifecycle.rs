@@ -1,0 +1,175 @@
+//! Starting, quarantining and deleting streams. One stream's fault never stops another.
+
+use std::future::Future;
+use std::sync::{Arc, PoisonError, Weak};
+use std::time::Duration;
+
+use anyhow::{ensure, Context, Result};
+use axum::extract::DefaultBodyLimit;
+use remuda_broker::chain::Chain;
+use remuda_broker::env::Env;
+use remuda_broker::exchange::Exchange;
+use remuda_store::{Error, Store};
+use remuda_wire::bound::MAX_WIRE_FRAME_BYTES;
+use remuda_wire::preimage::key_stream_id;
+use remuda_wire::Bytes32;
+use tokio::sync::watch;
+use tracing::Instrument;
+
+use super::{ids, set_listed, Entry, Options, Registry, Serving, DELETED, STREAMS};
+use crate::chain::LocalChain;
+use crate::http::{bytes32, stream_routes};
+use crate::stream::{Endpoint, Stream};
+
+/// How often damage is looked for, and a stream whose storage was unavailable is opened again.
+const SUPERVISION: Duration = Duration::from_secs(5);
+
+impl Registry {
+    pub(super) fn start_all(self: &Arc<Self>) -> Result<()> {
+        let (listed, deleted) = (ids(&*self.root, &STREAMS)?, ids(&*self.root, &DELETED)?);
+        listed.iter().for_each(|id| self.start(id));
+        let stored = self.options.catalog.names()?;
+        for id in stored.iter().filter_map(|name| bytes32(name).ok()).filter(|id| !listed.contains(id)) {
+            let outcome = if deleted.contains(&id) { self.remove_files(&id) } else { self.adopt(&id) };
+            if let Err(error) = outcome {
+                tracing::warn!(stream = %id, "an unlisted database was left alone: {error:#}");
+            }
+        }
+        self.spawn(self.stop.subscribe(), supervise(Arc::downgrade(self)));
+        Ok(())
+    }
+
+    /// Lists a stream that an interrupted creation or an older root left unlisted.
+    pub(super) fn adopt(&self, id: &Bytes32) -> Result<()> {
+        let Some(engine) = self.options.catalog.open(&id.to_string())? else { return Ok(()) };
+        let store = Store::new(engine);
+        let is_empty = LocalChain::stored(&store).map(|records| records.is_none());
+        store.close()?;
+        if is_empty? {
+            return self.remove_files(id);
+        }
+        self.root.write(|transaction| set_listed(transaction, &STREAMS, id, true))?;
+        self.start(id);
+        Ok(())
+    }
+
+    fn remove_files(&self, id: &Bytes32) -> Result<()> {
+        Ok(self.options.catalog.remove(&id.to_string())?)
+    }
+
+    pub(super) fn start(&self, id: &Bytes32) {
+        let span = tracing::error_span!("stream", %id);
+        match span.in_scope(|| self.open_stream(id)) {
+            Ok(serving) => {
+                self.spawn(serving.stop.subscribe(), Arc::clone(&serving.stream.exchange).run().instrument(span));
+                self.set(id, Some(Entry::Serving(Arc::new(serving))));
+            }
+            Err(error) => self.quarantine(id, &error),
+        }
+    }
+
+    fn open_stream(&self, id: &Bytes32) -> Result<Serving> {
+        let Options { catalog, cors, sockets, clock, streams, .. } = &self.options;
+        let store = Arc::new(Store::new(catalog.open(&id.to_string())?.context("its database is missing or empty")?));
+        let chain =
+            Arc::new(LocalChain::open(Arc::clone(&store), self.identity.context.clone(), &self.address_of(id))?);
+        ensure!(chain.records().stream.stream_id == *id, "its database belongs to another stream");
+        let (stop, closing) = watch::channel(false);
+        let env = Env {
+            store,
+            chain: chain.clone(),
+            signer: self.identity.key.clone(),
+            clock: clock.clone(),
+            signal: Default::default(),
+        };
+        let stream = Arc::new(Stream { exchange: Arc::new(Exchange::open(env, *streams, closing)?), chain });
+        let (endpoint, path): (Arc<dyn Endpoint>, _) = (stream.clone(), format!("/streams/{id}/cbqs"));
+        let routes = stream_routes(Arc::clone(&endpoint), &path).merge(sockets(endpoint, &path));
+        Ok(Serving {
+            stream,
+            routes: routes.layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES)).layer(cors.clone()),
+            stop,
+        })
+    }
+
+    fn quarantine(&self, id: &Bytes32, error: &anyhow::Error) {
+        let (cause, heals) =
+            (format!("{error:#}"), matches!(error.downcast_ref(), Some(Error::Unavailable(_) | Error::InUse)));
+        if !matches!(self.find(id), Some(Entry::Quarantined { cause: known, .. }) if known == cause) {
+            let fix =
+                if heals { "It will be tried again" } else { "Restore its folder and restart, or delete the stream" };
+            tracing::error!(stream = %id, "the stream is quarantined: {cause}. {fix}.");
+        }
+        self.set(id, Some(Entry::Quarantined { cause, heals }));
+    }
+
+    /// Replaces a stream's entry, and stops the stream if it was served.
+    fn set(&self, id: &Bytes32, entry: Option<Entry>) {
+        let mut streams = self.streams.write().unwrap_or_else(PoisonError::into_inner);
+        streams.main_ids.insert(key_stream_id(id), *id);
+        let before = match entry {
+            Some(entry) => streams.entries.insert(*id, entry),
+            None => streams.entries.remove(id),
+        };
+        drop(streams);
+        if let Some(Entry::Serving(serving)) = before {
+            serving.stop.send_replace(true);
+            if let Err(error) = serving.stream.exchange.env.store.close() {
+                tracing::warn!(stream = %id, "the database did not close cleanly: {error}");
+            }
+        }
+    }
+
+    /// Stops a stream and deletes its data. Returns false if the stream never existed.
+    pub(super) fn delete(&self, id: &Bytes32) -> Result<bool> {
+        let _locks = [&self.copying, &self.executing].map(|lock| lock.lock().unwrap_or_else(PoisonError::into_inner));
+        if !ids(&*self.root, &STREAMS)?.contains(id) && !ids(&*self.root, &DELETED)?.contains(id) {
+            return Ok(false);
+        }
+        self.root.write(|transaction| {
+            set_listed(transaction, &STREAMS, id, false)?;
+            set_listed(transaction, &DELETED, id, true)
+        })?;
+        self.set(id, None);
+        self.remove_files(id)?;
+        tracing::info!(stream = %id, "the stream was deleted");
+        Ok(true)
+    }
+
+    fn spawn(&self, mut stop: watch::Receiver<bool>, work: impl Future<Output = ()> + Send + 'static) {
+        (self.options.spawn)(Box::pin(async move {
+            tokio::select! {
+                biased;
+                _ = stop.wait_for(|stop| *stop) => {}
+                () = work => {}
+            }
+        }));
+    }
+
+    fn check_streams(&self) -> Result<()> {
+        let _one_at_a_time = self.executing.lock().unwrap_or_else(PoisonError::into_inner);
+        for (id, entry) in self.entries() {
+            match entry {
+                Entry::Serving(serving) => {
+                    if let Some(damage @ Error::Damaged(_)) = serving.stream.exchange.env.store.failure() {
+                        self.quarantine(&id, &damage.into());
+                    }
+                }
+                Entry::Quarantined { heals: true, .. } => self.start(&id),
+                Entry::Quarantined { .. } => {}
+            }
+        }
+        Ok(self.root.maintain()?)
+    }
+}
+
+async fn supervise(registry: Weak<Registry>) {
+    let Some(clock) = registry.upgrade().map(|registry| registry.options.clock.clone()) else { return };
+    loop {
+        clock.sleep(SUPERVISION).await;
+        let Some(registry) = registry.upgrade() else { return };
+        if let Err(error) = clock.write(move || registry.check_streams()).await {
+            tracing::error!("the root database cannot be written: {error:#}");
+        }
+    }
+}

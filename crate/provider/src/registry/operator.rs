@@ -1,0 +1,175 @@
+//! The routes under `/admin`, which need the operator token. `pkg/docs/operations.md` describes them.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::http::StatusCode;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use remuda_broker::exchange::{Counters, Exchange, Usage};
+use remuda_wire::chain::{DeliveryClass, StreamStatus};
+use remuda_wire::Bytes32;
+use serde::{Deserialize, Serialize};
+use serde_json::{json, Value};
+
+use super::{Entry, Registry};
+use crate::http::bytes32;
+use crate::problem::Problem;
+
+const MAX_LANES: usize = 64;
+
+/// The state of one stream.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// Its id in hexadecimal digits.
+    pub stream_id: String,
+    /// `active`, `closed` or `quarantined`.
+    pub status: &'static str,
+    /// Why it is quarantined, or why its storage fails.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+    /// `fast` or `standard`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub class: Option<String>,
+    /// Its sizes.
+    #[serde(flatten)]
+    pub usage: Usage,
+    /// Its requests.
+    #[serde(skip)]
+    pub counters: Counters,
+    /// Its successful and failed commits.
+    #[serde(skip)]
+    pub commits: (u64, u64),
+}
+
+impl Report {
+    fn of(id: &Bytes32, entry: Entry) -> Self {
+        let stream_id = id.to_string();
+        let exchange = match entry {
+            Entry::Serving(serving) => Arc::clone(&serving.stream.exchange),
+            Entry::Quarantined { cause, .. } => {
+                return Self { stream_id, status: "quarantined", problem: Some(cause), ..Self::default() }
+            }
+        };
+        let (stream, store, usage) = (exchange.env.stream(), &exchange.env.store, exchange.usage());
+        Self {
+            stream_id,
+            status: if stream.status == StreamStatus::Active { "active" } else { "closed" },
+            problem: store.failure().map(|error| error.to_string()).or(usage.as_ref().err().map(ToString::to_string)),
+            class: Some(stream.delivery_class.name().to_lowercase()),
+            usage: usage.unwrap_or_default(),
+            counters: exchange.counters(),
+            commits: (store.commits(), store.failed_commits()),
+        }
+    }
+}
+
+impl Registry {
+    /// The state of every stream.
+    pub fn reports(&self) -> Vec<Report> {
+        self.entries().into_iter().map(|(id, entry)| Report::of(&id, entry)).collect()
+    }
+
+    fn main_stream(&self, id: &str) -> Result<(Bytes32, Entry), Problem> {
+        let id = parse_id(id)?;
+        let streams = self.streams.read().unwrap_or_else(std::sync::PoisonError::into_inner);
+        Ok((id, streams.entries.get(&id).cloned().ok_or_else(|| Problem::no_stream(&id))?))
+    }
+
+    fn active_stream(&self, id: &str) -> Result<Arc<Exchange>, Problem> {
+        match self.main_stream(id)? {
+            (_, Entry::Serving(serving)) if serving.stream.exchange.env.stream().status == StreamStatus::Active => {
+                Ok(Arc::clone(&serving.stream.exchange))
+            }
+            (_, Entry::Serving(_)) => Err(Problem::new(
+                StatusCode::CONFLICT,
+                "stream-closed",
+                "The stream is closed. It can only be deleted as a whole.",
+            )),
+            (_, Entry::Quarantined { .. }) => Err(Problem::quarantined()),
+        }
+    }
+}
+
+pub(super) fn routes() -> Router<Arc<Registry>> {
+    Router::new()
+        .route(
+            "/admin/streams",
+            get(async |State(registry): State<Arc<Registry>>| Json(json!({ "streams": registry.reports() }))),
+        )
+        .route("/admin/streams/{id}", get(report).delete(delete))
+        .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
+        .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
+        .route("/admin/backups", post(back_up))
+        .layer(DefaultBodyLimit::max(32 << 10))
+}
+
+fn bad_request(message: impl Into<String>) -> Problem {
+    Problem::new(StatusCode::BAD_REQUEST, "invalid-request", message)
+}
+
+fn parse_id(text: &str) -> Result<Bytes32, Problem> {
+    bytes32(text).map_err(|_| bad_request("A stream or lane id is 64 hexadecimal digits."))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Lanes {
+    lanes: Vec<String>,
+    #[serde(default)]
+    now: bool,
+}
+
+fn parse_lanes(body: &[u8]) -> Result<(Vec<Bytes32>, bool), Problem> {
+    let Lanes { lanes, now } = serde_json::from_slice(body)
+        .map_err(|error| bad_request(format!("Send JSON such as {{ \"lanes\": [ID] }}: {error}")))?;
+    if lanes.len() > MAX_LANES {
+        return Err(bad_request(format!("Name at most {MAX_LANES} lanes at once, not {}.", lanes.len())));
+    }
+    Ok((lanes.iter().map(|lane| parse_id(lane)).collect::<Result<_, _>>()?, now))
+}
+
+async fn report(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<Json<Report>, Problem> {
+    registry.main_stream(&id).map(|(id, entry)| Json(Report::of(&id, entry)))
+}
+
+async fn delete(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    let (id, clock) = (parse_id(&id)?, registry.options.clock.clone());
+    let existed = clock.write(move || registry.delete(&id)).await?;
+    existed.then_some(StatusCode::NO_CONTENT).ok_or_else(|| Problem::no_stream(&id))
+}
+
+async fn delete_lanes(
+    State(registry): State<Arc<Registry>>,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<Json<Value>, Problem> {
+    let (exchange, (lanes, now)) = (registry.active_stream(&id)?, parse_lanes(&body)?);
+    if exchange.env.stream().delivery_class != DeliveryClass::Fast {
+        return Err(bad_request("A standard stream has no documents. Its records expire with its retention."));
+    }
+    Ok(Json(json!({ "goneAtMs": exchange.delete_lanes(&lanes, now).await? })))
+}
+
+async fn reopen_lanes(
+    State(registry): State<Arc<Registry>>,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<StatusCode, Problem> {
+    let (exchange, (lanes, _)) = (registry.active_stream(&id)?, parse_lanes(&body)?);
+    let deleted = |lane| {
+        Problem::new(StatusCode::CONFLICT, "lane-deleted", format!("The lane {lane} was deleted. Use another name."))
+    };
+    exchange.reopen_lanes(&lanes).await?.map(|()| StatusCode::NO_CONTENT).map_err(deleted)
+}
+
+async fn back_up(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
+    let clock = registry.options.clock.clone();
+    let written =
+        clock.write(move || registry.options.backups.as_deref().map(|backups| registry.back_up(backups)).transpose());
+    let unset = || Problem::new(StatusCode::CONFLICT, "no-backup-folder", "Start the provider with --backups FOLDER.");
+    let (folder, skipped) = written.await?.ok_or_else(unset)?;
+    Ok(Json(json!({ "folder": folder, "skipped": skipped.iter().map(ToString::to_string).collect::<Vec<_>>() })))
+}

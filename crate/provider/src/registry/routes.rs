@@ -1,0 +1,142 @@
+//! The registry's own routes, and dispatch to its streams.
+//!
+//! ```text
+//! GET  /health                       200, or 503 while a write to the storage fails
+//! GET  /registry                     { context, provider, providerKey, streams }; operator token
+//! POST /instructions?sender=ADDRESS  one canonical CbqsInstructionV1; operator token
+//! /admin/…                           operator token
+//! /streams/ID/cbqs, /snapshots/ID/…, /cbqs/broker-state?stream=ID
+//! ```
+
+use std::sync::Arc;
+
+use axum::body::to_bytes;
+use axum::extract::{Query, Request, State};
+use axum::http::{header, HeaderMap, StatusCode, Uri};
+use axum::middleware::{from_fn_with_state, Next};
+use axum::response::Response;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use remuda_registry::instruction::Instruction;
+use remuda_wire::preimage::keccak256;
+use remuda_wire::{Address, Canonical};
+use serde_json::{json, Value};
+use tower::{service_fn, ServiceExt};
+
+use super::{operator, Entry, Registry};
+use crate::http::{bytes32, StateQuery};
+use crate::problem::Problem;
+use crate::stream::Stream;
+
+/// Above the largest instruction, a provider with eight endpoints.
+const MAX_INSTRUCTION_BYTES: usize = 32 << 10;
+
+impl Registry {
+    /// All routes. `protected` adds routes for the operator. Requests that name none of the registry's streams go to `other`.
+    pub fn routes(self: &Arc<Self>, protected: Router, other: Router) -> Router {
+        let (registry, cors) = (Arc::clone(self), self.options.cors.clone());
+        let quarantined = Router::new().fallback(async || Problem::quarantined()).layer(cors.clone());
+        let dispatch = move |request: Request| {
+            let routes = match registry.named_by(request.uri()) {
+                Some(Entry::Serving(serving)) => serving.routes.clone(),
+                Some(Entry::Quarantined { .. }) => quarantined.clone(),
+                None => other.clone(),
+            };
+            routes.oneshot(request)
+        };
+        operator::routes()
+            .route("/registry", get(describe))
+            .route("/instructions", post(submit))
+            .with_state(Arc::clone(self))
+            .merge(protected)
+            .route_layer(from_fn_with_state(Arc::clone(self), require_token))
+            .route("/health", get(health).with_state(Arc::clone(self)))
+            .layer(cors)
+            .fallback_service(service_fn(dispatch))
+    }
+
+    /// The stream that a request is for.
+    pub fn stream(&self, uri: &Uri) -> Option<Arc<Stream>> {
+        match self.named_by(uri)? {
+            Entry::Serving(serving) => Some(Arc::clone(&serving.stream)),
+            Entry::Quarantined { .. } => None,
+        }
+    }
+
+    fn named_by(&self, uri: &Uri) -> Option<Entry> {
+        let mut segments = uri.path().split('/').skip(1);
+        let id = match segments.next()? {
+            "streams" | "snapshots" => bytes32(segments.next()?),
+            "cbqs" => bytes32(&Query::<StateQuery>::try_from_uri(uri).ok()?.stream),
+            _ => return None,
+        };
+        self.find(&id.ok()?)
+    }
+
+    fn authenticate(&self, headers: &HeaderMap) -> Result<(), Problem> {
+        let tokens = &self.options.operator_tokens;
+        if tokens.is_empty() {
+            return Ok(());
+        }
+        let refuse = |message| Err(Problem::new(StatusCode::UNAUTHORIZED, "operator-token", message));
+        match headers.get(header::AUTHORIZATION).and_then(|value| value.as_bytes().strip_prefix(b"Bearer ")) {
+            // Comparing digests reveals nothing about the token through timing.
+            Some(given) if tokens.iter().any(|token| keccak256(given) == keccak256(token.as_bytes())) => Ok(()),
+            Some(_) => refuse("The operator token is wrong. Use the provider's REMUDA_OPERATOR_TOKEN."),
+            None => refuse("The operator token is missing. Use the provider's REMUDA_OPERATOR_TOKEN."),
+        }
+    }
+}
+
+async fn require_token(
+    State(registry): State<Arc<Registry>>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let log = |problem: &Problem| tracing::warn!(path = request.uri().path(), "refused: {}", problem.message);
+    registry.authenticate(request.headers()).inspect_err(log)?;
+    Ok(next.run(request).await)
+}
+
+/// A quarantined stream leaves the status at 200, because a load balancer must keep sending the other streams here.
+async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
+    let serving = registry.serving();
+    let mut failures = serving.iter().map(|(_, it)| &it.stream.exchange.env.store).filter_map(|store| store.failure());
+    if registry.root.failure().is_some()
+        || failures.any(|failure| matches!(failure, remuda_store::Error::Unavailable(_)))
+    {
+        let message = "A database write failed. Check the disk. The provider continues when writes succeed.";
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "storage-failed", message));
+    }
+    Ok(Json(match registry.entries().len().saturating_sub(serving.len()) {
+        0 => json!({ "status": "ok" }),
+        quarantined => json!({ "status": "degraded", "quarantined": quarantined }),
+    }))
+}
+
+async fn describe(State(registry): State<Arc<Registry>>) -> Json<Value> {
+    let streams: Vec<_> = registry.entries().iter().map(|(id, _)| id.to_string()).collect();
+    Json(json!({
+        "context": hex::encode(registry.identity.context.to_bytes()),
+        "provider": hex::encode(registry.identity.account().0),
+        "providerKey": registry.provider_key().to_string(),
+        "streams": streams,
+    }))
+}
+
+async fn submit(State(registry): State<Arc<Registry>>, request: Request) -> Result<StatusCode, Problem> {
+    // This type makes a browser ask before it sends, which protects demo mode from other sites.
+    if request.headers().get(header::CONTENT_TYPE).is_none_or(|value| value != "application/octet-stream") {
+        return Err(Problem::invalid("Send the instruction as application/octet-stream."));
+    }
+    let mut sender = Address::ZERO;
+    let given = request.uri().query().and_then(|query| query.strip_prefix("sender=")).unwrap_or_default();
+    hex::decode_to_slice(given, &mut sender.0).map_err(|_| Problem::invalid("`sender` must be 40 hex digits."))?;
+    let too_large = |_| Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "An instruction has at most 32 KiB.");
+    let body = to_bytes(request.into_body(), MAX_INSTRUCTION_BYTES).await.map_err(too_large)?;
+    let Instruction { action, .. } = Instruction::from_bytes(&body)
+        .map_err(|error| Problem::invalid(format!("The body is not a CIP-39 version 1 instruction: {error}")))?;
+    let clock = registry.options.clock.clone();
+    clock.write(move || Ok(registry.execute(sender, &action))).await??;
+    Ok(StatusCode::NO_CONTENT)
+}

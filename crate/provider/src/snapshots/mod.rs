@@ -1,0 +1,112 @@
+//! The routes of the snapshot store (§15).
+//!
+//! ```text
+//! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
+//! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
+//! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
+//! POST /snapshots/STREAM/LANE/versions  REPLAY    JSON: the stored snapshots
+//! POST /snapshots/STREAM/LANE/history   REPLAY    a place in, a HistoryPage out
+//! POST /snapshots/STREAM/LANE/put       APPEND    a SnapshotFile in
+//! ```
+//! Every body starts with the proof of a grant (`proof.rs`). `pkg/docs/snapshots.md` has the formats.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use axum::{Json, Router};
+use remuda_broker::documents::{files, heads, history, parse_lane, Place};
+use remuda_broker::exchange::Exchange;
+use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
+use remuda_wire::grant::Verb;
+use remuda_wire::Canonical;
+use tracing::Instrument;
+
+use self::denied::Denied;
+use self::proof::Caller;
+
+mod denied;
+mod proof;
+
+/// The limit of a query, and of everything in a snapshot file but its content.
+const MAX_QUERY_BYTES: usize = 512 << 10;
+
+/// The routes. They enforce their own body limits.
+pub fn routes(exchange: Arc<Exchange>) -> Router {
+    Router::new().route("/snapshots/{stream}/{*route}", post(request)).with_state(exchange)
+}
+
+async fn request(
+    State(exchange): State<Arc<Exchange>>,
+    Path((stream, route)): Path<(String, String)>,
+    body: Body,
+) -> Result<Response, Denied> {
+    let span = tracing::error_span!("stream", id = %exchange.env.stream_id());
+    let answer = async {
+        let caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
+        match route.split_once('/') {
+            None => stream_request(exchange, caller, route).await,
+            Some((lane, action)) => lane_request(exchange, caller, lane, action.to_owned()).await,
+        }
+    };
+    async { answer.await.inspect_err(Denied::log) }.instrument(span).await
+}
+
+async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
+    caller.require(Verb::Consume, None)?;
+    let body = caller.body(MAX_QUERY_BYTES).await?;
+    let admitted = caller.admitted;
+    blocking(exchange, move |Exchange { broker, .. }| match action.as_str() {
+        "heads" => Ok(Json(heads::read(broker, &admitted, &body)?).into_response()),
+        "due" => Ok(Json(heads::due(broker, &admitted.grant)?).into_response()),
+        _ => Err(no_route()),
+    })
+    .await
+}
+
+async fn lane_request(
+    exchange: Arc<Exchange>,
+    mut caller: Caller,
+    lane: &str,
+    action: String,
+) -> Result<Response, Denied> {
+    let (lane, is_put) = (parse_lane(lane)?, action == "put");
+    caller.require(if is_put { Verb::Append } else { Verb::Replay }, Some(&lane))?;
+    let body = caller.body(MAX_QUERY_BYTES + if is_put { MAX_SNAPSHOT_BYTES } else { 0 }).await?;
+    let admitted = caller.admitted;
+    blocking(exchange, move |Exchange { env, broker, .. }| match action.as_str() {
+        "get" => Ok(files::get(env, lane, parse_number(&body)?)?.into_response()),
+        "versions" => Ok(Json(files::versions(env, lane)?).into_response()),
+        "put" => Ok(files::put(env, &admitted, lane, &body)?.into_response()),
+        "history" => Ok(history::page(broker, lane, parse_place(&body)?)?.to_bytes().into_response()),
+        _ => Err(no_route()),
+    })
+    .await
+}
+
+async fn blocking(
+    exchange: Arc<Exchange>,
+    work: impl FnOnce(&Exchange) -> Result<Response, Denied> + Send + 'static,
+) -> Result<Response, Denied> {
+    exchange.env.clock.clone().write(move || Ok(work(&exchange))).await?
+}
+
+fn no_route() -> Denied {
+    Denied::new(StatusCode::NOT_FOUND, "the snapshot store has no such route")
+}
+
+fn parse_number(text: &[u8]) -> Result<Option<u64>, Denied> {
+    let parse = || std::str::from_utf8(text).ok()?.parse().ok();
+    (!text.is_empty())
+        .then(|| parse().ok_or_else(|| Denied::malformed("a version is empty or a decimal number")))
+        .transpose()
+}
+
+fn parse_place(text: &[u8]) -> Result<Option<Place>, Denied> {
+    let parse = || Place::from_bytes(&hex::decode(text).ok()?).ok();
+    let wrong = || Denied::malformed("a place is empty or 32 hexadecimal digits");
+    (!text.is_empty()).then(|| parse().ok_or_else(wrong)).transpose()
+}

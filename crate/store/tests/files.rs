@@ -1,0 +1,152 @@
+use std::fs;
+use std::path::Path;
+
+use redb::TableDefinition;
+use remuda_store::conformance::{FaultyVolume, Harness};
+use remuda_store::embedded::{DataFolder, Directory, Volume};
+use remuda_store::{Catalog, Engine, Error, WriteSet};
+
+fn folder(path: &Path) -> DataFolder {
+    DataFolder::new(Directory::new(path))
+}
+
+fn set(engine: &dyn Engine, key: &[u8], value: Option<&[u8]>) {
+    let mut writes = WriteSet::default();
+    writes.set(key.to_vec(), value.map(<[u8]>::to_vec));
+    engine.commit(&writes).unwrap();
+}
+
+fn write_format_1(path: &Path) {
+    let database = redb::Database::create(path).unwrap();
+    let transaction = database.begin_write().unwrap();
+    transaction
+        .open_table(TableDefinition::<&str, &[u8]>::new("meta"))
+        .unwrap()
+        .insert("seed", &b"secret"[..])
+        .unwrap();
+    let mut log = transaction.open_table(TableDefinition::<(u8, u64), &[u8]>::new("log")).unwrap();
+    log.insert((1, 258), &b"record"[..]).unwrap();
+    drop(log);
+    transaction.commit().unwrap();
+}
+
+#[test]
+fn the_migration_of_format_1_survives_a_crash_at_every_write() {
+    let temporary = tempfile::tempdir().unwrap();
+    write_format_1(&temporary.path().join("old"));
+    let old = fs::read(temporary.path().join("old")).unwrap();
+    for successes in 0.. {
+        let volume = FaultyVolume::default();
+        let file = volume.open("provider.redb").unwrap();
+        file.write_at(0, &old).and_then(|()| file.sync()).unwrap();
+        volume.fail_after(Some(successes));
+        let interrupted = volume.connect().open("");
+        volume.crash();
+        volume.fail_after(None);
+        let engine = volume.connect().open("").unwrap().unwrap();
+        assert_eq!(engine.get(b"meta\0seed").unwrap().unwrap(), b"secret");
+        assert_eq!(engine.get(b"log\0\x01\0\0\0\0\0\0\x01\x02").unwrap().unwrap(), b"record");
+        if interrupted.is_ok() {
+            assert!(successes > 10);
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_release_of_format_1_cannot_take_the_file_for_an_empty_one() {
+    let temporary = tempfile::tempdir().unwrap();
+    folder(temporary.path()).create("").unwrap().close().unwrap();
+    let database = redb::Database::create(temporary.path().join("provider.redb")).unwrap();
+    assert!(database.begin_write().unwrap().open_table(TableDefinition::<&str, &[u8]>::new("meta")).is_err());
+}
+
+#[test]
+fn a_folder_is_open_once_at_a_time() {
+    let temporary = tempfile::tempdir().unwrap();
+    let engine = folder(temporary.path()).create("").unwrap();
+    engine.erase().unwrap();
+    assert_eq!(folder(temporary.path()).open("").unwrap_err(), Error::InUse);
+    engine.close().unwrap();
+    assert!(folder(temporary.path()).open("").unwrap().is_some());
+}
+
+#[test]
+fn damage_is_found_when_the_file_opens() {
+    let harms: [fn(&mut Vec<u8>); 3] = [
+        |file| file.truncate(file.len() / 2),
+        |file| file[..64].fill(1),
+        |file| file.iter_mut().filter(|byte| **byte == 0xa7).for_each(|byte| *byte = 0xa6),
+    ];
+    for harm in harms {
+        let temporary = tempfile::tempdir().unwrap();
+        let engine = folder(temporary.path()).create("").unwrap();
+        set(&*engine, b"key", Some(&[0xa7; 50_000]));
+        engine.close().unwrap();
+        let path = temporary.path().join("provider.redb");
+        let mut file = fs::read(&path).unwrap();
+        harm(&mut file);
+        fs::write(&path, file).unwrap();
+        let opened = folder(temporary.path()).open("");
+        assert!(matches!(opened, Err(Error::Damaged(_))), "{opened:?}");
+    }
+}
+
+#[test]
+fn a_lost_log_is_damage_after_a_crash_and_harmless_after_a_close() {
+    for is_closed in [false, true] {
+        let volume = FaultyVolume::default();
+        let engine = volume.connect().create("").unwrap();
+        set(&*engine, b"key", Some(b"value"));
+        if is_closed {
+            engine.close().unwrap();
+        }
+        volume.crash();
+        volume.remove("provider.wal").unwrap();
+        match volume.connect().open("") {
+            Ok(engine) => assert!(is_closed && engine.unwrap().get(b"key").unwrap().is_some()),
+            Err(error) => assert!(!is_closed && matches!(error, Error::Damaged(_))),
+        }
+    }
+}
+
+#[test]
+fn erasing_removes_deleted_values_from_every_file() {
+    let volume = FaultyVolume::default();
+    let engine = volume.connect().create("").unwrap();
+    set(&*engine, b"key", Some(b"a deleted secret"));
+    engine.maintain().unwrap();
+    set(&*engine, b"key", None);
+    assert!(volume.contains(b"a deleted secret"));
+    engine.erase().unwrap();
+    assert!(!volume.contains(b"a deleted secret"));
+}
+
+#[test]
+fn freed_space_is_reused() {
+    let engine = FaultyVolume::default().connect().create("").unwrap();
+    let mut sizes = Vec::new();
+    for round in 0..30_u8 {
+        for row in 0..20 {
+            set(&*engine, &[round, row], Some(&[row; 10_000]));
+            set(&*engine, &[round.wrapping_sub(1), row], None);
+        }
+        engine.maintain().unwrap();
+        sizes.push(engine.stored_bytes().unwrap());
+    }
+    assert!(sizes[10..].iter().max() <= sizes[..10].iter().max(), "{sizes:?}");
+}
+
+#[cfg(unix)]
+#[test]
+fn files_become_private_in_an_existing_folder() {
+    use std::os::unix::fs::PermissionsExt;
+    let temporary = tempfile::tempdir().unwrap();
+    let path = |name| temporary.path().join(name);
+    folder(temporary.path()).create("").unwrap().close().unwrap();
+    fs::set_permissions(path("provider.redb"), fs::Permissions::from_mode(0o644)).unwrap();
+    let _open = (folder(temporary.path()).open("").unwrap(), folder(temporary.path()).create("a").unwrap());
+    for name in ["provider.redb", "provider.wal", "streams", "streams/a", "streams/a/provider.redb"] {
+        assert_eq!(fs::metadata(path(name)).unwrap().permissions().mode() & 0o077, 0, "{name}");
+    }
+}

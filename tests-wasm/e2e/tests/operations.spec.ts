@@ -1,0 +1,92 @@
+/** What an operator does with `remuda-provider`, as `pkg/docs/operations.md` describes it. */
+import { once } from "node:events";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { connect as dial } from "node:net";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
+import { follow, put, refusal } from "../support/hosted.js";
+import { expect, freePort, PRODUCTION, TOKEN, test } from "../support/programs.js";
+
+const call = (url: string, method = "GET", token = TOKEN) =>
+  fetch(url, { method, headers: { authorization: `Bearer ${token}` } });
+const ownerAt = (node: string) => ({ node, token: TOKEN, keys: generateOwnerKeys(), name: "team" });
+
+test("metrics and the log name the stream, and the operator's routes need the token", async ({ programs }) => {
+  const host = await programs.host();
+  const admin = await createStream({ ...ownerAt(host.url), class: "standard" });
+  const client = await programs.own(admin.connect());
+  await put(client, "one");
+  expect(await refusal(client.closeLane("ab".repeat(32)))).toContain("lane-not-found");
+  await admin.revokeGrants();
+  const metrics = await (await call(`${host.url}/metrics`)).text();
+  expect(metrics).toContain(`remuda_appends_total{stream="${admin.streamId}"} 1`);
+  expect(metrics).toContain(`remuda_refusals_total{stream="${admin.streamId}",code="LaneNotFound"}`);
+  for (const text of ["refused: no such lane", "all grants were revoked"])
+    await expect.poll(() => host.output.split("\n").find((line) => line.includes(text))).toContain(admin.streamId);
+
+  const stream = `/admin/streams/${admin.streamId}`;
+  const routes = ["GET /metrics", "GET /admin/streams", `DELETE ${stream}`, `POST ${stream}/delete-lanes`];
+  for (const [method, path] of [...routes, "POST /admin/backups"].map((route) => route.split(" ")))
+    expect((await call(host.url + path, method, "wrong")).status, path).toBe(401);
+  expect((await (await call(`${host.url}/admin/backups`, "POST")).json()).code).toBe("no-backup-folder");
+  expect((await (await call(`${host.url}${stream}/reopen-lanes`, "POST")).json()).code).toBe("invalid-request");
+  for (const path of ["/demo/info", "/demo/control/lies", "/access"])
+    expect((await call(host.url + path)).status, path).toBe(404);
+});
+
+test("a backup that is taken during writes has every record that was durable before it", async ({ programs }) => {
+  const host = await programs.host(["--backups", "backups"]);
+  const owner = ownerAt(host.url);
+  const client = await programs.own((await createStream({ ...owner, class: "standard" })).connect());
+  const durable = [];
+  let isWriting = true;
+  const writing = (async () => {
+    for (let index = 0; isWriting; index++) durable.push(await put(client, `${index}`).then(() => `${index}`));
+  })();
+  await expect.poll(() => durable.length).toBeGreaterThan(20);
+  const before = [...durable];
+  const { folder, skipped } = await (await call(`${host.url}/admin/backups`, "POST")).json();
+  isWriting = false;
+  await writing;
+  await host.end();
+  expect(skipped).toEqual([]);
+  expect(statSync(join(programs.folder, folder, "provider.redb")).mode & 0o077).toBe(0);
+
+  const restored = await programs.host([], folder);
+  const { texts } = follow(await programs.own((await openStream({ ...owner, node: restored.url })).connect()));
+  await expect.poll(() => texts.slice(0, before.length)).toEqual(before);
+});
+
+test("the next token works beside the current one", async ({ programs }) => {
+  const next = "n".repeat(32);
+  const start = async (env: object) =>
+    programs.start([PRODUCTION, "--data", "data", "--listen", `127.0.0.1:${await freePort()}`], undefined, env);
+  const statuses = ({ url }) => Promise.all([TOKEN, next].map(async (it) => (await call(`${url}/registry`, "GET", it)).status));
+  const both = await start({ REMUDA_OPERATOR_TOKEN_NEXT: next });
+  expect(await statuses(both)).toEqual([200, 200]);
+  await both.end("SIGTERM");
+  expect(await statuses(await start({ REMUDA_OPERATOR_TOKEN: next }))).toEqual([401, 200]);
+});
+
+test("small records fill the files only in proportion to the limit", async ({ programs }) => {
+  const [host, limit] = [await programs.host(), 200_000];
+  const admin = await createStream({ ...ownerAt(host.url), class: "standard", config: { retainedBytesLimit: limit } });
+  const client = await programs.own(admin.connect());
+  for (let index = 0; index < 400; index++) await client.append({ lane: "chat", payload: "ten bytes.", ordered: false });
+  await expect.poll(() => host.output).toContain("retained bytes is used up");
+  await host.end("SIGTERM");
+  const folder = join(programs.folder, "data/streams", admin.streamId);
+  expect(readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)).toBeLessThan(5 * limit);
+});
+
+test("the provider raises its limit on open files, and drops a silent connection", async ({ programs }) => {
+  test.setTimeout(90_000);
+  const port = await freePort();
+  const command = [PRODUCTION, "--data", "data", "--listen", `127.0.0.1:${port}`];
+  const host = await programs.start(["sh", "-c", 'ulimit -Sn 256; exec "$@"', "sh", ...command]);
+  if (process.platform === "linux") expect(Number(/open files\s+(\d+)/.exec(readFileSync(`/proc/${host.child.pid}/limits`, "utf8"))[1])).toBeGreaterThan(256);
+  if (!process.env.REMUDA_FULL) return;
+  const closed = once(dial(port, "127.0.0.1").resume(), "close").then(() => "closed");
+  expect(await Promise.race([closed, sleep(45_000, "open", { ref: false })])).toBe("closed");
+});
