@@ -87,12 +87,6 @@ impl Budget {
         Ok(())
     }
 
-    /// A member who holds nothing is within any share, so every write that fits the limit can be made at some time.
-    fn is_beyond(self, source: &dyn Read, member: Member, bytes: u64, share: u64) -> Result<bool> {
-        let held = self.used_by(source, member)?;
-        Ok(held > 0 && held.saturating_add(bytes) > share)
-    }
-
     /// Whether `member` may add `bytes`. The inner error is 3914.
     pub(crate) fn admit(
         self,
@@ -101,16 +95,28 @@ impl Budget {
         member: Member,
         bytes: u64,
     ) -> Result<Result<(), Refusal>> {
+        self.admit_after(source, limit, member, 0, bytes)
+    }
+
+    /// The same when `pending` bytes are accepted but not yet charged. They count as the member's own.
+    pub(crate) fn admit_after(
+        self,
+        source: &dyn Read,
+        limit: u64,
+        member: Member,
+        pending: u64,
+        bytes: u64,
+    ) -> Result<Result<(), Refusal>> {
         let limit = limit.saturating_add(if self == Self::Bookkeeping { BOOKKEEPING_SLACK } else { 0 });
-        let used = self.used(source)?;
-        // The share is judged as it would be after the write, so one large write cannot take the others' room.
-        let share = limit.saturating_sub(used).saturating_sub(bytes).saturating_mul(SHARE);
-        let cause = if used.saturating_add(bytes) > limit {
+        let used = self.used(source)?.saturating_add(pending);
+        // The share is judged as after the write, so one large write cannot take the others' room.
+        let after = used.saturating_add(bytes);
+        let share = limit.saturating_sub(after).saturating_mul(SHARE);
+        // A member who holds nothing is within any share. Every write that fits the limit can therefore be made at some time.
+        let is_beyond = |held: u64| held > 0 && held.saturating_add(bytes) > share;
+        let cause = if after > limit {
             "the stream's retained bytes are used up"
-        } else if member != Member::NOBODY
-            && used.saturating_add(bytes) > share
-            && self.is_beyond(source, member, bytes, share)?
-        {
+        } else if member != Member::NOBODY && after > share && is_beyond(self.used_by(source, member)? + pending) {
             "this member's share of the stream's retained bytes is used up"
         } else {
             return Ok(Ok(()));

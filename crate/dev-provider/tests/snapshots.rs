@@ -139,12 +139,14 @@ fn records_of_a_document_outlive_retention_until_a_sound_snapshot_covers_them() 
 
     assert_eq!((put(&sound), put(&member.snapshot(lane, first, b"older"))), (200, 200));
     assert_eq!(member.ask(&format!("{lane}/get"), b"").1, sound.to_bytes());
+    assert_eq!(member.history(lane), retained, "the records that it covers are kept as history");
+    member.expire(other);
     assert!(member.history(lane).batches.is_empty());
     assert_eq!(member.json("due", &json!({}))["lanes"], json!([]));
 
-    member.write(lane, &"x".repeat(12_000));
-    member.expire(other);
-    let over_quota = member.write(lane, &"x".repeat(12_000));
-    member.expire(other);
-    assert_eq!(member.history(lane).expired.map(|id| id.sequence), Some(over_quota.last_sequence));
+    for _ in 0..2 {
+        member.write(lane, &"x".repeat(12_000));
+        member.expire(other);
+    }
+    assert_eq!(member.history(lane).batches.len(), 2, "an only copy is kept, even beyond the budget");
 }

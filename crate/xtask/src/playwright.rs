@@ -85,7 +85,7 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
     pages::build_pages(workspace, setup, Modules::Release)?;
     let mut command = script(workspace, setup, &Selection::default(), "bench")?;
     // An unoptimised provider would take processor time from the measured page.
-    Providers::build(workspace, "simulation")?.export(command.args(file));
+    Providers::build(workspace, "release")?.export(command.args(file));
     Ok(command)
 }
 

@@ -23,7 +23,7 @@ const FILES = {
 const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|getting-started|tutorial))\.md/.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
-/** The wiki's block installs programs on the machine. `wiki-team.spec.ts` starts the same servers from the checkout. */
+/** The wiki's block needs the platform package. `wiki-team.spec.ts` starts the same servers from the checkout. */
 export const commands: readonly Block[] = fragments.filter(({ language, name }) => language === "sh" && !name.startsWith("docs/wiki"));
 
 /** What a block is called as a module: `docs/yjs.md-1` is `docs-yjs-1`. */

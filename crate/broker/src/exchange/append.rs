@@ -42,11 +42,14 @@ impl Exchange {
 
     async fn append_fast(&self, body: AppendRequest, member: Member) -> anyhow::Result<Result<AppendResult, Refusal>> {
         let (store, limit) = (&*self.env.store, self.env.limit());
-        let mut admitted = lane_book::check_open(store, &body.lane_id)?.and(Budget::Records.admit(
+        // A message may be larger than a small limit. It is then accepted while nothing else is retained.
+        let bytes = u64::try_from(body.payload.len())?.min(limit);
+        let mut admitted = lane_book::check_open(store, &body.lane_id)?.and(Budget::Records.admit_after(
             store,
             limit,
             member,
             self.broker.provisional_bytes(),
+            bytes,
         )?);
         if let Err(refusal) = Budget::Archive.admit(store, limit, member, 0)? {
             if LaneState::read(store, body.lane_id)?.is_document {

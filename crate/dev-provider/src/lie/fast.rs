@@ -26,11 +26,14 @@ pub struct BentBatch {
     /// The sequence after the last honest record.
     next: u64,
     has_injected: bool,
+    /// An earlier injection used credit that the broker has not counted. Later batches withhold a record instead.
+    owes_credit: bool,
 }
 
 impl BentBatch {
-    pub(crate) fn new(batch: Arc<Batch>, subscription_id: Bytes32, scope: LaneScope) -> Self {
-        Self { next: batch.receipt.first_sequence, batch, subscription_id, scope, has_injected: false }
+    pub(crate) fn new(batch: Arc<Batch>, subscription_id: Bytes32, scope: LaneScope, previous: Option<&Self>) -> Self {
+        let owes_credit = previous.is_some_and(|previous| previous.has_injected || previous.owes_credit);
+        Self { next: batch.receipt.first_sequence, batch, subscription_id, scope, has_injected: false, owes_credit }
     }
 
     pub(crate) fn covers(&self, epoch: u64, sequence: u64) -> bool {
@@ -51,7 +54,8 @@ impl BentBatch {
         if let Some(other) = other.filter(|_| is_first && liar.tells(Lie::RelabelLane)) {
             delivery.header.lane_id = *other;
         }
-        sent.extend((!is_first || !liar.tells(Lie::WithholdRecord)).then_some(delivery));
+        let is_withheld = is_first && (self.owes_credit || liar.tells(Lie::WithholdRecord));
+        sent.extend((!is_withheld).then_some(delivery));
         Ok(sent)
     }
 
@@ -82,11 +86,12 @@ impl BentBatch {
         self.inject_before(liar, receipt.last_sequence + 1)
     }
 
-    /// One record per batch, at a sequence that the subscription does not see.
+    /// One record, at a sequence that the subscription does not see.
     fn inject_before(&mut self, liar: &Liar, sequence: u64) -> Result<Option<RecordDelivery>> {
         let lane = self.scope.lanes().and_then(|lanes| lanes.first());
-        let Some(lane) = lane.filter(|_| liar.tells(Lie::InjectRecord) && !self.has_injected && self.next < sequence)
-        else {
+        let Some(lane) = lane.filter(|_| {
+            liar.tells(Lie::InjectRecord) && !self.has_injected && !self.owes_credit && self.next < sequence
+        }) else {
             return Ok(None);
         };
         self.has_injected = true;

@@ -191,11 +191,14 @@ impl Subscription {
     fn batch_of(&mut self, site: &Site, epoch: u64, sequence: u64) -> Result<Option<&mut BentBatch>> {
         let SubscriptionSource::Fast(source) = &self.request.source else { return Ok(None) };
         if !site.liar.is_armed(&self.holder) {
+            self.batch = None;
             return Ok(None);
         }
         if !self.batch.as_ref().is_some_and(|batch| batch.covers(epoch, sequence)) {
             let batch = site.exchange.broker.batch_covering(epoch, sequence)?;
-            self.batch = batch.map(|batch| BentBatch::new(batch, self.request.subscription_id, source.scope.clone()));
+            self.batch = batch.map(|batch| {
+                BentBatch::new(batch, self.request.subscription_id, source.scope.clone(), self.batch.as_ref())
+            });
         }
         Ok(self.batch.as_mut())
     }

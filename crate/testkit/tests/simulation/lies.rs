@@ -67,6 +67,8 @@ fn caught_over(transports: Transports, lie: Lie) {
         while state(world) != SubscriptionState::Failed {
             world.write_some(12).await;
             world.run_for(200).await;
+            rounds += 1;
+            assert!(rounds < 200, "{lie:?} over {transports:?} is not caught again: {:?}", world.failures(client));
         }
         assert_eq!(world.position(key), Some(position));
     });
