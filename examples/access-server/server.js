@@ -14,7 +14,7 @@ const stream = await createStream({
 });
 
 // Replace these one-run tokens with your application's own sign-in.
-const users = new Map(["alice", "bob"].map((user) => [String(crypto.randomUUID()), { user }]));
+const users = new Map(["alice", "bob"].map((user) => [String(crypto.randomUUID()), { user, closeLanes: false }]));
 const access = accessHandler({
   stream,
   authorize: (request) => users.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? ""),

@@ -1,5 +1,5 @@
 /** The formats of `remuda/admin`, against bytes written out from CIP-39 and independent cryptography. */
-import { hkdfSync } from "node:crypto";
+import { createHmac, hkdfSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
@@ -22,6 +22,32 @@ const baseRateAdmission = {
   maxTotalRetainedBytes: 2n,
   maxTotalAppendBytesPerSec: 3n,
   maxTotalDeliveredBytesPerSec: 4n,
+};
+const STREAM: admin.StreamRecord = {
+  chainInstanceId: B,
+  streamId: A,
+  purpose: "main",
+  owner: OWNER,
+  ownerNonce: 1n,
+  adminKey: A,
+  rotationKey: null,
+  deliveryClass: "fast",
+  encrypted: false,
+  linkedStreamId: null,
+  provider: OWNER,
+  providerSigningKey: A,
+  authorizationGeneration: 1n,
+  encryptionGeneration: 0n,
+  pricingGeneration: 1n,
+  status: "active",
+  config,
+  pricingBasis: { quoteDigest: A },
+  ratePerBlock: 8_000n,
+  escrowBalance: 0n,
+  lastSettledBlock: 1n,
+  suspendedAtBlock: null,
+  suspensionGraceDeadlineBlock: null,
+  createdAtBlock: 1n,
 };
 const { vectors } = JSON.parse(readFileSync(new URL("../../vectors/decode.json", import.meta.url), "utf8"));
 const RECEIPT = vectors.find((it) => it.in.type === "KeyBatchReceiptV1" && it.expect.ok).in.bytes;
@@ -160,4 +186,41 @@ test("a price quote holds only for its signer and until its block", async () => 
   expect(await admin.verifyPriceQuote(signed(A), request)).toMatchObject({ ratePerBlock: 9_000n, digest });
   await expect(admin.verifyPriceQuote(signed(B), request)).rejects.toThrow("verify/signature");
   await expect(admin.verifyPriceQuote(signed(A), { ...request, height: 101 })).rejects.toThrow("verify/result-binding");
+});
+
+test("a grant's nonce carries `closeLanes` and one hidden tag for each user", async () => {
+  const keys = admin.generateOwnerKeys();
+  const nonceOf = async (request: object, { adminSeed, root } = keys, streamId = A): Promise<string> => {
+    const stream: admin.StreamRecord = {
+      ...STREAM,
+      streamId,
+      adminKey: await admin.derivePublicKey(adminSeed),
+    };
+    const holderKey = ed25519.getPublicKey(ed25519.utils.randomSecretKey());
+    const grant = await admin.issueGrant({ context, stream, adminSeed, root }, { holderKey, ...request });
+    return (await admin.decodeGrant(grant)).grantNonce;
+  };
+  const tagOf = async (...args: Parameters<typeof nonceOf>): Promise<string> => (await nonceOf(...args)).slice(16, 40);
+  expect(await nonceOf({})).toMatch(new RegExp(`^${hex("remuda")}0100${"00".repeat(12)}.{24}$`));
+  expect(await nonceOf({ closeLanes: false })).toMatch(new RegExp(`^${hex("remuda")}0101`));
+  const ada = { user: "ada" };
+  const tag = createHmac("sha256", bytes(keys.root)).update(`remuda/member/v1\n${A}\nada`).digest("hex").slice(0, 24);
+  expect([await tagOf(ada), await tagOf(ada, admin.withNewAdminKey(keys))]).toEqual([tag, tag]);
+  expect([await tagOf({ user: "bob" }), await tagOf(ada, keys, B)]).not.toContain(tag);
+  expect(await nonceOf(ada)).not.toBe(await nonceOf(ada));
+  await expect(nonceOf({ closeLanes: "false" })).rejects.toThrow("`closeLanes` must be true or false");
+  await expect(nonceOf({ user: "" })).rejects.toThrow("`user`");
+});
+
+test("a new admin key keeps every earlier seed, and an error shows none", () => {
+  const first = admin.generateOwnerKeys();
+  const second = admin.withNewAdminKey(first);
+  expect(admin.withNewAdminKey(second)).toEqual({
+    ...first,
+    adminSeed: expect.not.stringMatching(`${first.adminSeed}|${second.adminSeed}`),
+    earlierAdminSeeds: [second.adminSeed, first.adminSeed],
+  });
+  expect(() => admin.withNewAdminKey({ ...first, earlierAdminSeeds: [A.slice(1)] })).toThrow(
+    /`keys.earlierAdminSeeds\[0\]` must be 64 hex digits.*not this string/,
+  );
 });

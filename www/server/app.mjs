@@ -20,6 +20,8 @@ import { refusal } from "./team.mjs";
 export const PAGES = fileURLToPath(new URL("../dist", import.meta.url));
 const MAX_BODY_BYTES = 4_096;
 const MAX_NAME_LENGTH = 60;
+/** @type {import("remuda/admin").Permissions} Members create the lanes of new pages, but cannot freeze a page. */
+const PERMISSIONS = { verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"], closeLanes: false };
 
 /** @type {(request: Request) => string} */
 const tokenOf = (request) => request.headers.get("authorization")?.replace(/^Bearer /, "") ?? "";
@@ -75,9 +77,7 @@ function service({ title, team, stream }) {
   });
   app.post("/access", (c) => {
     const user = requireMember(c.req.raw).holderKey;
-    return accessHandler({ stream, authorize: () => ({ user, verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"] }) })(
-      c.req.raw,
-    );
+    return accessHandler({ stream, authorize: () => ({ user, ...PERMISSIONS }) })(c.req.raw);
   });
   app.get("/members", (c) => {
     requireMember(c.req.raw);

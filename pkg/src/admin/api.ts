@@ -6,8 +6,10 @@ import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
 import type { GrantRequest, Issuer } from "./grants.js";
 import { issueGrant } from "./grants.js";
-import type { CreateStreamOptions, OpenStreamOptions } from "./open.js";
-import { createStream, openStream, ownerNonce } from "./open.js";
+import type { CreateStreamOptions, LocateOptions, OpenStreamOptions } from "./open.js";
+import { createStream, locateStream, openStream, ownerNonce } from "./open.js";
+import type { Backup, StreamUsage } from "./operator.js";
+import { backUp, deleteStream, listStreams, readUsage } from "./operator.js";
 import type { Platform } from "./platform.js";
 import type { StreamAdmin } from "./stream.js";
 import type * as T from "./types.js";
@@ -18,6 +20,17 @@ export interface AdminApi {
   openStream(options: OpenStreamOptions & Abortable): Promise<StreamAdmin>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
+  /** As `StreamAdmin.usage`, also for a stream that cannot be opened because it is quarantined. */
+  readUsage(options: LocateOptions & Abortable): Promise<StreamUsage>;
+  /** As `StreamAdmin.deleteStream`, also for a stream that cannot be opened because it is quarantined. */
+  deleteStream(options: LocateOptions & Abortable): Promise<void>;
+  /** The usage of every stream on Remuda's provider. It needs the operator token and no owner keys. */
+  listStreams(options: ChainOptions & Abortable): Promise<StreamUsage[]>;
+  /**
+   * Makes Remuda's provider copy its data into its `--backups` folder while it runs, which can take minutes.
+   * Check `skipped`. Throws `admin/refused` if the provider has no such folder.
+   */
+  backUpProvider(options: ChainOptions & Abortable): Promise<Backup>;
   /** Signs a grant without the network. */
   issueGrant(issuer: Issuer, request: GrantRequest, options?: Abortable): Promise<Uint8Array>;
   /** The fields of a grant, unverified. */
@@ -66,6 +79,11 @@ export function adminApi(platform: Platform): AdminApi {
     openStream: (options) => abortable({ ...options }, () => openStream(platform, options)),
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
+    readUsage: (options) => abortable({ ...options }, async () => readUsage(await locateStream(platform, options))),
+    deleteStream: (options) =>
+      abortable({ ...options }, async () => deleteStream(await locateStream(platform, options))),
+    listStreams: (options) => abortable({ ...options }, () => listStreams(new Chain(platform, options))),
+    backUpProvider: (options) => abortable({ ...options }, () => backUp(new Chain(platform, options))),
     issueGrant: (issuer, request, options = {}) => abortable(options, () => issueGrant(platform, issuer, request)),
     decodeGrant: (grant, options) => use((wasm) => wasm.decodeGrant(grant), options),
     verifyGrant: (grant, at, options) => use((wasm) => wasm.verifyGrant(grant, { nowMs: Date.now(), ...at }), options),

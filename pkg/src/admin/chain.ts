@@ -1,14 +1,17 @@
 /** Reading the chain and submitting instructions: through our provider's registry, or the caller's own functions. */
-import type { ChainReader } from "../cbqs/chain-reader.js";
+import type { ChainQuery, ChainReader } from "../cbqs/chain-reader.js";
 import { MAX_BROKER_STATE_BYTES, readBrokerState } from "../cbqs/chain-reader.js";
 import { toHex, toId } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
+import type { RemudaError } from "../common/error.js";
 import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
 import { adminError } from "./error.js";
 import type { Platform } from "./platform.js";
 import type { BrokerState, Instruction } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
+/** The usage of a stream takes about 300 bytes. */
+const MAX_OPERATOR_BYTES = 16 << 20;
 
 /** Puts an instruction into a transaction of `sender`. It must resolve only once that is finalized. */
 export type Submit = (
@@ -72,12 +75,12 @@ export class Chain {
     return registry as unknown as Registry;
   }
 
-  /** The stream at the latest finalized block, or null if it does not exist. */
-  async find(streamId: string): Promise<BrokerState | null> {
+  /** The stream at a finalized block, by default the latest. Null if it does not exist, or the block is pruned. */
+  async find(streamId: string, block: ChainQuery["block"] = null): Promise<BrokerState | null> {
     const context = await this.context();
     const bytes = await (this.readChain
-      ? readBrokerState(this.readChain, { streamId, block: null })
-      : this.#fetch(`/cbqs/broker-state?stream=${streamId}`));
+      ? readBrokerState(this.readChain, { streamId, block })
+      : this.#fetch(`/cbqs/broker-state?stream=${streamId}${block ? `&block=${block.hash}` : ""}`));
     const state: BrokerState | null = bytes?.length
       ? await this.platform.use((wasm) => wasm.decodeBrokerState(bytes, { context, streamId }))
       : null;
@@ -100,6 +103,27 @@ export class Chain {
     await this.#fetch(`/instructions?sender=${sender}`, { method: "POST", headers, body });
   }
 
+  /** Calls a route under `/admin` of Remuda's provider. Returns its JSON answer, or null if it has no body. */
+  async operate(
+    method: string,
+    path: string,
+    json?: object,
+    timeoutMs = TIMEOUT_MS,
+  ): Promise<Record<string, unknown> | null> {
+    const headers = { ...bearer(this.#options.token), ...(json && { "content-type": "application/json" }) };
+    const { status, body } = await this.#exchange(
+      `/admin${path}`,
+      { method, headers, body: json ? JSON.stringify(json) : null },
+      { timeoutMs, maxBytes: MAX_OPERATOR_BYTES },
+    );
+    const answer = jsonObject(body);
+    if (status === 204 || (status === 200 && answer)) return answer;
+    if (answer?.code === "no-stream") throw adminError("admin/no-stream", String(answer.message));
+    if (status < 300 || status === 404 || status === 405)
+      throw adminError("admin/refused", `${this.node} has no route ${method} /admin${path}; upgrade the provider`);
+    throw this.#refusal(status, body);
+  }
+
   /** A chain record names only TLS endpoints. A provider on plain loopback serves the same path without TLS. */
   plainEndpoint({ provider }: BrokerState): string | undefined {
     const registered = provider.endpoints.find(({ transport }) => transport === "long-poll");
@@ -119,22 +143,38 @@ export class Chain {
 
   /** Returns null when a GET finds nothing. */
   async #fetch(path: string, init: RequestInit = {}): Promise<Uint8Array | null> {
+    const { status, body } = await this.#exchange(path, init);
+    if (status < 300) return body;
+    if ([404, 410].includes(status) && !init.method) return null;
+    throw this.#refusal(status, body);
+  }
+
+  async #exchange(
+    path: string,
+    init: RequestInit,
+    { timeoutMs = TIMEOUT_MS, maxBytes = MAX_BROKER_STATE_BYTES } = {},
+  ): Promise<{ status: number; body: Uint8Array }> {
     const unreachable = (thrown: unknown): never => {
-      throw adminError("admin/unreachable", `${this.node}: ${describe((thrown as Error).cause ?? thrown)}`, thrown);
+      throw this.#unreachable(thrown);
     };
     const response = await fetch(this.node + path, {
       ...init,
       redirect: "error",
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: AbortSignal.timeout(timeoutMs),
     }).catch(unreachable);
-    const body =
-      (await readBounded(response, MAX_BROKER_STATE_BYTES).catch(unreachable)) ??
-      unreachable("the answer is too large");
-    if (response.ok) return body;
-    const { status } = response;
-    if (status === 404 && !init.method) return null;
-    const message = jsonObject(body)?.message;
-    if (typeof message !== "string" || status === 429 || status >= 500) return unreachable(message ?? `HTTP ${status}`);
-    throw adminError(status === 401 ? "admin/operator-token" : "admin/refused", message);
+    const body = (await readBounded(response, maxBytes).catch(unreachable)) ?? unreachable("the answer is too large");
+    return { status: response.status, body };
+  }
+
+  #refusal(status: number, body: Uint8Array): RemudaError {
+    const { code, message } = jsonObject(body) ?? {};
+    if (code === "stream-quarantined") return adminError("admin/stream-quarantined", String(message));
+    if (typeof message !== "string" || status === 429 || status >= 500)
+      return this.#unreachable(message ?? `HTTP ${status}`);
+    return adminError(status === 401 ? "admin/operator-token" : "admin/refused", message);
+  }
+
+  #unreachable(thrown: unknown): RemudaError {
+    return adminError("admin/unreachable", `${this.node}: ${describe((thrown as Error).cause ?? thrown)}`, thrown);
   }
 }

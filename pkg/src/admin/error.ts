@@ -10,16 +10,25 @@ const CODES = {
     "surface",
     "The new stream's records differ from the old stream's, which stays open. Migrate to an empty stream.",
   ],
+  "admin/no-document": ["fix-request", "The stream has no such document. Check its name, which is case-sensitive."],
   "admin/no-stream": ["fix-request", "The provider has no such stream. Check the name, keys and URL, or create it."],
   "admin/not-finalized": [
     "retry",
     "The instruction has not taken effect. `submit` must resolve only once it is finalized.",
+  ],
+  "admin/not-stored": [
+    "retry",
+    "The provider has not stored the document. Check the stream's quota and who is writing, then call it again.",
   ],
   "admin/operator-token": ["fix-request", "The provider refused the operator token. Pass it as `token`."],
   "admin/refused": ["fix-request", "The provider refused the request, and changed nothing."],
   "admin/state": ["surface", "The stream's state could not be read or written. Check `state`."],
   "admin/stream-closed": ["surface", "The stream is closed. Create one under another name."],
   "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
+  "admin/stream-quarantined": [
+    "surface",
+    "The provider cannot read the stream's files. Restore them from a backup, or delete the stream.",
+  ],
   "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
   "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],
 } as const;

@@ -1,7 +1,8 @@
 /** Issuing grants (§7). */
 import { invalid, isName, toId } from "../common/arguments.js";
 import { laneNonce } from "../yjs/lanes.js";
-import { publicKeyHex, randomHex } from "./keys.js";
+import { grantNonce, memberTag } from "./grant-nonce.js";
+import { checkSecret, publicKeyHex } from "./keys.js";
 import type { Platform } from "./platform.js";
 import type { StreamRecord, Verb, Whole } from "./types.js";
 
@@ -16,6 +17,11 @@ export interface Permissions {
   lanes?: readonly string[] | "all";
   /** Names of Yjs documents, whose lanes are added to `lanes`. */
   documents?: readonly string[];
+  /**
+   * With false, `LANE_ADMIN` creates lanes but closes none: `closeLane` throws `provider/verb-denied`. Defaults to true.
+   * CIP-39 has no such right, so only Remuda's provider enforces it.
+   */
+  closeLanes?: boolean;
   /** A name or id. Defaults to every group. */
   group?: string;
   /** Defaults to one hour. At most one day. */
@@ -35,6 +41,8 @@ export interface GrantRequest extends Permissions {
   holderKey: string | Uint8Array;
   /** The client's X25519 public key. Required for an encrypted stream. */
   memberKey?: string | Uint8Array;
+  /** Grants for one user share one quota. The grant does not reveal the id. Without it, each holder key has a share. */
+  user?: string;
 }
 
 export interface Issuer {
@@ -42,16 +50,22 @@ export interface Issuer {
   /** The stream's current record. */
   stream: StreamRecord;
   adminSeed: string;
+  /** The secret that hides `user` in a grant. Pass `keys.root` to match the access endpoint. Defaults to `adminSeed`. */
+  root?: string;
 }
 
 export function issueGrant(
   { use }: Platform,
-  { context, stream, adminSeed }: Issuer,
+  { context, stream, adminSeed, root }: Issuer,
   request: GrantRequest,
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
+    const { closeLanes = true, user } = request;
     const { streamId, config } = stream;
+    if (typeof closeLanes !== "boolean") throw invalid("closeLanes", "true or false", closeLanes);
+    if (user !== undefined && (typeof user !== "string" || !user))
+      throw invalid("user", "a string that is not empty", user);
     if (!Number.isInteger(ttlMs) || ttlMs <= 0 || ttlMs > 24 * HOUR_MS)
       throw invalid("ttlMs", "from 1 to 86,400,000", ttlMs);
     if (lanes !== "all" && !Array.isArray(lanes)) throw invalid("lanes", 'a list or "all"', lanes);
@@ -62,12 +76,13 @@ export function issueGrant(
     const nonces = await Promise.all(
       (documents ?? []).flatMap((name) => [laneNonce(name, "document"), laneNonce(name, "awareness")]),
     );
+    const tag = user && (await memberTag(checkSecret(root ?? adminSeed, root ? "root" : "adminSeed"), streamId, user));
     const nowMs = Date.now();
     const fields = {
       context,
       streamId,
       authorizationGeneration: stream.authorizationGeneration,
-      grantNonce: randomHex(32),
+      grantNonce: grantNonce(closeLanes, tag),
       holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
       holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
       verbs: request.verbs ?? DEFAULT_VERBS,

@@ -9,6 +9,8 @@ export interface OwnerKeys {
   owner: string;
   /** The Ed25519 seed that signs grants. */
   adminSeed: string;
+  /** Replaced admin seeds. Each signs for a stream only until `rotateAdminKey` has run on that stream. */
+  earlierAdminSeeds?: string[];
   /** Rotation keys and data keys derive from it and the stream id (§9.2). */
   root: string;
 }
@@ -21,14 +23,32 @@ export function generateOwnerKeys(): OwnerKeys {
   return { version: 1, owner: randomHex(20), adminSeed: randomHex(32), root: randomHex(32) };
 }
 
+/**
+ * Returns the keys with a new admin seed. They still manage streams that name an earlier one.
+ * Store them before you call `rotateAdminKey` on any stream.
+ */
+export function withNewAdminKey(keys: OwnerKeys): OwnerKeys {
+  const { adminSeed, earlierAdminSeeds = [] } = checkOwnerKeys(keys);
+  return { ...keys, adminSeed: randomHex(32), earlierAdminSeeds: [adminSeed, ...earlierAdminSeeds] };
+}
+
 export function checkOwnerKeys(keys: OwnerKeys): OwnerKeys {
-  const field = (name: "owner" | "adminSeed" | "root", digits: number): string => {
-    const value = toHex(keys?.[name]);
-    if (value.length === digits && /^[0-9a-f]+$/.test(value)) return value;
-    // The value is secret, so only its type is shown.
-    throw invalid(`keys.${name}`, `${digits} hex digits, as \`remuda keygen\` writes`, `this ${typeof keys?.[name]}`);
+  const earlier = keys?.earlierAdminSeeds ?? [];
+  if (!Array.isArray(earlier)) throw invalid("keys.earlierAdminSeeds", "a list", `this ${typeof earlier}`);
+  return {
+    version: 1,
+    owner: checkSecret(keys?.owner, "keys.owner", 40),
+    adminSeed: checkSecret(keys?.adminSeed, "keys.adminSeed"),
+    earlierAdminSeeds: earlier.map((seed, index) => checkSecret(seed, `keys.earlierAdminSeeds[${index}]`)),
+    root: checkSecret(keys?.root, "keys.root"),
   };
-  return { version: 1, owner: field("owner", 40), adminSeed: field("adminSeed", 64), root: field("root", 64) };
+}
+
+export function checkSecret(secret: string, name: string, digits = 64): string {
+  const value = toHex(secret);
+  if (value.length === digits && /^[0-9a-f]+$/.test(value)) return value;
+  // The value is secret, so only its type is shown.
+  throw invalid(name, `${digits} hex digits, as \`remuda keygen\` writes`, `this ${typeof secret}`);
 }
 
 export function publicKeyHex(key: string | Uint8Array, name: string): string {

@@ -22,6 +22,9 @@ export interface OwnerOptions extends ChainOptions {
 
 export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
 
+/** A stream by its id, or by its owner's keys and its name. */
+export type LocateOptions = ChainOptions & ({ streamId: string } | { name: string; keys: OwnerKeys });
+
 export interface CreateStreamOptions extends OwnerOptions {
   /** The owner nonce derives from it, so the same owner and name always give the same stream. */
   name: string;
@@ -54,9 +57,23 @@ async function findOwner(platform: Platform, options: OpenStreamOptions): Promis
   return new Owner(chain, await platform.use((wasm) => wasm.streamId(of)), keys);
 }
 
+/** Finds a stream without reading its record, which a quarantined stream does not serve. */
+export async function locateStream(
+  platform: Platform,
+  options: LocateOptions,
+): Promise<{ chain: Chain; streamId: string }> {
+  const { chain, streamId } =
+    "streamId" in options
+      ? { chain: new Chain(platform, options), streamId: toId(options.streamId, "streamId") }
+      : await findOwner(platform, options);
+  // No record is read, so only the registry can show that this is the provider of `providerKey`.
+  await chain.registry();
+  return { chain, streamId };
+}
+
 async function manage(owner: Owner, stream: StreamRecord, { state }: OwnerOptions): Promise<StreamAdmin> {
-  const { adminKey, rotationKey } = await owner.publicKeys();
-  if (stream.adminKey !== adminKey) throw adminError("admin/wrong-key", "`keys.adminSeed`");
+  const { rotationKey } = await owner.publicKeys();
+  await owner.adminSeed(stream);
   if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
   const store = typeof state === "string" ? owner.chain.platform.store(state) : state;
   return new StreamAdmin(owner, new StateFile(store, owner.streamId), await owner.chain.context());

@@ -44,12 +44,27 @@ export class Owner {
     }));
   }
 
+  /** Whether the keys hold a replaced admin seed. */
+  get hasEarlierAdminSeeds(): boolean {
+    return Boolean(this.#keys.earlierAdminSeeds?.length);
+  }
+
+  /** The seed of the admin key that the stream names. During a rotation that is an earlier one. */
+  adminSeed({ adminKey }: StreamRecord): Promise<string> {
+    const { adminSeed, earlierAdminSeeds = [] } = this.#keys;
+    return this.chain.platform.use((wasm) => {
+      const seed = [adminSeed, ...earlierAdminSeeds].find((it) => wasm.publicKey(it) === adminKey);
+      if (seed) return seed;
+      throw adminError("admin/wrong-key", "`keys.adminSeed`; if it was rotated, load the new keys");
+    });
+  }
+
   async grant(stream: StreamRecord, request: GrantRequest): Promise<Uint8Array> {
     if (stream.status === "closed" || stream.status === "data-expired")
       throw adminError("admin/stream-closed", this.streamId);
     return issueGrant(
       this.chain.platform,
-      { context: await this.chain.context(), stream, adminSeed: this.#keys.adminSeed },
+      { context: await this.chain.context(), stream, adminSeed: await this.adminSeed(stream), root: this.#keys.root },
       request,
     );
   }
@@ -101,6 +116,24 @@ export class Owner {
       ...(follower && { keyStream: { memberKey: follower, grant: await this.keyGrant(request) } }),
     });
     return connecting;
+  }
+
+  /** Runs `task` with a client of `connect` that has a session, and closes that client afterwards. */
+  async withClient<T>(task: (remuda: Remuda) => Promise<T>): Promise<T> {
+    const remuda = await this.connect();
+    let obstacle = "no answer";
+    remuda.addEventListener("failure", ({ detail }) => {
+      obstacle = detail.failure.meaning;
+    });
+    try {
+      for (const endMs = performance.now() + TIMEOUT_MS; remuda.status.connection !== "open"; await remuda.wait(20)) {
+        if (remuda.status.halted) throw RemudaError.fromFailure(remuda.status.halted);
+        if (performance.now() > endMs) throw adminError("admin/unreachable", `no session was opened: ${obstacle}`);
+      }
+      return await task(remuda);
+    } finally {
+      await remuda.close();
+    }
   }
 
   /** Encrypts a generation's data key to `memberKeys` on the key stream, and returns the provider's receipt. */

@@ -5,12 +5,18 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
+import type { AdminKeyRotation } from "./admin-key.js";
+import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
 import { changeConfig } from "./config.js";
+import type { DeletedDocument, DocumentName } from "./documents.js";
+import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
 import type { GrantRequest, Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, memberOf, revoke, settle } from "./members.js";
+import type { StreamUsage } from "./operator.js";
+import { deleteStream, readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
 import type { Member, Save, StateFile, StreamState } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
@@ -80,7 +86,7 @@ export class StreamAdmin {
       const dataKeys = await owner.dataKeys(stream, history ? 0n : stream.encryptionGeneration);
       return {
         ...answer,
-        keyGrant: bytesToHex(await owner.keyGrant({ holderKey, verbs: ["REPLAY"] })),
+        keyGrant: bytesToHex(await owner.keyGrant({ holderKey, user, verbs: ["REPLAY"] })),
         dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
       };
     });
@@ -125,6 +131,16 @@ export class StreamAdmin {
     return this.#update(options, (state, save) => revoke(this.owner, state, save));
   }
 
+  /**
+   * Makes the stream name `keys.adminSeed` instead of an earlier seed, which voids every grant. Members renew by themselves.
+   * Store the keys of `withNewAdminKey` and give them to every access endpoint first. If this throws, call it again.
+   *
+   * It first reads each document's snapshot, and publishes it again if only the outgoing key vouches for it. `now` skips that.
+   */
+  rotateAdminKey(options: { now?: boolean } & Abortable = {}): Promise<AdminKeyRotation> {
+    return abortable(options, () => rotateAdminKey(this.owner, options));
+  }
+
   /** Changes fields of the configuration. */
   async configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
     const config = changeConfig((await this.read(options)).stream.config, changes);
@@ -137,6 +153,28 @@ export class StreamAdmin {
   /** Closes the stream for good. Nobody can read or append afterwards. */
   closeStream(options: Abortable = {}): Promise<void> {
     return this.submit({ type: "CloseStream", streamId: this.streamId }, options);
+  }
+
+  /** The bytes that the stream holds on Remuda's provider. It needs the operator token. */
+  usage(options: Abortable = {}): Promise<StreamUsage> {
+    return abortable(options, () => readUsage(this.owner));
+  }
+
+  /**
+   * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once.
+   * Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
+   */
+  deleteStream(options: Abortable = {}): Promise<void> {
+    return abortable(options, () => deleteStream(this.owner));
+  }
+
+  /**
+   * Closes a Yjs document for good, and deletes its snapshots and archived records from Remuda's provider.
+   * Records within retention leave the disk by `goneAtMs`. `now` prunes the stream through them at once, so a subscriber
+   * of another lane who is behind gets a gap. It needs the operator token. Throws `admin/no-document`.
+   */
+  deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
+    return abortable(options, () => deleteDocument(this.owner, document, options));
   }
 
   /** Encodes any instruction and submits it as the owner. */

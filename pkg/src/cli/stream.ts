@@ -1,12 +1,28 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
-import type { ConfigChanges, StreamClass } from "../admin-node.js";
-import { createStream, openStream } from "../admin-node.js";
-import { invalid, toU64 } from "../common/arguments.js";
+import type {
+  ChainOptions,
+  ConfigChanges,
+  DocumentName,
+  LocateOptions,
+  StreamAdmin,
+  StreamClass,
+} from "../admin-node.js";
+import {
+  backUpProvider,
+  createStream,
+  deleteStream,
+  listStreams,
+  openStream,
+  readUsage,
+  withNewAdminKey,
+} from "../admin-node.js";
+import { invalid, isName, toU64 } from "../common/arguments.js";
+import { changeKeyFile } from "./key-file.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js";
 
-export const USAGE = `remuda stream ACTION NAME [OPTIONS]
-  Manages a stream, then prints its record and members as JSON.
+export const USAGE = `remuda stream ACTION ... [OPTIONS]
+  Manages a stream. These actions print its record and members as JSON:
 
   create NAME [--class fast|standard] [--encrypted] [--set FIELD=NUMBER]...
   show NAME
@@ -16,6 +32,20 @@ export const USAGE = `remuda stream ACTION NAME [OPTIONS]
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
 
+  These print their result as JSON:
+
+  usage [NAME]          the stored bytes of one stream, or of all
+  backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
+  delete NAME --yes     deletes the stream's files; the name cannot be used again
+  delete-document NAME DOCUMENT --yes [--lane] [--now]
+                        --now also deletes its records within retention at once
+  restore-document NAME DOCUMENT [--lane]
+                        reopens it and merges its kept history; exits 1 if content may be lost; needs the package yjs
+                        with --lane, DOCUMENT is the id of its lane, or the start of that id
+  new-admin-key         adds a new admin key to the key file; restart your servers next
+  rotate-admin-key NAME [--now]
+                        switches the stream to that key and voids every grant; --now does not check snapshots first
+
 ${OWNER_USAGE}`;
 
 const OPTIONS = {
@@ -24,40 +54,163 @@ const OPTIONS = {
   encrypted: { type: "boolean" },
   set: { type: "string", multiple: true },
   yes: { type: "boolean" },
+  lane: { type: "boolean" },
+  now: { type: "boolean" },
 } as const;
 
-/** The options that each action takes, beside the shared ones. */
-const ACTIONS: Record<string, string[]> = {
-  create: ["class", "encrypted", "set"],
-  show: [],
-  configure: ["set"],
-  "add-member": [],
-  "remove-member": [],
-  revoke: [],
-  close: ["yes"],
+/** The exit code of an action that ran to its end, but could not cover everything. */
+const INCOMPLETE = 1;
+
+type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"];
+
+interface Action {
+  /** The numbers of arguments that it accepts. */
+  counts: number[];
+  /** The options that it takes, beside the shared ones. */
+  options?: (keyof Values)[];
+  /** Why it needs `--yes`. */
+  warning?: string;
+  /** Resolves to the exit code. */
+  run(values: Values, ...args: string[]): Promise<number>;
+}
+
+const ACTIONS: Record<string, Action> = {
+  create: { counts: [1], options: ["class", "encrypted", "set"], run: create },
+  show: { counts: [1], run: async (values, name) => show(await open(values, name)) },
+  configure: {
+    counts: [1],
+    options: ["set"],
+    run(values, name) {
+      const config = configOf(values);
+      return change(values, name, (admin) => admin.configure(config));
+    },
+  },
+  "add-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => it.addMember({ user })) },
+  "remove-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => it.removeMember(user)) },
+  revoke: { counts: [1], run: (values, name) => change(values, name, (admin) => admin.revokeGrants()) },
+  close: {
+    counts: [1],
+    options: ["yes"],
+    warning: "Nobody can read a closed stream, and it cannot be reopened.",
+    run: (values, name) => change(values, name, (admin) => admin.closeStream()),
+  },
+  usage: {
+    counts: [0, 1],
+    run: async (values, name?: string) =>
+      print(await (name === undefined ? listStreams(providerOf(values)) : readUsage(await locate(values, name)))),
+  },
+  backup: { counts: [0], run: backUp },
+  delete: {
+    counts: [1],
+    options: ["yes"],
+    warning: "This deletes every record and document of the stream, and its name cannot be used again.",
+    async run(values, name) {
+      await deleteStream(await locate(values, name));
+      return print({ deleted: name });
+    },
+  },
+  "delete-document": {
+    counts: [2],
+    options: ["yes", "lane", "now"],
+    warning: "This deletes the document with its history, and its name cannot be used again.",
+    async run(values, name, document) {
+      const admin = await open(values, name);
+      return print(await admin.deleteDocument(documentOf(values, document), { now: values.now ?? false }));
+    },
+  },
+  "restore-document": { counts: [2], options: ["lane"], run: restore },
+  "new-admin-key": {
+    counts: [0],
+    async run({ keys }) {
+      await changeKeyFile(keys, withNewAdminKey);
+      console.error(
+        "Back up the key file and restart your servers with it. Then run `rotate-admin-key` on each stream.",
+      );
+      return print({ keys });
+    },
+  },
+  "rotate-admin-key": {
+    counts: [1],
+    options: ["now"],
+    run: async (values, name) => print(await (await open(values, name)).rotateAdminKey({ now: values.now ?? false })),
+  },
 };
 
 export async function run(args: string[]): Promise<number> {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
-  const [action = "", name = "", user = ""] = positionals;
-  if (!Object.hasOwn(ACTIONS, action) || positionals.length !== (action.endsWith("-member") ? 3 : 2))
-    throw new Error(`usage: ${USAGE}`);
-  const stray = Object.keys(values).find((option) => !(option in OWNER_OPTIONS) && !ACTIONS[action]?.includes(option));
-  if (stray) throw new Error(`--${stray} does not apply to \`${action}\`.`);
-  if (action === "close" && !values.yes)
-    throw new Error("Nobody can read a closed stream, and it cannot be reopened. Add --yes.");
-  const config: ConfigChanges = Object.fromEntries((values.set ?? []).map(parseSetting));
+  const [name = "", ...rest] = positionals;
+  const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
+  if (!action?.counts.includes(rest.length)) throw new Error(`usage: ${USAGE}`);
+  const stray = Object.keys(values).find(
+    (option) => !(option in OWNER_OPTIONS) && !action.options?.includes(option as keyof Values),
+  );
+  if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
+  if (action.warning && !values.yes) throw new Error(`${action.warning} Add --yes.`);
+  return action.run(values, ...rest);
+}
+
+async function create(values: Values, name: string): Promise<number> {
+  const config = configOf(values);
   const options = await ownerOptions(values, name);
+  if (!("name" in options)) throw invalid("NAME", "a name", "an id");
   const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
-  if (action === "create" && !("name" in options)) throw invalid("NAME", "a name", "an id");
-  const admin = await (action === "create" ? createStream({ ...options, ...kind, name, config }) : openStream(options));
-  if (action === "configure") await admin.configure(config);
-  if (action === "add-member") await admin.addMember({ user });
-  if (action === "remove-member") await admin.removeMember(user);
-  if (action === "revoke") await admin.revokeGrants();
-  if (action === "close") await admin.closeStream();
-  printJson({ context: admin.context, ...(await admin.read()).stream, members: await admin.members() });
+  return show(await createStream({ ...options, ...kind, name, config }));
+}
+
+async function change(values: Values, name: string, task: (admin: StreamAdmin) => Promise<void>): Promise<number> {
+  const admin = await open(values, name);
+  await task(admin);
+  return show(admin);
+}
+
+async function backUp(values: Values): Promise<number> {
+  const backup = await backUpProvider(providerOf(values));
+  printJson(backup);
+  if (backup.skipped.length === 0) return 0;
+  console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
+  return INCOMPLETE;
+}
+
+async function restore(values: Values, name: string, document: string): Promise<number> {
+  await import("yjs").catch((cause) => {
+    throw new Error("restoring a document needs Yjs: run `npm install yjs`", { cause });
+  });
+  const { restoreDocument } = await import("../yjs/restore.js");
+  const result = await restoreDocument(await open(values, name), documentOf(values, document));
+  printJson(result);
+  if (!result.hasGap) return 0;
+  console.error("Part of the document may be lost. A member who has a copy adds that part by opening the document.");
+  return INCOMPLETE;
+}
+
+async function open(values: Values, name: string): Promise<StreamAdmin> {
+  return openStream(await ownerOptions(values, name));
+}
+
+/** An operator who gives a stream's id needs no key file. */
+async function locate(values: Values, name: string): Promise<LocateOptions> {
+  return isName(name) ? ownerOptions(values, name) : { ...providerOf(values), streamId: name };
+}
+
+function providerOf(values: Values): ChainOptions {
+  return { node: values.node, providerKey: values["provider-key"], token: process.env.REMUDA_OPERATOR_TOKEN };
+}
+
+function documentOf({ lane }: Values, document: string): DocumentName {
+  return lane ? { lane: document } : document;
+}
+
+async function show(admin: StreamAdmin): Promise<number> {
+  return print({ context: admin.context, ...(await admin.read()).stream, members: await admin.members() });
+}
+
+function print(result: unknown): number {
+  printJson(result);
   return 0;
+}
+
+function configOf({ set = [] }: Values): ConfigChanges {
+  return Object.fromEntries(set.map(parseSetting));
 }
 
 function parseSetting(setting: string): [string, bigint] {

@@ -1,13 +1,11 @@
 import * as Y from "yjs";
-import { concatenate } from "../common/concatenate.js";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { pack, unpack } from "./content.js";
 import { type Entry, encode, Joiner, UPDATE } from "./message.js";
 import { later } from "./place.js";
 import { type Row, rowId } from "./row-store.js";
 import { applyAll } from "./updates.js";
 
-/** Each packed entry starts with its length (u32) and its time (u64). */
-const HEADER_BYTES = 12;
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
 /** This entry records that a member accepted the loss of some history. No record has the time zero. */
@@ -125,28 +123,4 @@ export class Replica {
 
 export function updateEntry(update: Uint8Array): Entry {
   return [encode(UPDATE, [], update), 0];
-}
-
-function pack(entries: Entry[]): Uint8Array {
-  return concatenate(
-    entries.flatMap(([payload, atMs]) => {
-      const header = new DataView(new ArrayBuffer(HEADER_BYTES));
-      header.setUint32(0, payload.length);
-      header.setBigUint64(4, BigInt(atMs));
-      return [new Uint8Array(header.buffer), payload];
-    }),
-  );
-}
-
-/** Throws a RangeError if the bytes end within an entry. */
-export function unpack(bytes: Uint8Array): Entry[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const entries: Entry[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const end = at + HEADER_BYTES + view.getUint32(at);
-    if (end > bytes.length) throw new RangeError("an entry of the document is cut short");
-    entries.push([bytes.subarray(at + HEADER_BYTES, end), Number(view.getBigUint64(at + 4))]);
-    at = end;
-  }
-  return entries;
 }

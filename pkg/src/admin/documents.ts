@@ -1,0 +1,76 @@
+/** Finding and deleting the lanes of a Yjs document. */
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Lane } from "../cbqs/types.js";
+import { invalid, toHex, toId } from "../common/arguments.js";
+import { laneNonce } from "../yjs/lanes.js";
+import { adminError } from "./error.js";
+import { deleteLanes } from "./operator.js";
+import type { Owner } from "./owner.js";
+import type { StreamRecord } from "./types.js";
+
+/**
+ * The name that `RemudaProvider` was given, which stands for the document's lane and its presence lane.
+ * `{ lane }` is the document's lane alone: its id, or eight or more first digits that no other lane has.
+ */
+export type DocumentName = string | { lane: string };
+
+export interface DeletedDocument {
+  lanes: string[];
+  /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. */
+  goneAtMs: number;
+}
+
+export interface FoundDocument {
+  /** The lane of the edits. It may not exist yet. */
+  lane: string;
+  /** Those of the document's lanes that exist. */
+  existing: Lane[];
+}
+
+export function requireFast({ deliveryClass }: StreamRecord): void {
+  if (deliveryClass !== "fast") throw invalid("stream", "a fast stream, which documents need", deliveryClass);
+}
+
+/** Throws `admin/no-document` if the stream has none of the document's lanes, so a mistyped name never succeeds. */
+export async function findDocument(owner: Owner, remuda: Remuda, document: DocumentName): Promise<FoundDocument> {
+  const wanted = await lanesOf(owner, document);
+  const existing: Lane[] = [];
+  for await (const entry of remuda.lanes()) if (wanted.some((it) => entry.lane.startsWith(it))) existing.push(entry);
+  const [first] = existing;
+  if (!first) throw adminError("admin/no-document", JSON.stringify(document));
+  if (typeof document === "string") return { lane: wanted[0], existing };
+  if (existing.length > 1) throw invalid("lane", "the start of one lane only", wanted[0]);
+  return { lane: first.lane, existing };
+}
+
+export async function deleteDocument(
+  owner: Owner,
+  document: DocumentName,
+  { now = false }: { now?: boolean },
+): Promise<DeletedDocument> {
+  if (typeof now !== "boolean") throw invalid("now", "true or false", now);
+  const { stream } = await owner.read();
+  requireFast(stream);
+  let lanes: string[];
+  if (stream.status === "active") {
+    const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
+    lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
+  } else {
+    // A closed stream does not list its lanes.
+    lanes = (await lanesOf(owner, document)).map((lane) => toId(lane, "lane"));
+  }
+  return { lanes, goneAtMs: await deleteLanes(owner, lanes, now) };
+}
+
+/** The ids of a named document's lanes, or the given start of a lane's id. */
+async function lanesOf({ chain, streamId }: Owner, document: DocumentName): Promise<[string, ...string[]]> {
+  if (typeof document === "string") {
+    const idOf = (which: "document" | "awareness"): Promise<string> =>
+      chain.platform.use(async (wasm) => wasm.laneId({ streamId, laneNonce: await laneNonce(document, which) }));
+    return Promise.all([idOf("document"), idOf("awareness")]);
+  }
+  if (typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
+  const lane = toHex(document.lane);
+  if (!/^[0-9a-f]{8,64}$/.test(lane)) throw invalid("lane", "8 to 64 hex digits", document.lane);
+  return [lane];
+}

@@ -1,0 +1,28 @@
+/**
+ * Remuda's use of a grant's nonce, which CIP-39 leaves to the issuer. Other providers see 32 opaque bytes.
+ *
+ * | Bytes | Content |
+ * |---|---|
+ * | 0-6 | "remuda" and the version 1 |
+ * | 7 | Flags. Bit 0 forbids closing lanes. |
+ * | 8-19 | The member tag, or zeros for a member who is known by the holder key |
+ * | 20-31 | Random |
+ */
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { randomHex } from "./keys.js";
+
+const PREFIX = "72656d75646101";
+const TAG_BYTES = 12;
+
+export function grantNonce(closeLanes: boolean, tag = "00".repeat(TAG_BYTES)): string {
+  return PREFIX + (closeLanes ? "00" : "01") + tag + randomHex(12);
+}
+
+/** The same for all devices of a user in one stream. Without `secret`, a guessed user id cannot be tested against it. */
+export async function memberTag(secret: string, streamId: string, user: string): Promise<string> {
+  const key = await crypto.subtle.importKey("raw", hexToBytes(secret), { name: "HMAC", hash: "SHA-256" }, false, [
+    "sign",
+  ]);
+  const mac = await crypto.subtle.sign("HMAC", key, new TextEncoder().encode(`remuda/member/v1\n${streamId}\n${user}`));
+  return bytesToHex(new Uint8Array(mac, 0, TAG_BYTES));
+}

@@ -1,0 +1,76 @@
+/** The operator routes of Remuda's provider. They take the operator token, and are not part of CIP-39. */
+import type { Chain } from "./chain.js";
+import { adminError } from "./error.js";
+import type { StreamClass } from "./types.js";
+
+/** These requests copy or rewrite whole files. */
+const SLOW_TIMEOUT_MS = 3_600_000;
+
+/** What a stream holds, in bytes. Records, snapshots and the archive each have a budget of `limitBytes`. */
+export interface StreamUsage {
+  streamId: string;
+  status: "active" | "closed" | "quarantined";
+  /** Why the stream is quarantined. */
+  problem?: string;
+  /** Absent if the stream is quarantined. */
+  class?: StreamClass;
+  /** The stream's `retainedBytesLimit`. */
+  limitBytes: number;
+  /** Records within retention, with their overhead. */
+  recordBytes: number;
+  /** Current and earlier snapshots. */
+  snapshotBytes: number;
+  /** Records of documents that are stored beyond retention. */
+  archiveBytes: number;
+  /** The provider's other data about the stream. */
+  bookkeepingBytes: number;
+  /** The size of the stream's files. */
+  diskBytes: number;
+  lanes: number;
+  sessions: number;
+}
+
+export interface Backup {
+  /** The copy, as a path on the provider's machine. */
+  folder: string;
+  /** The ids of the streams that the copy lacks. */
+  skipped: string[];
+}
+
+interface Target {
+  chain: Chain;
+  streamId: string;
+}
+
+export async function listStreams(chain: Chain): Promise<StreamUsage[]> {
+  await chain.registry();
+  return expectField<{ streams: StreamUsage[] }>(await chain.operate("GET", "/streams"), "streams").streams;
+}
+
+export async function readUsage({ chain, streamId }: Target): Promise<StreamUsage> {
+  return expectField<StreamUsage>(await chain.operate("GET", `/streams/${streamId}`), "diskBytes");
+}
+
+export async function deleteStream({ chain, streamId }: Target): Promise<void> {
+  await chain.operate("DELETE", `/streams/${streamId}`, undefined, SLOW_TIMEOUT_MS);
+}
+
+/** Returns the time by which the lanes' last records have left the disk. */
+export async function deleteLanes({ chain, streamId }: Target, lanes: string[], now: boolean): Promise<number> {
+  const answer = await chain.operate("POST", `/streams/${streamId}/delete-lanes`, { lanes, now }, SLOW_TIMEOUT_MS);
+  return expectField<{ goneAtMs: number }>(answer, "goneAtMs").goneAtMs;
+}
+
+export async function reopenLanes({ chain, streamId }: Target, lanes: string[]): Promise<void> {
+  await chain.operate("POST", `/streams/${streamId}/reopen-lanes`, { lanes });
+}
+
+export async function backUp(chain: Chain): Promise<Backup> {
+  await chain.registry();
+  return expectField<Backup>(await chain.operate("POST", "/backups", undefined, SLOW_TIMEOUT_MS), "folder");
+}
+
+function expectField<T>(answer: Record<string, unknown> | null, field: keyof T & string): T {
+  if (answer?.[field] === undefined) throw adminError("admin/unreachable", `its answer has no \`${field}\``);
+  return answer as T;
+}

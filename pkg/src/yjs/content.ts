@@ -1,0 +1,30 @@
+/** The content of a snapshot or a stored row: a list of entries. */
+import { concatenate } from "../common/concatenate.js";
+import type { Entry } from "./message.js";
+
+/** Each packed entry starts with its length (u32) and its time (u64). */
+const HEADER_BYTES = 12;
+
+export function pack(entries: Entry[]): Uint8Array {
+  return concatenate(
+    entries.flatMap(([payload, atMs]) => {
+      const header = new DataView(new ArrayBuffer(HEADER_BYTES));
+      header.setUint32(0, payload.length);
+      header.setBigUint64(4, BigInt(atMs));
+      return [new Uint8Array(header.buffer), payload];
+    }),
+  );
+}
+
+/** Throws a RangeError if the bytes end within an entry. */
+export function unpack(bytes: Uint8Array): Entry[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const entries: Entry[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = at + HEADER_BYTES + view.getUint32(at);
+    if (end > bytes.length) throw new RangeError("an entry of the document is cut short");
+    entries.push([bytes.subarray(at + HEADER_BYTES, end), Number(view.getBigUint64(at + 4))]);
+    at = end;
+  }
+  return entries;
+}

@@ -1,0 +1,113 @@
+/** Merges the kept snapshots and records of a document, and finds the content that its readers may lack. */
+import * as Y from "yjs";
+import type { Batch, Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { unpack } from "./content.js";
+import { type Entry, Joiner } from "./message.js";
+import { later, NEVER } from "./place.js";
+import { Replica } from "./replica.js";
+import { applyAll, hasOrphans, isUpdate } from "./updates.js";
+
+/** Call `addSnapshot` for each readable snapshot, oldest first, and then `finish`. */
+export class MergedHistory {
+  readonly whole = new Replica(true);
+  /** The place of the last snapshot that lacks nothing from before it. */
+  coveredThrough: PlaceKey = "";
+  /** The states of readers that lack some content. */
+  readonly #behind: Y.Snapshot[] = [];
+  #mergedBatches = 0;
+
+  /** `batches` are all kept batches of the lane, in order. */
+  constructor(private readonly batches: Batch[]) {}
+
+  /** `content` must have passed `isContent`. */
+  addSnapshot(content: Uint8Array, end: Checkpoint): void {
+    this.#mergeThrough(end.place);
+    const earlier = Y.snapshot(this.whole.doc);
+    const reader = new Replica(true);
+    reader.hydrate(content, end);
+    if (covers(Y.snapshot(reader.doc), earlier)) {
+      if (!reader.hasAcceptedGap) this.coveredThrough = later(this.coveredThrough, end.place);
+    } else {
+      // A member may have started from this snapshot, even if a complete one has replaced it since.
+      this.#noteReader(reader, earlier);
+    }
+    this.whole.hydrate(content, end);
+  }
+
+  /**
+   * `newcomer` holds the current snapshot, or nothing if that is unreadable.
+   * Returns one update with all that any reader lacks, or null.
+   */
+  finish(newcomer: Replica): Uint8Array | null {
+    this.#mergeThrough(NEVER);
+    const whole = Y.snapshot(this.whole.doc);
+    this.#noteReader(newcomer, whole);
+    if (this.#behind.length === 0) return null;
+    const common = [...whole.sv.keys()].map((client): [number, number] => [
+      client,
+      Math.min(...this.#behind.map(({ sv }) => sv.get(client) ?? 0)),
+    ]);
+    return Y.encodeStateAsUpdate(this.whole.doc, Y.encodeStateVector(new Map(common)));
+  }
+
+  /** Whether content may be lost, given the last batch that is gone or cannot be read. */
+  hasGap(lastLost: PlaceKey): boolean {
+    return lastLost > this.coveredThrough || hasOrphans(this.whole.doc);
+  }
+
+  #mergeThrough(place: PlaceKey): void {
+    const due = this.batches.slice(this.#mergedBatches).filter(({ end }) => end.place <= place);
+    this.#mergedBatches += due.length;
+    addBatches(this.whole, due);
+  }
+
+  /** Gives a reader the records after its snapshot, and remembers it if it then lacks part of `expected`. */
+  #noteReader(reader: Replica, expected: Y.Snapshot): void {
+    addBatches(
+      reader,
+      this.batches.filter(({ end }) => end.place > reader.place),
+    );
+    const state = Y.snapshot(reader.doc);
+    if (!covers(state, expected)) this.#behind.push(state);
+  }
+}
+
+/** Takes the readable records of some batches. Malformed updates are skipped, as by every reader. */
+export function addBatches(replica: Replica, batches: Batch[]): void {
+  const last = batches.at(-1);
+  if (!last) return;
+  const entries = batches.flatMap(({ records, committedAtMs }) =>
+    records.flatMap(({ payload }): Entry[] => (payload ? [[payload, Number(committedAtMs)]] : [])),
+  );
+  replica.add(entries, last.end);
+  replica.joiner.expire(Number(last.committedAtMs));
+}
+
+/** Whether the bytes are a list of entries that holds at least one update, and no malformed one. */
+export function isContent(bytes: Uint8Array): boolean {
+  let entries: Entry[];
+  try {
+    entries = unpack(bytes);
+  } catch (thrown) {
+    if (thrown instanceof RangeError) return false;
+    throw thrown;
+  }
+  const joiner = new Joiner();
+  const updates = entries.flatMap((entry) => joiner.take(...entry) ?? []);
+  return updates.length > 0 && updates.every(isUpdate) && applyAll(new Y.Doc(), updates).length === 0;
+}
+
+/** Whether a state has every insertion and deletion of another. */
+export function covers(state: Y.Snapshot, other: Y.Snapshot): boolean {
+  for (const [client, clock] of other.sv) if (clock > (state.sv.get(client) ?? 0)) return false;
+  for (const [client, ranges] of other.ds.clients) {
+    // The ranges of a snapshot are sorted, and adjacent ones are joined.
+    const own = (state.ds.clients.get(client) ?? []).values();
+    let range = own.next().value;
+    for (const { clock, len } of ranges) {
+      while (range && range.clock + range.len <= clock) range = own.next().value;
+      if (!range || range.clock > clock || range.clock + range.len < clock + len) return false;
+    }
+  }
+  return true;
+}
