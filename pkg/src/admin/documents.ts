@@ -1,7 +1,7 @@
 /** Finding and deleting the lanes of a Yjs document. */
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Lane } from "../cbqs/types.js";
-import { invalid, toHex, toId } from "../common/arguments.js";
+import { invalid, toHex } from "../common/arguments.js";
 import { laneNonce } from "../yjs/lanes.js";
 import { adminError } from "./error.js";
 import { deleteLanes } from "./operator.js";
@@ -51,14 +51,10 @@ export async function deleteDocument(
   if (typeof now !== "boolean") throw invalid("now", "true or false", now);
   const { stream } = await owner.read();
   requireFast(stream);
-  let lanes: string[];
-  if (stream.status === "active") {
-    const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
-    lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
-  } else {
-    // A closed stream does not list its lanes.
-    lanes = (await lanesOf(owner, document)).map((lane) => toId(lane, "lane"));
-  }
+  if (stream.status === "closed" || stream.status === "data-expired")
+    throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
+  const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
+  const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
   return { lanes, goneAtMs: await deleteLanes(owner, lanes, now) };
 }
 

@@ -171,7 +171,8 @@ export class StreamAdmin {
   /**
    * Closes a Yjs document for good, and deletes its snapshots and archived records from Remuda's provider.
    * Records within retention leave the disk by `goneAtMs`. `now` prunes the stream through them at once, so a subscriber
-   * of another lane who is behind gets a gap. It needs the operator token. Throws `admin/no-document`.
+   * of another lane who is behind gets a gap. It needs the operator token.
+   * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
     return abortable(options, () => deleteDocument(this.owner, document, options));

@@ -7,7 +7,7 @@ import { ROOT } from "../support/root.js";
 
 for (const [page, output] of Object.entries({
   "README.md": /^verified: hello/,
-  "docs/admin.md": /isRemoved.*active.*2592000000n.*now serve/s,
+  "docs/admin.md": /isRemoved.*active.*2592000000n.*now serve.*isChanged: \S*true.*new root for/s,
 })) {
   test(page, async ({ programs }) => {
     const { url } = await programs.dev();
