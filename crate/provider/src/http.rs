@@ -20,6 +20,9 @@ use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
 use crate::stream::Endpoint;
 
+/// The provider's clock in milliseconds. An issuer of grants needs it when that clock is behind its own.
+const TIME: header::HeaderName = header::HeaderName::from_static("remuda-time");
+
 /// The routes that every stream has. `path` is that of its long-poll transport.
 pub fn stream_routes(endpoint: Arc<dyn Endpoint>, path: &str) -> Router {
     let snapshots = crate::snapshots::routes(Arc::clone(endpoint.exchange()));
@@ -46,7 +49,7 @@ pub fn cors() -> CorsLayer {
         .allow_origin(AllowOrigin::predicate(|origin, _| is_loopback(origin)))
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
         .allow_headers(AllowHeaders::mirror_request())
-        .expose_headers([header::ETAG, header::RETRY_AFTER])
+        .expose_headers([header::ETAG, header::RETRY_AFTER, TIME])
         .max_age(std::time::Duration::from_secs(86_400))
 }
 
@@ -79,7 +82,9 @@ async fn broker_state(State(endpoint): State<Arc<dyn Endpoint>>, Query(query): Q
         return (StatusCode::NOT_FOUND, "no such stream").into_response();
     }
     match endpoint.broker_state(&stream, block.as_ref()) {
-        Ok(Some(state)) => octets(state.to_bytes()),
+        Ok(Some(state)) => {
+            ([(TIME, endpoint.exchange().env.now_ms().to_string())], octets(state.to_bytes())).into_response()
+        }
         Ok(None) => (StatusCode::GONE, "this block cannot be served").into_response(),
         Err(error) => {
             tracing::error!(%stream, "a chain read failed: {error:#}");

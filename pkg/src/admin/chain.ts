@@ -10,6 +10,8 @@ import type { Platform } from "./platform.js";
 import type { BrokerState, Instruction } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
+/** Half of the clock skew that a provider tolerates. */
+const NOTABLE_LAG_MS = 30_000;
 /** The usage of a stream takes about 300 bytes. */
 const MAX_OPERATOR_BYTES = 16 << 20;
 
@@ -43,6 +45,8 @@ interface Registry {
 
 export class Chain {
   readonly node: string;
+  /** How far the clock of Remuda's provider was behind ours at the last chain read. Zero for a small difference. */
+  providerLagMs = 0;
   readonly #options: ChainOptions;
   #context: string | undefined;
   /** Pinned by the caller, or else by the first read. */
@@ -162,6 +166,8 @@ export class Chain {
       redirect: "error",
       signal: AbortSignal.timeout(timeoutMs),
     }).catch(unreachable);
+    const providerMs = Number(response.headers.get("remuda-time"));
+    if (providerMs > 0) this.providerLagMs = Date.now() - providerMs > NOTABLE_LAG_MS ? Date.now() - providerMs : 0;
     const body = (await readBounded(response, maxBytes).catch(unreachable)) ?? unreachable("the answer is too large");
     return { status: response.status, body };
   }

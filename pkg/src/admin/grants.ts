@@ -58,6 +58,7 @@ export function issueGrant(
   { use }: Platform,
   { context, stream, adminSeed, root }: Issuer,
   request: GrantRequest,
+  providerLagMs = 0,
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
@@ -77,7 +78,8 @@ export function issueGrant(
       (documents ?? []).flatMap((name) => [laneNonce(name, "document"), laneNonce(name, "awareness")]),
     );
     const tag = user && (await memberTag(checkSecret(root ?? adminSeed, root ? "root" : "adminSeed"), streamId, user));
-    const nowMs = Date.now();
+    // A provider that is behind would refuse the grant as not yet valid. One that is ahead must not extend it.
+    const nowMs = Date.now() - providerLagMs;
     const fields = {
       context,
       streamId,

@@ -66,6 +66,7 @@ export class Owner {
       this.chain.platform,
       { context: await this.chain.context(), stream, adminSeed: await this.adminSeed(stream), root: this.#keys.root },
       request,
+      this.chain.providerLagMs,
     );
   }
 

@@ -11,6 +11,7 @@ export const USAGE = `remuda grant ACTION ... [OPTIONS]
   Issues, decodes and verifies grants.
 
   issue STREAM --holder HEX [--member-key HEX] [--verbs A,B] [--lane NAME]... [--group NAME] [--ttl-ms N]
+        [--no-close-lanes] [--user ID]
   decode GRANT          prints its fields, unverified; GRANT is hex, or a file of hex
   verify GRANT          also checks it against the stream's current record
 
@@ -24,6 +25,8 @@ const OPTIONS = {
   lane: { type: "string", multiple: true },
   group: { type: "string" },
   "ttl-ms": { type: "string" },
+  user: { type: "string" },
+  "no-close-lanes": { type: "boolean" },
 } as const;
 
 export async function run(args: string[]): Promise<number> {
@@ -39,6 +42,8 @@ export async function run(args: string[]): Promise<number> {
       ...(memberKey !== undefined && { memberKey }),
       ...(verbs !== undefined && { verbs: verbs.toUpperCase().split(/\s*,\s*/) as Verb[] }),
       ...(lanes && { lanes }),
+      ...(values.user !== undefined && { user: values.user }),
+      ...(values["no-close-lanes"] && { closeLanes: false }),
       ...(group !== undefined && { group }),
       ...(ttlMs !== undefined && { ttlMs: Number(ttlMs) }),
     });

@@ -97,7 +97,7 @@ function syncParent(path: string): void {
   }
 }
 
-function isRunning(pid: number): boolean {
+export function isRunning(pid: number): boolean {
   try {
     // A killed process stays a zombie where nothing reaps it, as in many containers.
     return process.platform === "linux"

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isRunning } from "./data-folder.js";
 
 const PATIENCE_MS = 15_000;
 const POLL_MS = 20;
@@ -36,16 +37,5 @@ export async function awaitOrphans(folder: string): Promise<void> {
       }
     }
     rmSync(path, { force: true });
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    // A killed process stays a zombie where nothing reaps it, as in many containers.
-    return process.platform === "linux"
-      ? !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"))
-      : process.kill(pid, 0);
-  } catch (thrown) {
-    return (thrown as NodeJS.ErrnoException).code === "EPERM";
   }
 }

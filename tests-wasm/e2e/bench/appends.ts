@@ -16,7 +16,9 @@ function cost(pid: number) {
 function report(name: string, before: ReturnType<typeof cost>, after: ReturnType<typeof cost>) {
   console.log(`bench: appends, ${name}, processor time = ${(after.seconds - before.seconds).toFixed(2)} s`);
   console.log(`bench: appends, ${name}, written = ${Math.round((after.written - before.written) / RECORDS)} B/record`);
-  console.log(`bench: appends, ${name}, rate = ${Math.round((RECORDS * 1_000) / (after.atMs - before.atMs))} records/s`);
+  console.log(
+    `bench: appends, ${name}, rate = ${Math.round((RECORDS * 1_000) / (after.atMs - before.atMs))} records/s`,
+  );
 }
 
 for (const [name, options] of Object.entries({ "one at a time": {}, unordered: { ordered: false } }))

@@ -68,7 +68,7 @@ export class Programs {
   readonly cleanups: (() => unknown)[] = [() => rmSync(this.folder, { recursive: true })];
 
   #options(env: object) {
-    return { cwd: this.folder, env: { ...process.env, REMUDA_OPERATOR_TOKEN: TOKEN, ...env } };
+    return { cwd: this.folder, env: { ...process.env, FORCE_COLOR: undefined, REMUDA_OPERATOR_TOKEN: TOKEN, ...env } };
   }
 
   start(command: string[], ready = /listening on/, env = {}) {

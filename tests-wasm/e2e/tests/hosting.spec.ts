@@ -268,7 +268,9 @@ test("records survive kill -9 and a restored backup", async ({ programs }) => {
     "belongs to `host`",
   );
   rmSync(join(data, "streams"), { recursive: true });
-  expect(await refusal(team.host.start())).toContain("Restore the whole data folder");
+  await team.host.start();
+  expect(await refusal(team.admin.read())).toContain("admin/stream-quarantined");
+  await team.host.end("SIGTERM");
   cpSync(backup, data, { recursive: true });
   await team.host.start();
   await put(alice, "three");

@@ -62,7 +62,8 @@ test("the next token works beside the current one", async ({ programs }) => {
   const next = "n".repeat(32);
   const start = async (env: object) =>
     programs.start([PRODUCTION, "--data", "data", "--listen", `127.0.0.1:${await freePort()}`], undefined, env);
-  const statuses = ({ url }) => Promise.all([TOKEN, next].map(async (it) => (await call(`${url}/registry`, "GET", it)).status));
+  const statuses = ({ url }) =>
+    Promise.all([TOKEN, next].map(async (it) => (await call(`${url}/registry`, "GET", it)).status));
   const both = await start({ REMUDA_OPERATOR_TOKEN_NEXT: next });
   expect(await statuses(both)).toEqual([200, 200]);
   await both.end("SIGTERM");
@@ -73,7 +74,8 @@ test("small records fill the files only in proportion to the limit", async ({ pr
   const [host, limit] = [await programs.host(), 200_000];
   const admin = await createStream({ ...ownerAt(host.url), class: "standard", config: { retainedBytesLimit: limit } });
   const client = await programs.own(admin.connect());
-  for (let index = 0; index < 400; index++) await client.append({ lane: "chat", payload: "ten bytes.", ordered: false });
+  for (let index = 0; index < 400; index++)
+    await client.append({ lane: "chat", payload: "ten bytes.", ordered: false });
   await expect.poll(() => host.output).toContain("retained bytes is used up");
   await host.end("SIGTERM");
   const folder = join(programs.folder, "data/streams", admin.streamId);
@@ -85,8 +87,19 @@ test("the provider raises its limit on open files, and drops a silent connection
   const port = await freePort();
   const command = [PRODUCTION, "--data", "data", "--listen", `127.0.0.1:${port}`];
   const host = await programs.start(["sh", "-c", 'ulimit -Sn 256; exec "$@"', "sh", ...command]);
-  if (process.platform === "linux") expect(Number(/open files\s+(\d+)/.exec(readFileSync(`/proc/${host.child.pid}/limits`, "utf8"))[1])).toBeGreaterThan(256);
+  if (process.platform === "linux")
+    expect(
+      Number(/open files\s+(\d+)/.exec(readFileSync(`/proc/${host.child.pid}/limits`, "utf8"))[1]),
+    ).toBeGreaterThan(256);
   if (!process.env.REMUDA_FULL) return;
   const closed = once(dial(port, "127.0.0.1").resume(), "close").then(() => "closed");
   expect(await Promise.race([closed, sleep(45_000, "open", { ref: false })])).toBe("closed");
+});
+
+test("a new client writes to a provider whose clock is an hour behind", async ({ programs }) => {
+  const host = await programs.host(["--clock-ahead-ms", "-3600000"]);
+  const client = await programs.own((await createStream({ ...ownerAt(host.url), class: "standard" })).connect());
+  const { texts } = follow(client);
+  await put(client, "on time");
+  await expect.poll(() => texts).toEqual(["on time"]);
 });

@@ -42,15 +42,12 @@ impl Exchange {
 
     async fn append_fast(&self, body: AppendRequest, member: Member) -> anyhow::Result<Result<AppendResult, Refusal>> {
         let (store, limit) = (&*self.env.store, self.env.limit());
-        // A message may be larger than a small limit. It is then accepted while nothing else is retained.
-        let bytes = u64::try_from(body.payload.len())?.min(limit);
-        let mut admitted = lane_book::check_open(store, &body.lane_id)?.and(Budget::Records.admit_after(
-            store,
-            limit,
-            member,
-            self.broker.provisional_bytes(),
-            bytes,
-        )?);
+        let pending = self.broker.provisional_bytes();
+        // The last message may be larger than the room that is left.
+        let room = limit.saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
+        let bytes = u64::try_from(body.payload.len())?.min(room).max(1);
+        let mut admitted = lane_book::check_open(store, &body.lane_id)?
+            .and(Budget::Records.admit_after(store, limit, member, pending, bytes)?);
         if let Err(refusal) = Budget::Archive.admit(store, limit, member, 0)? {
             if LaneState::read(store, body.lane_id)?.is_document {
                 admitted = admitted.and(Err(refusal));
