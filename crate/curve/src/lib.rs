@@ -11,10 +11,11 @@ extern crate alloc;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use fiat_crypto::curve25519_32::{
-    self as fiat, fiat_25519_loose_field_element as Loose, fiat_25519_tight_field_element as Tight,
-};
 use once_cell::race::OnceBox;
+
+use self::limbs::{fiat, small, Loose, Tight, D, SQRT_MINUS_ONE};
+
+mod limbs;
 
 /// A compressed point, or a little-endian scalar.
 pub type Encoded = [u8; 32];
@@ -23,11 +24,6 @@ pub type Encoded = [u8; 32];
 const MULTIPLES: usize = 128;
 const ZERO: Tight = small(0);
 const ONE: Tight = small(1);
-/// The curve constant -121665/121666.
-const D: Tight =
-    Tight([56195235, 13857412, 51736253, 6949390, 114729, 24766616, 60832955, 30306712, 48412415, 21499315]);
-const SQRT_MINUS_ONE: Tight =
-    Tight([34513072, 25610706, 9377949, 3500415, 12389472, 33281959, 41962654, 31548777, 326685, 11406482]);
 
 /// The multiples `j 256^i P` of one point, in 480 KiB.
 pub struct Table(Vec<Addend>);
@@ -158,10 +154,6 @@ fn extend_power(value: &Tight, low_bits: &[bool]) -> Tight {
     low_bits.iter().fold((1..25).fold(ten_ones, |power, _| product(&square(power, 10), &ten_ones)), append)
 }
 
-const fn small(value: u32) -> Tight {
-    Tight([value, 0, 0, 0, 0, 0, 0, 0, 0, 0])
-}
-
 #[inline(never)]
 fn square(value: Tight, times: usize) -> Tight {
     (0..times).fold(value, |value, _| output(ZERO, |out| fiat::fiat_25519_carry_square(out, &relax(&value))))
@@ -178,11 +170,11 @@ fn product(a: &Tight, b: &Tight) -> Tight {
 }
 
 fn add(a: &Tight, b: &Tight) -> Loose {
-    output(Loose([0; 10]), |out| fiat::fiat_25519_add(out, a, b))
+    output(relax(&ZERO), |out| fiat::fiat_25519_add(out, a, b))
 }
 
 fn sub(a: &Tight, b: &Tight) -> Loose {
-    output(Loose([0; 10]), |out| fiat::fiat_25519_sub(out, a, b))
+    output(relax(&ZERO), |out| fiat::fiat_25519_sub(out, a, b))
 }
 
 const fn relax(value: &Tight) -> Loose {
