@@ -163,7 +163,7 @@ fn readers_see_whole_commits(harness: &impl Harness) {
         });
         while !writer.is_finished() {
             let rows = engine.scan(&Scan { keys: vec![0]..vec![8], reverse: false, limit: 8 }).expect("a scan");
-            assert!(rows.len() % 8 == 0 && rows.windows(2).all(|pair| pair[0].1 == pair[1].1), "{rows:?}");
+            assert!(rows.len().is_multiple_of(8) && rows.windows(2).all(|pair| pair[0].1 == pair[1].1), "{rows:?}");
         }
     });
 }

@@ -16,7 +16,7 @@ const LOG: &str = "provider.wal";
 /// A database under construction. Renaming it is the only step that a crash could observe.
 const REPLACEMENT: &str = "provider.redb.new";
 /// A commit first runs a checkpoint when the log has this size. The logged changes are also held in memory.
-const CHECKPOINT_BYTES: u64 = 2 << 20;
+const CHECKPOINT_BYTES: u64 = 4 << 20;
 
 #[derive(Debug)]
 struct Files {
