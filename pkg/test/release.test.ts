@@ -26,6 +26,9 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
         cwd: PACKAGE,
       });
       const expected = JSON.parse(read(`audits/${name}.json`));
+      // A report names the version that made it.
+      if (expected.tool)
+        expected.tool.version = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8")).version;
       expect(JSON.parse(String(stdout))).toMatchObject(expected);
       expect(status).toBe(expected.verdict === "consistent" ? 0 : 1);
     },

@@ -26,7 +26,8 @@ fn records_are_replayed_along_their_chains_over_both_transports() {
     for (number, sequence) in (0..12usize).zip(0..) {
         assert_eq!(append(&mut writer, lanes[number % 3], &format!("record {number}")), sequence);
     }
-    for mut session in [Session::open(&provider, 1), Session::open_socket(&provider, 2)] {
+    for (open, seed) in [Session::open, Session::open_socket].into_iter().zip(1..) {
+        let mut session = open(&provider, seed);
         let mut all = Replayed::open(&mut session, keccak256(b"all"), LaneScope::Any);
         all.poll_until(&mut session, 12).expect("honest");
         assert_eq!(all.sequences()[..12], (0..12).collect::<Vec<_>>());
@@ -41,6 +42,8 @@ fn records_are_replayed_along_their_chains_over_both_transports() {
         let state = all.verifier.state().clone();
         append(&mut writer, lanes[0], &format!("after {}", session.key.to_bytes()[0]));
         let last = *all.sequences().last().expect("twelve");
+        // The first session would also push the new record to its other subscriptions, at any moment.
+        let mut session = open(&provider, seed);
         let mut rest = Replayed::open_at(&mut session, keccak256(b"rest"), LaneScope::Any, Some(last), state)
             .unwrap_or_else(|frames| panic!("{frames:?}"));
         rest.poll_until(&mut session, 1).expect("it follows");
