@@ -96,7 +96,9 @@ test("the provider raises its limit on open files, and drops a silent connection
   expect(await Promise.race([closed, sleep(45_000, "open", { ref: false })])).toBe("closed");
 });
 
-test("a new client is admitted by a provider whose clock is an hour behind, and writes by its time", async ({ programs }) => {
+test("a new client is admitted by a provider whose clock is an hour behind, and writes by its time", async ({
+  programs,
+}) => {
   const host = await programs.host(["--clock-ahead-ms", "-3600000"]);
   const client = await programs.own((await createStream({ ...ownerAt(host.url), class: "standard" })).connect());
   const { texts } = follow(client);
