@@ -14,13 +14,17 @@ async function bundle(path) {
   await made.write({ ...options, dir: dirname(at(path)), entryFileNames: basename(path) });
 }
 
+/** Returns a WebAssembly file as gzipped base64. A server's compression cannot find the repeats in plain base64. */
+const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9 }).toString("base64");
+
+mkdirSync(at("generated/inline"), { recursive: true });
+writeFileSync(at("generated/inline/kernels.js"), `export const KERNELS = "${packed("simd/remuda_simd")}";\n`);
+
 for (const path of readdirSync(at("dist"), { recursive: true })) {
   if (basename(path) === "worker.js") await bundle(`dist/${path}`);
 }
 
-const wasm = gzipSync(readFileSync(at("generated/client/remuda_client_bg.wasm")), { level: 9 });
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
-const parts = { WASM: wasm.toString("base64"), WORKER: worker };
-mkdirSync(at("generated/inline"), { recursive: true });
+const parts = { WASM: packed("client/remuda_client"), WORKER: worker };
 const lines = Object.entries(parts).map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};\n`);
 writeFileSync(at("generated/inline/parts.js"), lines.join(""));

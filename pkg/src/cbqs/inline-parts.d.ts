@@ -5,3 +5,8 @@ declare module "*/generated/inline/parts.js" {
   /** The worker as one module. */
   export const WORKER: string;
 }
+
+declare module "*/generated/inline/kernels.js" {
+  /** The SIMD kernels' WebAssembly, gzipped, in base64. */
+  export const KERNELS: string;
+}

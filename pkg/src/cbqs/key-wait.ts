@@ -1,5 +1,5 @@
 /** A member's data key arrives shortly after a start or a rotation. Appends wait for it, in order. */
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 
 const POLL_MS = 50;
 const POLLS = 100;
@@ -39,5 +39,5 @@ export class KeyWait {
 }
 
 function isNoKey(thrown: unknown): boolean {
-  return RemudaError.from(thrown).code === "encryption/no-key";
+  return WorkerError.from(thrown).code === "encryption/no-key";
 }

@@ -1,5 +1,5 @@
 /** The method table of a stream. A new method needs its Rust export, one entry here, and its public method in the facade. */
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
@@ -33,7 +33,7 @@ export function streamMethods(service: StreamService) {
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};
         if (lastItem < after)
-          throw RemudaError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
+          throw WorkerError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
         return items;
       },
       dismiss: (entry: bigint): Promise<void> => context.callLeader("dismissEntry", entry),

@@ -1,6 +1,6 @@
 /** A stream in its worker. The leader runs the network and broadcasts its events. Followers read the same database. */
 import type { Client } from "../../generated/client/remuda_client.js";
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { pageReader } from "../runtime/service.js";
@@ -187,7 +187,7 @@ export class StreamService implements Service {
 
   /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */
   async #awaitSpace(thrown: unknown): Promise<undefined> {
-    if (RemudaError.from(thrown).code !== "store/quota") throw thrown;
+    if (WorkerError.from(thrown).code !== "store/quota") throw thrown;
     if (this.#status.connection !== "waiting") this.context.report(thrown);
     this.#setStatus({ ...UNKNOWN, connection: "waiting", retryAtMs: Date.now() + FULL_RETRY_MS, storage: "quota" });
     await new Promise((resolve) => setTimeout(resolve, FULL_RETRY_MS));

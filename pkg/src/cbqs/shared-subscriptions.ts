@@ -1,6 +1,6 @@
 /** Which tabs want which subscriptions. The leader opens their union. */
 import type { Client } from "../../generated/client/remuda_client.js";
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { TabMessage } from "./events.js";
 import type { DeliveryEvent } from "./group-types.js";
@@ -69,7 +69,7 @@ export class SharedSubscriptions {
       return await this.#client.hydrate(spec, generation);
     } catch (thrown) {
       // Malformed snapshots are refused before the hydration subscribes.
-      const isMalformed = /^(misuse|decode)\//.test(RemudaError.from(thrown).code);
+      const isMalformed = /^(misuse|decode)\//.test(WorkerError.from(thrown).code);
       if (isMalformed && this.#holders.get(key)?.size !== 1) this.#client.subscribe(spec);
       throw thrown;
     } finally {
@@ -78,7 +78,7 @@ export class SharedSubscriptions {
   }
 
   remove(key: string): Promise<void> {
-    if (this.#holders.has(key)) throw RemudaError.client("client/subscription-in-use");
+    if (this.#holders.has(key)) throw WorkerError.client("client/subscription-in-use");
     return this.#client.remove(key);
   }
 

@@ -1,10 +1,10 @@
 /** Accepts the ordinary spellings of arguments, and names the argument when it cannot. */
-import { RemudaError } from "./error.js";
+import { WorkerError } from "./worker-error.js";
 
-export function invalid(name: string, expected: string, value: unknown): RemudaError {
+export function invalid(name: string, expected: string, value: unknown): WorkerError {
   const isShown = value === null || !["object", "function"].includes(typeof value);
   const actual = isShown ? String(value).slice(0, 80) : `this ${typeof value}`;
-  return RemudaError.client("client/invalid-argument", `\`${name}\` must be ${expected}, not ${actual}`);
+  return WorkerError.client("client/invalid-argument", `\`${name}\` must be ${expected}, not ${actual}`);
 }
 
 /** Lower-case hexadecimal without `0x`. */

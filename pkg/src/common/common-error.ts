@@ -2,7 +2,7 @@ import type { FailureCode, Verdicts } from "./codes.js";
 import type { Failure, Remedy } from "../cbqs/types.js";
 
 /** What any entry can fail with by itself. Errors of the wire, the verifier and the database keep the codes that the client gives them. */
-const COMMON = {
+export const COMMON = {
   "client/invalid-argument": ["fix-request", "An argument is invalid."],
   "client/no-wasm": ["surface", "WebAssembly is unavailable. Enable it, or use a current browser."],
   "client/trap": ["retry", "The WebAssembly code crashed. Try again, and report it if it repeats."],

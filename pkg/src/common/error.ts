@@ -1,8 +1,9 @@
-import type { ErrorData } from "./common-error.js";
-import { CommonError, describe } from "./common-error.js";
+import type { CommonError } from "./common-error.js";
+import { asRemedy, MESSAGES, WorkerError } from "./worker-error.js";
 import type { Failure, Remedy } from "../cbqs/types.js";
 
 export { isTrap } from "./common-error.js";
+export { errorData } from "./worker-error.js";
 export type { ErrorCode, ErrorData, KnownError, RemedyOf } from "./common-error.js";
 
 /** What the client alone can fail with by itself. */
@@ -44,48 +45,15 @@ const CLIENT_CODES = {
   "client/stopped": ["retry", "The network loop stopped unexpectedly. The worker restarts by itself."],
 } as const satisfies Record<string, readonly [Remedy, string]>;
 
-const REMEDIES: readonly string[] = ["halt", "retry", "re-enter-at-boundary", "split-scope", "fix-request", "surface"];
-
-type CommonCode = Parameters<typeof CommonError.client>[0];
+Object.assign(MESSAGES, CLIENT_CODES);
 
 /** The codes that begin with `client/`. */
-export type ClientCode = keyof typeof CLIENT_CODES | CommonCode;
+export type ClientCode = keyof typeof CLIENT_CODES | Parameters<typeof CommonError.client>[0];
 
 /** Every error that this package throws, abortion by the caller's own signal aside. */
-export class RemudaError extends CommonError {
-  /** Those of entries that do without the client are errors of this package too. */
-  static override [Symbol.hasInstance](thrown: unknown): boolean {
-    return CommonError.is(thrown);
-  }
-
-  /** An error of this package itself. */
-  static override client(code: ClientCode, details?: string, cause?: unknown): CommonError {
-    if (!(code in CLIENT_CODES)) return CommonError.client(code as CommonCode, details, cause);
-    const [remedy, meaning] = CLIENT_CODES[code as keyof typeof CLIENT_CODES];
-    return new RemudaError({ code, remedy, meaning, ...(details && { details }) }, cause === undefined ? undefined : { cause });
-  }
+export class RemudaError extends WorkerError {
   /** A failure that was reported as data. */
   static fromFailure(failure: Failure): RemudaError {
     return new RemudaError({ ...failure, remedy: asRemedy(failure.remedy) });
   }
-
-  /** Whatever was thrown, as an error with a code: of what has one already, that one. */
-  static override from(thrown: unknown): CommonError {
-    if (CommonError.is(thrown) || typeof thrown !== "object" || thrown === null || !("code" in thrown) || typeof thrown.code !== "string") {
-      return CommonError.from(thrown);
-    }
-    const { code, remedy, meaning, rule } = thrown as Record<string, unknown>;
-    const data = { code: code as string, remedy: asRemedy(remedy), meaning: typeof meaning === "string" ? meaning : describe(thrown) };
-    return new RemudaError(typeof rule === "string" ? { ...data, rule } : data, { cause: thrown });
-  }
-}
-
-/** Whatever was thrown, as a structured clone: `new RemudaError` makes an error of it again. */
-export function errorData(thrown: unknown): ErrorData {
-  const { code, remedy, meaning, rule, details } = RemudaError.from(thrown);
-  return { code, remedy, meaning, ...(rule !== undefined && { rule }), ...(details !== undefined && { details }) };
-}
-
-function asRemedy(remedy: unknown): Remedy {
-  return typeof remedy === "string" && REMEDIES.includes(remedy) ? (remedy as Remedy) : "surface";
 }

@@ -1,6 +1,7 @@
 /** Connects a WebAssembly module to the SIMD kernels, which are a module of their own. */
-import { BASE64 } from "../../generated/simd/embedded.js";
+import { KERNELS } from "../../generated/inline/kernels.js";
 import init, { Scratch } from "../../generated/simd/remuda_simd.js";
+import { unpackWasm } from "./packed.js";
 
 /** `crate/wire/src/accelerator.rs` defines the kernels. The result replaces the start of `data`. */
 export interface Kernels {
@@ -18,8 +19,8 @@ export async function accelerate(install: (kernels: Kernels) => void): Promise<b
 }
 
 async function load(): Promise<Kernels | null> {
-  const text = atob(BASE64);
-  const bytes = new Uint8Array(text.length).map((_, at) => text.charCodeAt(at));
+  if (!globalThis.DecompressionStream) return null;
+  const bytes = await unpackWasm(KERNELS).arrayBuffer();
   if (!WebAssembly.validate(bytes)) return null;
   const { memory } = await init({ module_or_path: bytes });
   let scratch = new Scratch(0);

@@ -1,5 +1,5 @@
 /** Where keys are kept by name, apart from what they protect: an IndexedDB of their own, which keeps what no script can read. */
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 
 /** A table of structured clones. */
 export interface KeyStore {
@@ -63,6 +63,6 @@ export async function deleteKeys(databaseName: string, ...names: (string | IDBKe
   await Promise.all(names.map(store.delete)).finally(store.close);
 }
 
-function refused(error: DOMException | null): RemudaError {
-  return RemudaError.client("client/key-store", error?.message, error);
+function refused(error: DOMException | null): WorkerError {
+  return WorkerError.client("client/key-store", error?.message, error);
 }

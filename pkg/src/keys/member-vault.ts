@@ -1,5 +1,5 @@
 /** The data keys that a member has, at rest: wrapped, in a database apart from the records that they open. */
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 import type { KeyStore } from "./key-store.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 import type { Wrapped } from "./wrapping.js";
@@ -57,7 +57,7 @@ export function deleteVaults(database: string, user: string, adopted: string[]):
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
 export async function transferKey(): Promise<CryptoKey> {
   const key = await withVaultStore((store) => wrappingKey(store, "wrapping"));
-  if (!key) throw RemudaError.client("client/key-not-kept");
+  if (!key) throw WorkerError.client("client/key-not-kept");
   return key;
 }
 

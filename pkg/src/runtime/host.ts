@@ -1,5 +1,6 @@
 /** The worker's side of the runtime. It opens one service, routes the page's calls to it, and joins its leader election. */
-import { errorData, isTrap, RemudaError } from "../common/error.js";
+import { isTrap } from "../common/common-error.js";
+import { errorData, WorkerError } from "../common/worker-error.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
 import { hold, lockName, userLocks } from "./locks.js";
@@ -25,7 +26,7 @@ export class Host implements ServiceContext {
   #election: Election | undefined;
   #leading: Promise<void> | undefined;
   /** Why networking has ended. */
-  #stopped: RemudaError | undefined;
+  #stopped: WorkerError | undefined;
   #isBroken = false;
   #hasOpenCall = false;
 
@@ -87,8 +88,8 @@ export class Host implements ServiceContext {
   }
 
   async exclusively(task: () => Promise<void>): Promise<void> {
-    if (await this.#election?.hasPeers()) throw RemudaError.client("client/subscription-in-use");
-    this.halt(RemudaError.client("client/closed"));
+    if (await this.#election?.hasPeers()) throw WorkerError.client("client/subscription-in-use");
+    this.halt(WorkerError.client("client/closed"));
     await this.#leading;
     await task();
   }
@@ -119,11 +120,11 @@ export class Host implements ServiceContext {
     const { database, storage, user } = options;
     if (storage !== "memory" && user !== null) {
       const untilTerminated = new Promise<void>(() => undefined);
-      const signedOut = (): void => this.abandon(RemudaError.client("client/signed-out"));
+      const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
       for (const name of Object.values(userLocks(database, user))) {
         await hold(this.#origin.locks, name, { mode: "shared" }, untilTerminated, signedOut).catch(
           (thrown: unknown) => {
-            throw RemudaError.client("client/no-locks", String(thrown), thrown);
+            throw WorkerError.client("client/no-locks", String(thrown), thrown);
           },
         );
       }
@@ -150,14 +151,14 @@ export class Host implements ServiceContext {
   #lead(service: Service): void {
     this.isLeader = true;
     this.#post({ type: "role", role: "owner" });
-    const ended = (thrown: unknown = RemudaError.client("client/stopped")): void => {
+    const ended = (thrown: unknown = WorkerError.client("client/stopped")): void => {
       if (!this.#stopped) this.abandon(thrown);
     };
     this.#leading = service.lead().then(ended, ended);
   }
 
   async #close(): Promise<void> {
-    this.#stopped ??= RemudaError.client("client/closed");
+    this.#stopped ??= WorkerError.client("client/closed");
     this.isLeader = false;
     this.#service?.close();
     // The lock passes only after the last write.
@@ -166,7 +167,7 @@ export class Host implements ServiceContext {
   }
 
   #stop(thrown: unknown): void {
-    this.#stopped ??= RemudaError.from(thrown);
+    this.#stopped ??= WorkerError.from(thrown);
     this.isLeader = false;
     this.#election?.leave(this.#stopped);
     for (const reject of this.#interrupts) reject(this.#stopped);
@@ -174,7 +175,7 @@ export class Host implements ServiceContext {
 }
 
 function needsRestart(thrown: unknown): boolean {
-  return isTrap(thrown) || RESTARTS.includes(RemudaError.from(thrown).code);
+  return isTrap(thrown) || RESTARTS.includes(WorkerError.from(thrown).code);
 }
 
 /** The locks and channels of this thread. */
@@ -194,7 +195,7 @@ export function serve(open: OpenService): void {
   self.addEventListener("unhandledrejection", (event) => uncaught(event, event.reason));
   // A module that was compiled in another agent cluster cannot be received.
   self.addEventListener("messageerror", () =>
-    host.abandon(RemudaError.client("client/wasm-invalid", "the worker could not read it")),
+    host.abandon(WorkerError.client("client/wasm-invalid", "the worker could not read it")),
   );
   self.onmessage = ({ data }: MessageEvent<ToWorker>) => host.receive(data);
   self.postMessage({ type: "listening" } satisfies FromWorker);

@@ -4,7 +4,7 @@
  * The leader holds a Web Lock. The browser passes a closed tab's lock on at once. A frozen tab retains it, so the others steal it after
  * a silent lease. The database's fence refuses whatever the frozen tab writes when it wakes.
  */
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 import type { Locks } from "./locks.js";
 import { hold, untilAborted } from "./locks.js";
 import type { Call, Reply } from "./rpc.js";
@@ -108,7 +108,7 @@ export class Election {
   }
 
   async #claim(options: Parameters<Locks["request"]>[1]): Promise<void> {
-    const replaced = (): void => this.#candidate.report(RemudaError.client("client/owner-replaced"));
+    const replaced = (): void => this.#candidate.report(WorkerError.client("client/owner-replaced"));
     const isHeld = await hold(this.#locks, this.#name, options, this.#ended, replaced);
     if (!isHeld || this.#isLeader || this.#end.signal.aborted) return;
     clearInterval(this.#timer);
@@ -131,7 +131,7 @@ export class Election {
 
   #setLeader(tab: string): void {
     this.#leader = tab;
-    this.#calls.reject(RemudaError.client("client/owner-lost"), ({ id }) => !this.#untaken.has(id));
+    this.#calls.reject(WorkerError.client("client/owner-lost"), ({ id }) => !this.#untaken.has(id));
     this.#calls.resend();
   }
 
@@ -147,7 +147,7 @@ export class Election {
     }
     const giveUp = (): void => {
       this.#taken(call.id);
-      this.#calls.reject(RemudaError.client("client/owner-unreachable"), (other) => other === call);
+      this.#calls.reject(WorkerError.client("client/owner-unreachable"), (other) => other === call);
     };
     this.#untaken.set(call.id, setTimeout(giveUp, TAKE_MS));
     if (this.#leader) this.#post(call, this.#leader);

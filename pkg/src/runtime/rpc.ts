@@ -1,6 +1,6 @@
 /** Calls over any message channel. Pages, workers and tabs all use it. */
 import type { ErrorData } from "../common/error.js";
-import { errorData, RemudaError } from "../common/error.js";
+import { errorData, WorkerError } from "../common/worker-error.js";
 
 export interface Call {
   type: "call";
@@ -16,7 +16,7 @@ export type Methods = Record<string, (...args: never[]) => unknown>;
 
 export function invoke(methods: Methods, name: string, args: unknown[]): unknown {
   const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
-  if (!method) throw RemudaError.client("client/invalid-argument", `there is no method ${name}`);
+  if (!method) throw WorkerError.client("client/invalid-argument", `there is no method ${name}`);
   return method(...(args as never[]));
 }
 
@@ -51,7 +51,7 @@ export class Caller {
     const pending = this.#pending.get(reply.id);
     this.#pending.delete(reply.id);
     if (reply.type === "result") pending?.resolve(reply.value);
-    else pending?.reject(new RemudaError(reply.error));
+    else pending?.reject(new WorkerError(reply.error));
   }
 
   /** Rejects the unanswered calls that match, or all. */
@@ -73,7 +73,7 @@ export class Caller {
       this.#send(call);
     } catch (thrown) {
       const details = `the arguments of ${call.name} must be plain data: ${thrown}`;
-      this.reject(RemudaError.client("client/invalid-argument", details, thrown), (other) => other === call);
+      this.reject(WorkerError.client("client/invalid-argument", details, thrown), (other) => other === call);
     }
   }
 }

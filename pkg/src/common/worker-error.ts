@@ -1,0 +1,49 @@
+/**
+ * `RemudaError` without the messages of its `client/` codes. Code that runs in the client's worker uses this class, so a page downloads
+ * the messages once. The worker sends a code, and the page adds its remedy and message.
+ */
+import type { Remedy } from "../cbqs/types.js";
+import type { ErrorData } from "./common-error.js";
+import { COMMON, CommonError, describe } from "./common-error.js";
+import type { ClientCode } from "./error.js";
+
+/** Remedies and messages by code. `error.ts` adds its own in every bundle that has it. */
+export const MESSAGES: Record<string, readonly [Remedy, string]> = { ...COMMON };
+
+const REMEDIES: readonly string[] = ["halt", "retry", "re-enter-at-boundary", "split-scope", "fix-request", "surface"];
+
+export class WorkerError extends CommonError {
+  constructor(data: ErrorData, options?: ErrorOptions) {
+    const [remedy, meaning] = (!data.meaning && MESSAGES[data.code]) || [data.remedy, data.meaning];
+    super({ ...data, remedy, meaning }, options);
+  }
+
+  /** The errors of entries without the client are errors of this package too. */
+  static override [Symbol.hasInstance](thrown: unknown): boolean {
+    return CommonError.is(thrown);
+  }
+
+  /** An error of this package itself. */
+  static override client(code: ClientCode, details?: string, cause?: unknown): CommonError {
+    const data: ErrorData = { code, remedy: "surface", meaning: "", ...(details && { details }) };
+    return new WorkerError(data, cause === undefined ? undefined : { cause });
+  }
+
+  /** Converts any thrown value to an error with a code. A value that has a code keeps it. */
+  static override from(thrown: unknown): CommonError {
+    const { code, remedy, meaning, rule } = (thrown ?? {}) as Record<string, unknown>;
+    if (CommonError.is(thrown) || typeof code !== "string") return CommonError.from(thrown);
+    const data = { code, remedy: asRemedy(remedy), meaning: typeof meaning === "string" ? meaning : describe(thrown) };
+    return new WorkerError(typeof rule === "string" ? { ...data, rule } : data, { cause: thrown });
+  }
+}
+
+/** Converts any thrown value to a structured clone. The constructor makes an error of it again. */
+export function errorData(thrown: unknown): ErrorData {
+  const { code, remedy, meaning, rule, details } = WorkerError.from(thrown);
+  return { code, remedy, meaning, ...(rule !== undefined && { rule }), ...(details !== undefined && { details }) };
+}
+
+export function asRemedy(remedy: unknown): Remedy {
+  return typeof remedy === "string" && REMEDIES.includes(remedy) ? (remedy as Remedy) : "surface";
+}
