@@ -29,6 +29,7 @@ mod lane_index;
 pub mod log;
 pub mod outbox;
 pub mod quota;
+pub mod range;
 pub mod record;
 pub mod refusal;
 pub mod session;

@@ -1,14 +1,38 @@
 //! A record before it has an id.
 
-use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, RecordKind, RecordOrigin};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::{bound, object, Bytes, Bytes24, Bytes32};
+use remuda_wire::response::DurableWatermark;
+use remuda_wire::{bound, object, Bytes, Bytes24, Bytes32, ProviderEpoch};
 
 object! {
     /// A record without its id.
     pub struct StoredRecord {
         header: RecordHeader,
         payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+    }
+}
+
+impl StoredRecord {
+    /// The record as a fast subscription receives it. `watermark` is that of its epoch.
+    pub(crate) fn into_delivery(
+        self,
+        subscription_id: Bytes32,
+        sequence: u64,
+        watermark: DurableWatermark,
+    ) -> RecordDelivery {
+        let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: watermark.broker_epoch, sequence };
+        RecordDelivery {
+            subscription_id,
+            record_id: RecordId::Fast(id),
+            header: self.header,
+            payload: self.payload,
+            append_receipt: None,
+            lease: None,
+            delivery_state_receipt: None,
+            durable_watermark: Some(watermark),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ const TIME: header::HeaderName = header::HeaderName::from_static("remuda-time");
 
 /// The routes that every stream has. `path` is that of its long-poll transport.
 pub fn stream_routes(endpoint: Arc<dyn Endpoint>, path: &str) -> Router {
-    let snapshots = crate::snapshots::routes(Arc::clone(endpoint.exchange()));
+    let snapshots = crate::snapshots::routes(Arc::clone(&endpoint));
     Router::new()
         .route(path, post(exchange))
         .route("/cbqs/broker-state", get(broker_state))

@@ -4,9 +4,13 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use futures_util::future::BoxFuture;
+use remuda_broker::documents::Denied;
 use remuda_broker::exchange::{Connection, Ended, Exchange};
+use remuda_broker::range;
 use remuda_wire::chain::BrokerState;
 use remuda_wire::frame::ClientFrame;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::range::{RangePage, RangeQuery};
 use remuda_wire::Bytes32;
 
 use crate::chain::LocalChain;
@@ -27,6 +31,11 @@ pub trait Endpoint: Send + Sync {
 
     /// Starts a persistent connection.
     fn connect(&self) -> Box<dyn Link + '_>;
+
+    /// A page of a range read, or `None` if the endpoint serves none. It blocks on the store.
+    fn range(&self, grant: &StreamGrant, query: &RangeQuery) -> Result<Option<RangePage>, Denied> {
+        range::read(self.exchange(), grant, query).map(Some)
+    }
 }
 
 /// A persistent connection without its socket. See [`Connection`].

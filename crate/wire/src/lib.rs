@@ -47,6 +47,7 @@ pub mod key_batch;
 pub mod lane;
 pub mod preimage;
 pub mod price;
+pub mod range;
 pub mod reader;
 pub mod receipt;
 pub mod record;

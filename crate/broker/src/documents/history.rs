@@ -7,7 +7,7 @@ use remuda_store::{Read, Transaction};
 use remuda_wire::archive::{HistoryPage, LaneBatch, MAX_PAGE_BATCHES};
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::record::{FastRecordId, RecordId};
+use remuda_wire::record::FastRecordId;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::{Bytes32, Canonical, List, ProviderEpoch, VersionOne};
 
@@ -125,22 +125,15 @@ pub(super) fn drop_archived(
 fn lane_batch(batch: &Batch, lane: &Bytes32) -> anyhow::Result<LaneBatch> {
     let (receipt, subscription_id) = (batch.receipt, Bytes32::ZERO);
     let own = (receipt.first_sequence..).zip(&batch.records).filter(|(_, record)| record.header.lane_id == *lane);
-    let records = own.map(|(sequence, record)| RecordDelivery {
-        subscription_id,
-        record_id: RecordId::Fast(record_id(receipt.broker_epoch, sequence)),
-        header: record.header.clone(),
-        payload: record.payload.clone(),
-        append_receipt: None,
-        lease: None,
-        delivery_state_receipt: None,
-        durable_watermark: Some(DurableWatermark {
-            stream_id: receipt.stream_id,
-            provider_epoch: ProviderEpoch,
-            broker_epoch: receipt.broker_epoch,
-            last_durable_sequence: Some(receipt.last_sequence),
-            checkpoint_anchor: batch.digest,
-        }),
-    });
+    let watermark = DurableWatermark {
+        stream_id: receipt.stream_id,
+        provider_epoch: ProviderEpoch,
+        broker_epoch: receipt.broker_epoch,
+        last_durable_sequence: Some(receipt.last_sequence),
+        checkpoint_anchor: batch.digest,
+    };
+    let records =
+        own.map(|(sequence, record)| record.clone().into_delivery(subscription_id, sequence, watermark.clone()));
     let checkpoint = CheckpointFrame { subscription_id, receipt, lanes: List::new(vec![batch.lanes.prove(lane)?])? };
     Ok(LaneBatch { records: List::new(records.collect())?, checkpoint })
 }

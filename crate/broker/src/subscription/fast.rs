@@ -9,12 +9,10 @@
 use std::sync::Arc;
 
 use remuda_wire::checkpoint::CheckpointFrame;
-use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
-use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::request::VerificationMode;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes32, List, ProviderEpoch};
+use remuda_wire::{Bytes32, List};
 
 use super::Owed;
 use crate::batch::Batch;
@@ -167,16 +165,7 @@ fn delivery(
     epoch: u64,
     sequence: u64,
 ) -> anyhow::Result<ServerMessage> {
-    Ok(ServerMessage::Delivery(RecordDelivery {
-        subscription_id: *subscription_id,
-        record_id: RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: epoch, sequence }),
-        header: record.header.clone(),
-        payload: record.payload.clone(),
-        append_receipt: None,
-        lease: None,
-        delivery_state_receipt: None,
-        durable_watermark: Some(broker.watermark_of(epoch)?),
-    }))
+    Ok(ServerMessage::Delivery(record.clone().into_delivery(*subscription_id, sequence, broker.watermark_of(epoch)?)))
 }
 
 fn checkpoint(

@@ -1,6 +1,7 @@
-//! The routes of the snapshot store (§15).
+//! The routes of range reads and of the snapshot store (§15).
 //!
 //! ```text
+//! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
@@ -21,12 +22,15 @@ use axum::{Json, Router};
 use remuda_broker::documents::{files, heads, history, parse_lane, Place};
 use remuda_broker::exchange::Exchange;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
+use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::Verb;
+use remuda_wire::range::RangeQuery;
 use remuda_wire::Canonical;
 use tracing::Instrument;
 
 use self::denied::Denied;
 use self::proof::Caller;
+use crate::stream::Endpoint;
 
 mod denied;
 mod proof;
@@ -35,24 +39,39 @@ mod proof;
 const MAX_QUERY_BYTES: usize = 512 << 10;
 
 /// The routes. They enforce their own body limits.
-pub fn routes(exchange: Arc<Exchange>) -> Router {
-    Router::new().route("/snapshots/{stream}/{*route}", post(request)).with_state(exchange)
+pub fn routes(endpoint: Arc<dyn Endpoint>) -> Router {
+    Router::new().route("/snapshots/{stream}/{*route}", post(request)).with_state(endpoint)
 }
 
 async fn request(
-    State(exchange): State<Arc<Exchange>>,
+    State(endpoint): State<Arc<dyn Endpoint>>,
     Path((stream, route)): Path<(String, String)>,
     body: Body,
 ) -> Result<Response, Denied> {
+    let exchange = Arc::clone(endpoint.exchange());
     let span = tracing::error_span!("stream", id = %exchange.env.stream_id());
     let answer = async {
         let caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
+        if route == "range" {
+            return range_request(endpoint, caller).await;
+        }
+        if exchange.env.stream().delivery_class != DeliveryClass::Fast {
+            return Err(Denied::new(StatusCode::NOT_FOUND, "no fast stream has this id; documents need one"));
+        }
         match route.split_once('/') {
             None => stream_request(exchange, caller, route).await,
             Some((lane, action)) => lane_request(exchange, caller, lane, action.to_owned()).await,
         }
     };
     async { answer.await.inspect_err(Denied::log) }.instrument(span).await
+}
+
+async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller) -> Result<Response, Denied> {
+    let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
+    blocking(Arc::clone(endpoint.exchange()), move |_| {
+        Ok(endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(no_route)?.to_bytes().into_response())
+    })
+    .await
 }
 
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {

@@ -9,7 +9,6 @@
 use axum::body::{Body, BodyDataStream};
 use axum::http::StatusCode;
 use futures_util::StreamExt;
-use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::{object, Bytes, Bytes32, Canonical, Signature};
 
@@ -58,8 +57,8 @@ impl Caller {
         if now_ms.abs_diff(proof.time_ms) > MAX_AGE_MS {
             return Err(unproven("the time of the request is more than five minutes off"));
         }
-        if stream != records.stream.stream_id.to_string() || records.stream.delivery_class != DeliveryClass::Fast {
-            return Err(Denied::new(StatusCode::NOT_FOUND, "no fast stream has this id; documents need one"));
+        if stream != records.stream.stream_id.to_string() {
+            return Err(Denied::new(StatusCode::NOT_FOUND, "no stream has this id"));
         }
         Ok(Self { admitted, body_hash: proof.body_hash, incoming })
     }
