@@ -39,7 +39,7 @@ object! {
 }
 
 /// Version 1 never changes a stream's provider key (`RESOLUTIONS.md` §9), so one key serves every view.
-struct ProviderKey(Option<PublicKey>);
+pub(crate) struct ProviderKey(Option<PublicKey>);
 
 impl KeySource for ProviderKey {
     fn key_at(&self, _: &FinalizedView) -> Option<&PublicKey> {
@@ -48,7 +48,7 @@ impl KeySource for ProviderKey {
 }
 
 impl Archive {
-    fn keys(&self) -> ProviderKey {
+    pub(crate) fn keys(&self) -> ProviderKey {
         ProviderKey(PublicKey::from_signing_key(&self.provider_key))
     }
 

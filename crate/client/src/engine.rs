@@ -14,6 +14,7 @@ mod lanes;
 mod network;
 mod outbox;
 mod peer;
+mod range;
 mod read_ahead;
 mod recording;
 mod snapshot_draft;
@@ -24,6 +25,7 @@ pub(crate) use beginning::Beginning;
 pub use snapshot_draft::{SnapshotDraft, SnapshotPart};
 pub use tail::TailKey;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
@@ -42,6 +44,7 @@ use remuda_wire::Bytes32;
 use self::beginning::Hydration;
 use self::grant::GrantRenewal;
 use self::holder::Holder;
+use self::range::RangeSupport;
 use self::tail::Tail;
 use crate::command::PendingRequest;
 use crate::durable_receipts::DurableReceipts;
@@ -49,6 +52,7 @@ use crate::event::{Connection, Event};
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
 use crate::outbox::{Outbox, OutboxCounts, StalePolicy, VoidPolicy};
+use crate::range_read::{RangeAsker, RangeRequest};
 use crate::recorder::Recorder;
 use crate::subscription::{Load, Subscription};
 use crate::watermarks::Watermarks;
@@ -133,6 +137,13 @@ pub enum Output {
     ReadChain {
         /// Which view; `None` for the latest.
         view: Option<FinalizedView>,
+    },
+    /// Have the holder sign the request, and post it to a node; answer with [`Engine::handle_range`].
+    ReadRange {
+        /// Who waits for the page.
+        asker: RangeAsker,
+        /// The request.
+        request: Box<RangeRequest>,
     },
     /// Read a position; answer with [`Engine::handle_loaded`].
     Load {
@@ -219,6 +230,7 @@ pub struct Engine {
     pinned_key: Option<Bytes32>,
     /// The last version byte other than 1 that a peer sent.
     peer_version: Option<u8>,
+    ranges: RangeSupport,
     outputs: VecDeque<Output>,
     seed: Bytes32,
     ids: u64,
@@ -269,6 +281,7 @@ impl Engine {
             lane_nonces: BTreeMap::new(),
             pinned_key: None,
             peer_version: None,
+            ranges: RangeSupport::default(),
             outputs: VecDeque::new(),
             seed: Bytes32::ZERO,
             ids: 0,
@@ -327,6 +340,7 @@ impl Engine {
             key_retry,
             self.outbox_wake_at(),
             self.renewal.wake_at(),
+            self.subscriptions.values().filter_map(|it| it.catch_up.probe_at_ms).min(),
             self.stall_deadlines().map(|(_, at_ms)| at_ms).min(),
             self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.expires_at_ms).min(),
         ];
@@ -336,6 +350,10 @@ impl Engine {
     /// The stream.
     pub const fn stream_id(&self) -> Bytes32 {
         self.config.stream_id
+    }
+
+    pub(crate) const fn context(&self) -> &SigningContext {
+        &self.config.context
     }
 
     /// Its record on the chain as last read.

@@ -199,6 +199,13 @@ pub enum Event {
         /// `client/no-session` before the first chain read.
         outcome: Result<alloc::boxed::Box<crate::Archive>, Failure>,
     },
+    /// The answer to [`crate::Engine::read_range`].
+    Range {
+        /// Which call.
+        id: CommandId,
+        /// The page, decoded and not verified.
+        outcome: Result<Rc<remuda_wire::range::RangePage>, Failure>,
+    },
     /// A record of a tail came: in order, and nothing of it is proven.
     Painted {
         /// Of which tail.

@@ -152,9 +152,18 @@ impl Failure {
         Self {
             rule: "CIP-39 §15".into(),
             meaning: alloc::format!(
-                "the provider signed that it keeps nothing before sequence {floor}, and the position is behind that: \
-                 hydrate a snapshot, or accept the gap"
+                "Records expired before this subscription read them: the provider signed that it keeps nothing before \
+                 sequence {floor}. Hydrate a snapshot, or accept the gap."
             ),
+            ..refused
+        }
+    }
+
+    /// The same refusal, when the cursor is from before the previous broker epoch.
+    pub fn behind_restarts(refused: Self) -> Self {
+        Self {
+            rule: "CIP-39 §12.2.2".into(),
+            meaning: "The provider restarted twice or more since this position, and serves no range reads for it. Upgrade the provider to read the retained records, or accept the gap.".into(),
             ..refused
         }
     }

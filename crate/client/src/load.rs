@@ -6,9 +6,10 @@ use core::ops::Deref;
 use remuda_position::history::{self, Coverage, HistoryStore, Opened};
 use remuda_position::{PositionKey, Store, StoreError};
 use remuda_wire::codec::VersionOne;
+use remuda_wire::request::VerificationMode;
 use remuda_wire::scope::LaneScope;
 
-use crate::{Engine, Subscription, SubscriptionSpec};
+use crate::{Engine, Start, Subscription, SubscriptionSpec};
 
 /// Answers an [`crate::Output::Load`].
 ///
@@ -25,16 +26,27 @@ pub fn load_position<S: Store + HistoryStore>(
     let subscription = engine.subscriptions().get(&key).filter(|_| is_catalogued);
     let own = subscription.and_then(|it| coverage(key, it.spec()));
     let is_internal = subscription.is_some_and(Subscription::is_internal);
-    let inherits = !engine.is_hydrating(&key);
+    let inherits = !engine.is_hydrating(&key) && subscription.is_none_or(|it| it.start == Start::default_of(it.spec()));
     // Database version 2 had no catalog. Its single-lane and whole-stream positions can still be found by their keys.
     let lanes = own.iter().flat_map(|own| own.scope.lanes().unwrap_or_default());
     let specs = lanes.filter_map(|lane| SubscriptionSpec::scoped(LaneScope::Exact(*lane)).ok());
     let uncatalogued =
         specs.chain([SubscriptionSpec::FullStream]).filter_map(|spec| coverage(engine.key_of(&spec), &spec)).collect();
+    // A subscription with a start of its own has a key of its own, and passes nothing on.
+    let (context, stream_id) = (engine.context().clone(), engine.stream_id());
+    let is_donor = move |other: &Coverage| {
+        let mode =
+            if other.scope == LaneScope::Any { VerificationMode::FullStream } else { VerificationMode::ScopedProofs };
+        let keys = [
+            PositionKey::derive(&context, &stream_id, mode, &other.scope),
+            PositionKey::derive_standard(&context, &stream_id, &other.scope),
+        ];
+        keys.contains(&other.key())
+    };
     async move {
         let opened = match own {
             Some(own) if is_internal => Some(history::resume_point(&*store, &own).await),
-            Some(own) => Some(history::open(&*store, &own, inherits, uncatalogued).await),
+            Some(own) => Some(history::open(&*store, &own, inherits, uncatalogued, &is_donor).await),
             None => None,
         };
         match opened {

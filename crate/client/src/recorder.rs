@@ -32,9 +32,11 @@ pub(crate) struct Recorder {
     count: u32,
     max_bytes: usize,
     has_ended: bool,
-    /// The file shows that the provider ended the latest subscription, so another may follow it.
+    /// The latest subscription was refused or switched, so another may follow it.
     is_refused: bool,
     is_complete: bool,
+    /// The id of its first subscription. Later ones are recorded under it, so an audit knows that they replace it.
+    id: Option<Bytes32>,
 }
 
 impl Recorder {
@@ -48,17 +50,25 @@ impl Recorder {
             has_ended: false,
             is_refused: false,
             is_complete: true,
+            id: None,
         }
     }
 
     /// What is asked for, before its frames.
     pub(crate) fn subscription(&mut self, request: &OpenSubscriptionRequest) {
         self.is_refused = false;
-        self.item(&AuditItem::Subscription(request.clone()));
+        let subscription_id = *self.id.get_or_insert(request.subscription_id);
+        self.item(&AuditItem::Subscription(OpenSubscriptionRequest { subscription_id, ..request.clone() }));
     }
 
-    /// A frame as it was received: it was canonical, so these are its bytes.
-    pub(crate) fn frame(&mut self, message: ServerMessage) {
+    /// A frame as it was received, but for its subscription id.
+    pub(crate) fn frame(&mut self, mut message: ServerMessage) {
+        match (&mut message, self.id) {
+            (ServerMessage::Delivery(delivery), Some(id)) => delivery.subscription_id = id,
+            (ServerMessage::Checkpoint(checkpoint), Some(id)) => checkpoint.subscription_id = id,
+            (ServerMessage::Error(error), Some(id)) => error.subscription_id = Some(id),
+            _ => {}
+        }
         match Bytes::new(ServerFrame(message).to_bytes()) {
             Ok(bytes) => self.item(&AuditItem::ServerFrame(bytes)),
             Err(_) => self.is_complete = false,
@@ -93,6 +103,11 @@ impl Recorder {
             return;
         }
         self.is_complete &= self.chain.push(read).is_ok();
+    }
+
+    /// The subscription changes between a range and the session, and the recording continues.
+    pub(crate) const fn switch(&mut self) {
+        self.is_refused = true;
     }
 
     /// Nothing is taken any more: what comes was asked for anew, and an audit would not know that the earlier asking is over.

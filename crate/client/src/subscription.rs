@@ -15,9 +15,11 @@ use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
 use remuda_wire::{bound, Bytes32, Signed};
 
+use crate::catch_up::{CatchUp, Target};
 use crate::failure::Failure;
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
+use crate::start::Start;
 use crate::verifier::{StreamFacts, Verifier};
 use crate::work::Told;
 
@@ -68,6 +70,11 @@ impl SubscriptionSpec {
     /// Those of [`ProofScope::new`].
     pub fn scoped(scope: LaneScope) -> Result<Self, AdmissionRefused> {
         ProofScope::new(scope).map(Self::ScopedProofs)
+    }
+
+    /// Whether it follows a fast stream.
+    pub const fn is_fast(&self) -> bool {
+        matches!(self, Self::ScopedProofs(_) | Self::FullStream)
     }
 
     /// The mode on the wire.
@@ -202,11 +209,19 @@ pub struct Subscription {
     pub(crate) is_transient: bool,
     /// Only for an internal subscription: when it closes, unless another append needs it.
     pub(crate) expires_at_ms: Option<u64>,
+    /// Where it starts without a position.
+    pub(crate) start: Start,
+    /// Whether it starts at the oldest retained record and is not live yet. It then accepts a floor by itself.
+    pub(crate) is_newcomer: bool,
+    pub(crate) catch_up: CatchUp,
 }
 
 impl Subscription {
     pub(crate) fn new(spec: SubscriptionSpec, boundary: Boundary) -> Self {
         Self {
+            start: Start::default_of(&spec),
+            is_newcomer: false,
+            catch_up: CatchUp::default(),
             spec,
             boundary,
             passed: None,
@@ -291,6 +306,7 @@ impl Subscription {
 
     /// Leaves the session: what waits is dropped, the boundary stays. Gives its id there, if it had one.
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
+        self.catch_up.detach();
         if self.state == SubscriptionState::Live && matches!(self.verifier, Some(Verifier::Fast(_))) {
             // Without a checkpoint there is no cursor, so the next session starts at the live head and may skip records.
             self.boundary.expect_from(Some(StreamPoint::START));
@@ -401,6 +417,19 @@ impl Subscription {
     /// Where it is.
     pub const fn state(&self) -> &SubscriptionState {
         &self.state
+    }
+
+    /// Whether it has stored everything that the provider had when it opened. `None` if the provider cannot tell.
+    pub fn is_caught_up(&self) -> Option<bool> {
+        match self.catch_up.target {
+            Target::Pending => Some(false),
+            Target::Unknown => None,
+            Target::At(head) => {
+                // A fast subscription without a position started at the head.
+                let end = self.boundary.end().unwrap_or(if self.spec.is_fast() { head } else { StreamPoint::START });
+                Some(self.state == SubscriptionState::Live && end >= head)
+            }
+        }
     }
 
     /// Whether its records have waited too long for their checkpoint.

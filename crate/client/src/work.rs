@@ -16,6 +16,7 @@ use remuda_wire::response::ResponseBody;
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::Bytes32;
 
+use crate::catch_up::RangeStep;
 use crate::command::{receipt_view, CommandId, PendingRequest};
 use crate::engine::Beginning;
 use crate::event::{BatchSummary, SegmentSummary, TransitionSummary};
@@ -39,6 +40,10 @@ pub(crate) enum Work {
     Ended(Bytes32, Failure),
     /// The provider refused the cursor of the subscription named.
     TooOld(Bytes32, Box<TooOld>),
+    /// A step of the range that the subscription named reads.
+    Range(Bytes32, Box<RangeStep>),
+    /// The session refused the cursor of the subscription named. A range read may still serve it.
+    Refused(Bytes32, Box<TooOld>),
     /// A position begins anew: of no subscription.
     Begin(PositionKey, Box<Beginning>),
     /// A request was answered: of no subscription.
@@ -55,6 +60,8 @@ impl Work {
             | Self::Adopt(subscription_id, _)
             | Self::Group(subscription_id, _)
             | Self::Ended(subscription_id, _)
+            | Self::Range(subscription_id, _)
+            | Self::Refused(subscription_id, _)
             | Self::TooOld(subscription_id, _) => Some(*subscription_id),
             Self::Begin(..) | Self::Answer(..) => None,
         }
@@ -78,6 +85,8 @@ impl Work {
             | Self::Group(..)
             | Self::Ended(..)
             | Self::TooOld(..)
+            | Self::Range(..)
+            | Self::Refused(..)
             | Self::Begin(..)
             | Self::Answer(..) => None,
         }
@@ -90,7 +99,11 @@ impl Work {
                 delivery.append_receipt.as_ref().map(|receipt| &receipt.served_at),
                 delivery.delivery_state_receipt.as_ref().map(|receipt| &receipt.served_at),
             ),
-            Self::Transition(..) | Self::Ended(..) | Self::Begin(..) => (None, None),
+            Self::Transition(..) | Self::Ended(..) | Self::Begin(..) | Self::Refused(..) => (None, None),
+            Self::Range(_, step) => match &**step {
+                RangeStep::Head(latest) => (Some(latest.signed().served_at()), None),
+                RangeStep::Next(_) | RangeStep::Join(_) => (None, None),
+            },
             Self::TooOld(_, too_old) => (Some(too_old.anchor.signed().served_at()), None),
             Self::Checkpoint(frame) => (Some(&frame.receipt.served_at), None),
             Self::Adopt(_, transition) => (Some(&transition.served_at), None),
@@ -125,6 +138,8 @@ pub(crate) enum Told {
     DeadLetters(usize),
     /// A transition.
     Transition(TransitionSummary),
+    /// A new position at the head.
+    Started,
     /// A position that begins anew.
     Begun(Begun),
 }

@@ -13,6 +13,7 @@ mod answer;
 mod dead_letter;
 mod fast;
 mod group;
+mod range;
 mod standard;
 
 pub(crate) use fast::BentBatch;
@@ -32,6 +33,8 @@ pub enum Part {
     Floor,
     /// In the answer to a request.
     Answer,
+    /// In a page of a range read. The verdicts are those of a fast stream.
+    Range,
 }
 
 macro_rules! lies {
@@ -108,6 +111,12 @@ lies! {
     ForgeKeyReceipt, Answer, "verify/envelope-root";
     /// A key batch is taken that the rotation key did not sign.
     TakeForgedBatch, Answer, "verify/signature";
+    /// A page of a range read lacks one whole batch.
+    WithholdBatch, Range, "verify/checkpoint-predecessor";
+    /// Two batches of a page change places.
+    ReorderBatches, Range, "verify/checkpoint-predecessor";
+    /// A page has a validly signed batch of another stream.
+    ForeignBatch, Range, "verify/stream-mismatch";
 }
 
 /// Which lies are told, and to whom.

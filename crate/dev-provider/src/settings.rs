@@ -50,6 +50,7 @@ impl Default for Settings {
             retained_bytes: None,
             max_lanes: None,
             control: false,
+            no_ranges: false,
             blob_bytes: 256 << 20,
             session_ms: 3_600_000,
             slow_consumer_ms: 60_000,
@@ -113,6 +114,9 @@ pub struct Settings {
     /// Faults and lies can be set at run time: `POST /demo/control/...`.
     #[arg(long)]
     pub control: bool,
+    /// Serve no range reads, as a provider that implements only CIP-39.
+    #[arg(long)]
+    pub no_ranges: bool,
     /// Bytes of blobs that the application's service keeps, all together.
     #[arg(long, default_value_t = 256 << 20)]
     pub blob_bytes: u64,

@@ -45,6 +45,8 @@ pub struct Site {
     pub address: String,
     /// How many bytes of blobs the application's service keeps.
     pub blob_bytes: u64,
+    /// Whether it serves no range reads.
+    pub lacks_ranges: bool,
 }
 
 impl Site {
@@ -76,6 +78,7 @@ impl Site {
             lanes,
             address: address.to_owned(),
             blob_bytes: settings.blob_bytes,
+            lacks_ranges: settings.no_ranges,
         })
     }
 

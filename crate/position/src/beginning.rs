@@ -4,6 +4,7 @@
 
 use alloc::vec::Vec;
 
+use remuda_verify::evidence::AuthenticatedObject;
 use remuda_verify::retention::JustifiedRefusal;
 use remuda_verify::snapshot::SnapshotResume;
 use remuda_verify::snapshot_generation::VerifiedGeneration;
@@ -12,7 +13,7 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::List;
 use remuda_wire::record::{RecordId, StandardRecordId};
 use remuda_wire::scope::LaneScope;
-use remuda_wire::verdict::{AdmissionRefused, Contradiction, Refusal, VerifyError};
+use remuda_wire::verdict::{AdmissionRefused, Contradiction, ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::{bound, ProviderEpoch};
 
 use crate::boundary::{AdoptedLineage, Anchor, Boundary, CheckpointEnd, Place, StreamPoint};
@@ -97,6 +98,64 @@ impl Evidence for AcceptedGap {
         let anchor = Some(**self.refusal.anchor());
         let gap = self.first().map(|before| StoredGap { after: boundary.last_record(), before, anchor });
         gap.map(StoredItem::gap).into_iter().collect()
+    }
+}
+
+/// The provider's latest signed object, for a subscription that starts after it.
+#[derive(Debug)]
+pub struct HeadStart {
+    latest: AuthenticatedObject,
+    scope: LaneScope,
+    is_fast: bool,
+}
+
+impl HeadStart {
+    /// Starts a subscription to `scope` after a checkpoint, a transition or an append receipt.
+    pub const fn new(latest: AuthenticatedObject, scope: LaneScope, is_fast: bool) -> Self {
+        Self { latest, scope, is_fast }
+    }
+
+    fn next(&self) -> Option<RecordId> {
+        match &*self.latest {
+            HeldObject::CheckpointReceipt(it) => Some(fast_record(it.broker_epoch, it.last_sequence.saturating_add(1))),
+            HeldObject::BrokerEpochTransition(it) => Some(fast_record(it.replacement_broker_epoch, 0)),
+            HeldObject::AppendReceipt(it) => {
+                let sequence = it.record_id.sequence().saturating_add(1);
+                Some(RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence }))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Evidence for HeadStart {
+    fn place(&self, _: &Boundary) -> Result<Option<Place>, Refusal> {
+        let digest = self.latest.digest();
+        Ok(Some(match (&*self.latest, self.is_fast) {
+            (HeldObject::CheckpointReceipt(it), true) => {
+                let end = CheckpointEnd { broker_epoch: it.broker_epoch, last_sequence: it.last_sequence, digest };
+                Place::Fast { checkpoint: Some(end), adopted: None }
+            }
+            (HeldObject::BrokerEpochTransition(it), true) => {
+                let (broker_epoch, last_durable_checkpoint) = (it.replacement_broker_epoch, it.last_durable_checkpoint);
+                let adopted = AdoptedLineage { broker_epoch, transition: digest, last_durable_checkpoint };
+                Place::Fast { checkpoint: None, adopted: Some(adopted) }
+            }
+            (HeldObject::AppendReceipt(it), false) if self.scope.contains(&it.lane_id) => {
+                let state = StandardState {
+                    global_tail: matches!(self.scope, LaneScope::Any).then_some(digest),
+                    lane_tails: [(it.lane_id, digest)].into_iter().collect(),
+                    ..StandardState::after(None)
+                };
+                receipt_chain_place(&state, it.record_id.sequence(), false)?
+            }
+            _ => return Err(ProtocolViolation::UnexpectedFrame.into()),
+        }))
+    }
+
+    fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {
+        let late = self.next().filter(|next| boundary.starts_late(StreamPoint::before(*next)));
+        late.map(|before| StoredItem::gap(StoredGap { after: None, before, anchor: None })).into_iter().collect()
     }
 }
 

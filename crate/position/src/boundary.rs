@@ -1,16 +1,20 @@
 //! F: the durable boundary of one subscription, and how it is stored.
 
+use alloc::vec::Vec;
+
 use remuda_verify::fast::FastState;
 use remuda_verify::standard::{NewLanes, StandardState};
 use remuda_wire::codec::{Canonical, List};
 use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::keccak256;
+pub use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{FastRecordId, RecordId, StandardRecordId};
 use remuda_wire::request::VerificationMode;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, tags, union, Bytes32, ProviderEpoch, Writer};
 
 use crate::dead_letter::{Deaths, StoredDeaths, MAX_DEATHS};
+use crate::history::EarlierPosition;
 
 /// The lanes whose chains one position follows: the governance ceiling of lanes per stream (§18).
 const MAX_LANE_TAILS: usize = 65_536;
@@ -59,6 +63,18 @@ impl PositionKey {
         group_id: &Bytes32,
     ) -> Self {
         Self::of_group(b"remuda/position/dead-letters/v1", context, stream_id, lane_id, group_id)
+    }
+
+    /// The key of a position that belongs with this one: `keccak("remuda/position/variant/v1" || key || name)`.
+    #[must_use]
+    pub fn variant(self, name: &[u8]) -> Self {
+        Self(keccak256(&[b"remuda/position/variant/v1", &self.0 .0[..], name].concat()))
+    }
+
+    /// The key of the records before this position's first item.
+    #[must_use]
+    pub fn earlier(self) -> Self {
+        self.variant(b"earlier")
     }
 
     fn of_group(
@@ -110,20 +126,6 @@ object! {
         /// What the transition names: the next one names it too when no checkpoint comes between.
         last_durable_checkpoint: Bytes32,
     }
-}
-
-/// A place in the total order of one stream: lineage first, then the sequence that comes next in it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StreamPoint {
-    /// The lineage.
-    pub broker_epoch: u64,
-    /// The next sequence of that lineage.
-    pub next_sequence: u64,
-}
-
-impl StreamPoint {
-    /// Before the first record of a stream.
-    pub const START: Self = Self { broker_epoch: 0, next_sequence: 0 };
 }
 
 impl From<CheckpointEnd> for StreamPoint {
@@ -223,6 +225,7 @@ union! {
         UntoldGroup(group: UntoldGroupPosition) = 3,
         Group(group: GroupPosition) = 4,
         DeadLetters(letters: DeadLetterPosition) = 5,
+        Earlier(earlier: EarlierPosition) = 6,
     }
 }
 
@@ -235,6 +238,7 @@ impl StoredPosition {
             Self::UntoldGroup(group) => group.revision,
             Self::Group(group) => group.revision,
             Self::DeadLetters(letters) => letters.revision,
+            Self::Earlier(earlier) => earlier.revision,
         }
     }
 
@@ -246,6 +250,7 @@ impl StoredPosition {
             Self::UntoldGroup(group) => group.anchor,
             Self::Group(group) => group.anchor,
             Self::DeadLetters(letters) => letters.anchor,
+            Self::Earlier(_) => Anchor::Provider,
         }
     }
 
@@ -256,6 +261,7 @@ impl StoredPosition {
             Self::Standard(standard) => standard.last_item,
             Self::UntoldGroup(_) | Self::Group(_) => 0,
             Self::DeadLetters(letters) => letters.last_item,
+            Self::Earlier(earlier) => earlier.last_item,
         }
     }
 
@@ -267,6 +273,7 @@ impl StoredPosition {
             Self::UntoldGroup(group) => Place::Group { receipt: group.receipt, deaths: StoredDeaths::NONE },
             Self::Group(group) => Place::Group { receipt: group.receipt, deaths: group.deaths.clone() },
             Self::DeadLetters(letters) => Place::DeadLetters(letters.told.clone()),
+            Self::Earlier(_) => Place::Fast { checkpoint: None, adopted: None },
         }
     }
 
@@ -312,17 +319,19 @@ pub struct Boundary {
     pub(crate) key: PositionKey,
     pub(crate) stored: Option<StoredPosition>,
     expected_from: Option<StreamPoint>,
+    /// Whether its first batch is linked to the genesis transition.
+    pub(crate) is_from_genesis: bool,
 }
 
 impl Boundary {
     /// A subscription that has nothing durable yet.
     pub const fn empty(key: PositionKey) -> Self {
-        Self { key, stored: None, expected_from: None }
+        Self { key, stored: None, expected_from: None, is_from_genesis: false }
     }
 
     /// The boundary that a store holds.
     pub const fn stored(key: PositionKey, stored: StoredPosition) -> Self {
-        Self { key, stored: Some(stored), expected_from: None }
+        Self { key, stored: Some(stored), expected_from: None, is_from_genesis: false }
     }
 
     /// While nothing is durable, makes a first record later than `point` follow a gap item.
@@ -330,6 +339,23 @@ impl Boundary {
         if self.stored.is_none() {
             self.expected_from = point;
         }
+    }
+
+    /// Notes that the verifier starts with the genesis transition, so no record can have been missed.
+    pub const fn begin_at_genesis(&mut self) {
+        (self.is_from_genesis, self.expected_from) = (true, None);
+    }
+
+    /// The point after everything that is durable, in a stream of either class.
+    pub fn end(&self) -> Option<StreamPoint> {
+        self.point().or(self.last_record().map(|id| StreamPoint::before(id).next()))
+    }
+
+    /// Receipt digests of a standard stream, among them that of its last durable record.
+    pub fn receipt_tails(&self) -> Vec<Bytes32> {
+        let Some(end) = self.receipt_chain_end() else { return Vec::new() };
+        end.global_tail
+            .map_or_else(|| end.lane_tails.iter().map(|tail| tail.receipt).collect(), |tail| alloc::vec![tail])
     }
 
     /// Whether a subscription that starts at `first` may have missed records.

@@ -23,6 +23,7 @@ mod sealed {
     impl Sealed for crate::dead_letter::FollowedGroup {}
     impl Sealed for remuda_verify::standard::ReceiptChainSegment<DeliveredRecord> {}
     impl Sealed for crate::beginning::AcceptedGap {}
+    impl Sealed for crate::beginning::HeadStart {}
     impl Sealed for remuda_verify::snapshot_generation::VerifiedGeneration {}
 }
 
@@ -37,7 +38,7 @@ pub trait Evidence: sealed::Sealed {
 
     /// What the position rests on once it is there: what it rested on before, or, where it begins with it, what that rests on.
     fn anchor(&self, boundary: &Boundary) -> Anchor {
-        boundary.anchor().unwrap_or(Anchor::Provider)
+        boundary.anchor().unwrap_or(if boundary.is_from_genesis { Anchor::Genesis } else { Anchor::Provider })
     }
 
     /// Its items from `boundary` on, in order.
@@ -111,11 +112,10 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
 }
 
 impl Evidence for AdoptedTransition {
-    /// Before the first checkpoint a transition has nothing to end, and no cursor names the place after it: a position that
-    /// began there could not be resumed without a gap.
+    /// A transition does not begin a position, because no cursor names the place after it.
+    /// It moves a position without a checkpoint only if it proves that the ended lineage had none.
     fn place(&self, boundary: &Boundary) -> Result<Option<Place>, Refusal> {
         let (transition, digest) = (self.transition(), self.transition().digest());
-        let Some(checkpoint) = boundary.checkpoint() else { return Ok(None) };
         let adopted = AdoptedLineage {
             broker_epoch: transition.replacement_broker_epoch,
             transition: digest,
@@ -130,7 +130,10 @@ impl Evidence for AdoptedTransition {
                 && boundary.last_durable_checkpoint() == Some(transition.last_durable_checkpoint),
             fork: Contradiction::TransitionFork,
         };
-        let place = Place::Fast { checkpoint: Some(checkpoint), adopted: Some(adopted) };
+        if boundary.checkpoint().is_none() && !end.follows {
+            return Ok(None);
+        }
+        let place = Place::Fast { checkpoint: boundary.checkpoint(), adopted: Some(adopted) };
         Ok(end.leads_on(boundary)?.then_some(place))
     }
 

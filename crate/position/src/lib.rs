@@ -35,7 +35,7 @@ pub mod suite;
 pub mod topic;
 
 pub use admission::{Admission, AdmissionBudget, Passage};
-pub use beginning::AcceptedGap;
+pub use beginning::{AcceptedGap, HeadStart};
 pub use boundary::{
     AdoptedLineage, Anchor, Boundary, CheckpointEnd, DeadLetterPosition, FastPosition, GroupPosition, LaneTail, Place,
     PositionKey, ReceiptChainEnd, StandardPosition, StoredPosition, StreamPoint, UntoldGroupPosition,

@@ -22,6 +22,7 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::group::DeliveryResultState;
 use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::preimage::lane_id;
+use remuda_wire::range::RangePage;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Bytes32};
 
@@ -56,6 +57,8 @@ pub enum Outcome {
     Drafted(Result<SnapshotDraft, Failure>),
     /// Of [`Command::Archive`].
     Archive(Result<Box<Archive>, Failure>),
+    /// Of [`Command::ReadRange`].
+    Range(Result<Rc<RangePage>, Failure>),
     /// Of [`Command::Decide`].
     Decided(Result<DeliveryResultState, Failure>),
 }
@@ -270,6 +273,7 @@ impl Client {
             Event::Settled { id, outcome } => self.settle(id, Outcome::Request(outcome.clone())),
             Event::Hydrated { id, outcome } => self.settle(id, Outcome::Hydrated(outcome.clone())),
             Event::Archive { id, outcome } => self.settle(id, Outcome::Archive(outcome.clone())),
+            Event::Range { id, outcome } => self.settle(id, Outcome::Range(outcome.clone())),
             Event::Drafted { id, outcome } => self.settle(id, Outcome::Drafted(outcome.clone())),
             Event::Group { news, .. } => news.iter().for_each(|news| {
                 if let GroupNews::Decided { id, outcome } = news {

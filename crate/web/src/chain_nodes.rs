@@ -45,6 +45,11 @@ impl ChainNodes {
         Self { nodes: Rc::default(), quorum: ChainQuorum::majority(1), reader: Some(reader) }
     }
 
+    /// The base URLs. There are none with a custom reader.
+    pub(crate) fn urls(&self) -> Rc<[String]> {
+        Rc::clone(&self.nodes)
+    }
+
     /// Reads the latest view of a stream, or the one given.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 //! remain; what takes time runs beside the loop and comes back as an input.
 
 mod connections;
+mod ranges;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,8 +13,8 @@ use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
-    ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, SnapshotGeneration, SnapshotPart,
-    SubscriptionSpec, TailKey,
+    ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
+    SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey,
 };
 use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::OutboxEntry;
@@ -21,6 +22,7 @@ use remuda_position::{commit, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::range::RangeQuery;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
@@ -115,8 +117,14 @@ impl StoredSnapshotPart {
 pub enum Command {
     /// Subscribe.
     Subscribe(SubscriptionSpec),
+    /// Subscribe to lanes, and start here without a position.
+    SubscribeFrom(SubscriptionSpec, Start),
+    /// Read one page of a range.
+    ReadRange(CommandId, Box<RangeQuery>),
     /// Subscribe after a checkpoint, and store nothing.
     Follow(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
+    /// As `Follow`, through range reads. Without a checkpoint it starts at the oldest retained record.
+    Replay(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
     /// Report the grant and the keys that verify snapshots.
     Archive(CommandId, Option<FinalizedView>),
     /// Unsubscribe.
@@ -168,6 +176,7 @@ enum Input {
     Signed { slot: Slot, digest: Bytes32, signature: Option<Signature> },
     Grant(Option<StreamGrant>),
     Chain { view: Option<FinalizedView>, answer: ChainAnswer },
+    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
     Loaded { key: PositionKey, answer: Result<Opened, StoreError> },
     Committed(Result<Committed, StoreError>),
     Outbox(Result<Vec<OutboxEntry>, StoreError>),
@@ -269,6 +278,9 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     async fn drive(mut self, config: EngineConfig, observe: &dyn Fn(&Engine, &Event)) -> Result<(), StartError> {
         let mut engine = Engine::new(config).map_err(StartError::Misuse)?;
         engine.pin_provider_key(self.addresses.provider_key);
+        if self.is_catalogued {
+            engine.enable_range_reads();
+        }
         engine.handle_start(random_bytes().map_err(StartError::NoRandomness)?);
         loop {
             self.drain(&mut engine, observe);
@@ -345,7 +357,15 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Subscribe(spec)) => {
                 engine.subscribe(spec);
             }
+            Input::Command(Command::SubscribeFrom(spec, start)) => {
+                engine.subscribe_from(spec, start);
+            }
+            Input::Command(Command::ReadRange(id, query)) => engine.read_range(id, *query, now),
+            Input::Range { asker, answer } => {
+                engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now)
+            }
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
+            Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
             Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),
             Input::Command(Command::Tail(scope)) => {
@@ -421,6 +441,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                         Input::Chain { view, answer }
                     });
                 }
+                Output::ReadRange { asker, request } => self.read_range(asker, request),
                 Output::Load { key } => {
                     let loading = remuda_client::load_position(Rc::clone(&self.store), engine, key, self.is_catalogued);
                     self.beside(async move { Input::Loaded { key, answer: loading.await } });

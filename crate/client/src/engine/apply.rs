@@ -10,6 +10,7 @@ use remuda_verify::authentic::KeySource;
 use remuda_verify::response::ResponseVerifier;
 use remuda_verify::signature::PublicKey;
 use remuda_wire::audit::HeldObject;
+use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::response::ResponseBody;
 use remuda_wire::verdict::Refusal;
@@ -17,6 +18,7 @@ use remuda_wire::{Bytes32, Remedy};
 
 use super::{Engine, EngineConfig, Output};
 use crate::answer_check::check_answer;
+use crate::catch_up::Reason;
 use crate::command::{Asker, CommandOutcome, PendingRequest};
 use crate::event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
 use crate::failure::Failure;
@@ -115,6 +117,21 @@ impl Engine {
             // Frames of fast streams: the session lets none through to a replay, but a transition names no subscription.
             (Work::Checkpoint(_) | Work::Transition(..) | Work::Adopt(..), Verifier::Standard(_))
             | (Work::Group(..), _) => Ok(()),
+            (Work::Range(id, step), _) => self.apply_range(key, id, *step, now_ms),
+            (Work::Refused(id, too_old), _) => {
+                if !self.catch_up(key, Reason::Position, now_ms) {
+                    self.work.push_front(Work::TooOld(id, too_old));
+                }
+                Ok(())
+            }
+            (Work::Checkpoint(frame), Verifier::Fast(_))
+                if core::mem::take(&mut subscription.catch_up.lacks_cursor) && frame.receipt.first_sequence > 0 =>
+            {
+                if !self.catch_up(key, Reason::Position, now_ms) {
+                    self.work.push_front(Work::Checkpoint(frame));
+                }
+                Ok(())
+            }
             (Work::Checkpoint(frame), Verifier::Fast(verifier)) => {
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
                 (subscription.unproven_since_ms, subscription.is_stalled) =
@@ -158,11 +175,21 @@ impl Engine {
                 Ok(())
             }
             (Work::Ended(_, failure), _) => Err(failure),
-            (Work::TooOld(subscription_id, too_old), _) => Err(self.judge_floor(key, subscription_id, *too_old)),
+            (Work::TooOld(subscription_id, too_old), _) => {
+                let is_main = self.keys.stream().is_some_and(|stream| stream.purpose == Purpose::Main);
+                let is_newcomer = subscription.is_newcomer && is_main;
+                let failure = self.judge_floor(key, subscription_id, *too_old);
+                if !is_newcomer || self.subscriptions.get(&key).is_none_or(|it| it.floor.is_none()) {
+                    return Err(failure);
+                }
+                self.leave(key, now_ms);
+                self.accept_gap(key, now_ms);
+                Ok(())
+            }
             // Of no subscription: taken before this.
             (Work::Answer(..) | Work::Begin(..), _) => Ok(()),
             (Work::Adopt(_, transition), Verifier::Fast(verifier)) => {
-                let starts_at_head = verifier.state().broker_epoch.is_none();
+                let starts_at_head = verifier.state().broker_epoch.is_none() && !subscription.catch_up.is_reading;
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
                 if starts_at_head {
                     // The frame may have been sent for another subscription, and the head may lie far after it.
@@ -321,7 +348,7 @@ impl Engine {
         }
     }
 
-    fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {
+    pub(super) fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {
         let admission = match self.outbox.take_changes(Writer::Commit) {
             Some(changes) => admission.with_outbox(changes),
             None => admission,
@@ -384,6 +411,8 @@ impl Engine {
                 let discarded = core::mem::take(&mut subscription.discarded);
                 Event::Transition { key, transition, discarded, last_item }
             }
+            Told::Started if last_item == 0 => return,
+            Told::Started => Event::Gap { key, last_item },
             Told::Begun(begun) => {
                 self.begun(key, now_ms);
                 match begun {
@@ -451,7 +480,7 @@ impl Engine {
         self.leave(key, now_ms);
         let jitter = self.jitter();
         if let Some(subscription) = self.subscriptions.get_mut(&key) {
-            let passes = failure.may_pass() || subscription.waits_for_leases(&failure);
+            let passes = failure.may_pass() || failure.is_range_read() || subscription.waits_for_leases(&failure);
             let again = passes || may_help(&failure) && subscription.attempts < MAX_RE_ENTRIES;
             subscription.state = if again {
                 let attempt = subscription.attempts.saturating_add(subscription.refusals);

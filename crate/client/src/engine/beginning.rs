@@ -15,6 +15,7 @@ use remuda_session::{CloseCause, ProviderError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::retention::{decode_anchor, judge_cursor_too_old};
 use remuda_verify::snapshot_generation::{SnapshotGeneration, VerifiedGeneration};
+use remuda_wire::audit::HeldObject;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::verdict::Refusal;
@@ -157,6 +158,9 @@ impl Engine {
                 }
             }
             Beginning::Snapshots(id, mut verified) => {
+                if let Some(subscription) = self.subscriptions.get_mut(&key) {
+                    subscription.is_newcomer = false;
+                }
                 let told = Told::Begun(Begun::Snapshots {
                     id,
                     contents: verified.take_contents(),
@@ -200,7 +204,9 @@ impl Engine {
         match judged {
             Some(Ok(anchor)) => {
                 let details = error.details.clone();
-                Work::TooOld(subscription_id, Box::new(TooOld { anchor, details, failure: Failure::from(error) }))
+                let work =
+                    if matches!(anchor, HeldObject::FastRetentionAnchor(_)) { Work::Refused } else { Work::TooOld };
+                work(subscription_id, Box::new(TooOld { anchor, details, failure: Failure::from(error) }))
             }
             Some(Err(violation)) => Work::Ended(subscription_id, Refusal::from(violation).into()),
             None => Work::Ended(subscription_id, Failure::from(error)),
@@ -223,6 +229,7 @@ impl Engine {
                         return too_old.failure
                     }
                     SubscriptionSpec::Group(_) => Failure::group_pruned(too_old.failure),
+                    _ if is_behind_restarts(subscription, &too_old.anchor) => Failure::behind_restarts(too_old.failure),
                     _ => Failure::behind_floor(too_old.failure, refusal.floor()),
                 };
                 subscription.floor = Some(refusal);
@@ -231,6 +238,14 @@ impl Engine {
             Err(refusal) => refusal.into(),
         }
     }
+}
+
+/// Whether a session refused the cursor for its epoch (§12.2.2), whatever is still retained.
+fn is_behind_restarts(subscription: &Subscription, anchor: &HeldObject) -> bool {
+    let (HeldObject::FastRetentionAnchor(anchor), Some(cursor)) = (anchor, subscription.boundary.cursor()) else {
+        return false;
+    };
+    !subscription.catch_up.is_reading && cursor.broker_epoch.saturating_add(1) < anchor.broker_epoch
 }
 
 /// The class that a subscription is of: the provider refuses one of the other.

@@ -4,12 +4,12 @@ use alloc::vec::Vec;
 
 use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
-use remuda_session::ApiMisuse;
 use remuda_wire::chain::Purpose;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::request::{CloseSubscriptionRequest, RequestBody};
 use remuda_wire::Bytes32;
 
+use super::range::prepare;
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, CommandId, CommandOutcome, PendingRequest};
 use crate::event::Event;
@@ -17,6 +17,7 @@ use crate::failure::Failure;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::verifier::StreamFacts;
 use crate::work::Waiting;
+use crate::Start;
 
 impl Engine {
     /// Subscribes; the position is loaded first. Subscribing to the same twice is once; a failed one starts again.
@@ -28,6 +29,18 @@ impl Engine {
         let key = self.begin_subscription(spec);
         if is_consumer {
             self.consume(key);
+        }
+        key
+    }
+
+    /// As [`Engine::subscribe`], for a subscription to lanes that starts at `start` unless it has a position.
+    pub fn subscribe_from(&mut self, spec: SubscriptionSpec, start: Start) -> PositionKey {
+        let key = start.key(&spec, self.key_of(&spec));
+        if self.subscriptions.get(&key).is_none_or(|known| known.state == SubscriptionState::Failed) {
+            self.begin_anew(key, spec, false);
+            if let Some(subscription) = self.subscriptions.get_mut(&key) {
+                subscription.start = start;
+            }
         }
         key
     }
@@ -76,7 +89,12 @@ impl Engine {
         subscription.load = Load::Done;
         subscription.boundary =
             opened.position.map_or_else(|| Boundary::empty(key), |stored| Boundary::stored(key, stored));
-        subscription.boundary.expect_from(opened.expected_from);
+        if subscription.start == Start::Now || subscription.start == Start::default_of(&subscription.spec) {
+            subscription.boundary.expect_from(opened.expected_from);
+        }
+        let replays = subscription.spec.is_fast() || matches!(subscription.spec, SubscriptionSpec::StandardReplay(_));
+        subscription.is_newcomer =
+            replays && subscription.start == Start::First && subscription.boundary.revision().is_none();
         subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
         self.tell(Event::StatusChanged);
         self.advance_hydrations(now_ms);
@@ -200,14 +218,15 @@ impl Engine {
             }
             if subscription.load == Load::Needed {
                 self.ask_load(key);
-            } else if let Err(misuse) = self.open(key, now_ms) {
-                self.subscription_failed(key, Failure::from(misuse), now_ms);
+            } else if let Err(failure) = self.open(key, now_ms) {
+                self.subscription_failed(key, failure, now_ms);
             }
         }
     }
 
-    fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), ApiMisuse> {
+    fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
         self.rewind_internal(key);
+        let range = self.range_start(key)?;
         let (session, fresh_id) = (self.sessions, self.fresh_id());
         let is_recorded = self.recorder_of(&key).is_some();
         let stream = StreamFacts {
@@ -221,13 +240,19 @@ impl Engine {
         let after_group_receipt = self.group_receipt(&key);
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
-        let request = subscription.open(&stream, subscription_id, after_group_receipt);
+        let mut request = subscription.open(&stream, subscription_id, after_group_receipt);
+        prepare(subscription, &mut request, range.as_ref(), session);
         subscription.consumer.awaits_credit = false;
         if matches!(subscription.spec, SubscriptionSpec::Group(_)) && !subscription.consumer.is_wanted {
             self.withhold_credit(subscription_id, now_ms);
         }
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.subscription(&request);
+        }
+        if let Some(start) = range {
+            self.routes.insert(subscription_id, key);
+            self.request_page(key, subscription_id, start, now_ms);
+            return Ok(());
         }
         let handle = self.channel.submit(RequestBody::OpenSubscription(request), now_ms)?;
         self.opening.insert(handle, (key, subscription_id));
@@ -259,11 +284,13 @@ impl Engine {
 
     /// Ends what is known of a subscription in this session. Gives its id there, if it had one.
     pub(super) fn detach(&mut self, key: PositionKey) -> Option<Bytes32> {
-        let subscription_id = self.subscriptions.get_mut(&key)?.detach()?;
+        let subscription = self.subscriptions.get_mut(&key)?;
+        let is_in_session = !subscription.catch_up.is_reading;
+        let subscription_id = subscription.detach()?;
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.end();
         }
         self.routes.remove(&subscription_id);
-        Some(subscription_id)
+        is_in_session.then_some(subscription_id)
     }
 }

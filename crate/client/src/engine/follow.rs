@@ -6,18 +6,24 @@ use remuda_position::{Anchor, Boundary, CheckpointEnd, FastPosition, PositionKey
 use remuda_wire::context::FinalizedView;
 
 use super::{Engine, Output};
+use crate::catch_up::Reason;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
-use crate::{Archive, CommandId, Event, Failure};
+use crate::{Archive, CommandId, Event, Failure, Start};
 
 impl Engine {
     /// Subscribes to a fast stream after a checkpoint, or at its head, and stores nothing. Each verified batch is an
     /// [`Event::Followed`]. `key` is random, and [`Engine::unsubscribe`] takes it.
     pub fn follow(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
-        let boundary = after.map_or(Boundary::empty(key), |checkpoint| boundary_after(key, checkpoint));
-        let mut subscription = Subscription::new(spec, boundary);
-        subscription.is_transient = true;
-        subscription.load = Load::Done;
-        subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        self.subscriptions.entry(key).or_insert(transient(key, spec, after, now_ms));
+        self.open_due(now_ms);
+    }
+
+    /// As [`Engine::follow`], through range reads. Without `after` it starts at the oldest retained record.
+    /// It passes expired records by itself, and emits [`Event::Gap`] for them.
+    pub fn replay(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
+        let mut subscription = transient(key, spec, after, now_ms);
+        (subscription.start, subscription.is_newcomer) = (Start::First, true);
+        subscription.catch_up.reason = Reason::Position;
         self.subscriptions.entry(key).or_insert(subscription);
         self.open_due(now_ms);
     }
@@ -37,6 +43,15 @@ impl Engine {
         }
         self.tell(Event::Archive { id, outcome: archive.map(Box::new).ok_or_else(Failure::no_session) });
     }
+}
+
+fn transient(key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) -> Subscription {
+    let boundary = after.map_or(Boundary::empty(key), |checkpoint| boundary_after(key, checkpoint));
+    let mut subscription = Subscription::new(spec, boundary);
+    subscription.is_transient = true;
+    subscription.load = Load::Done;
+    subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+    subscription
 }
 
 /// A boundary that no database holds.

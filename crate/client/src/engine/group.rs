@@ -141,9 +141,13 @@ impl Engine {
             Work::Ended(_, failure) => return Err(failure),
             Work::TooOld(subscription_id, too_old) => return Err(self.judge_floor(key, subscription_id, *too_old)),
             // Of fast streams, and of no subscription.
-            Work::Checkpoint(_) | Work::Transition(..) | Work::Adopt(..) | Work::Answer(..) | Work::Begin(..) => {
-                return Ok(())
-            }
+            Work::Checkpoint(_)
+            | Work::Transition(..)
+            | Work::Adopt(..)
+            | Work::Range(..)
+            | Work::Refused(..)
+            | Work::Answer(..)
+            | Work::Begin(..) => return Ok(()),
         }
         self.close_group_segment(key)
     }

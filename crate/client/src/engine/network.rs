@@ -267,6 +267,7 @@ impl Engine {
             }
         }
         self.report_stalls(now_ms);
+        self.probe_due(now_ms);
         self.renew_when_due(now_ms);
         self.resend_decisions(now_ms);
         self.channel.handle_time(now_ms);
@@ -422,6 +423,7 @@ impl Engine {
                     if let Some(subscription) = self.subscriptions.get_mut(&key) {
                         subscription.state = SubscriptionState::Live;
                         subscription.live_since_ms = now_ms;
+                        self.went_live(key, now_ms);
                         self.tell(Event::StatusChanged);
                     }
                 }
@@ -448,7 +450,9 @@ impl Engine {
             RoutedFrame::Transition(transition) => {
                 self.tails_meet_transition();
                 let transition = Rc::new(transition.into_inner());
-                for subscription_id in self.routes.keys() {
+                // A range has its own transitions.
+                let is_reading = |key| self.subscriptions.get(key).is_some_and(|it| it.catch_up.is_reading);
+                for (subscription_id, _) in self.routes.iter().filter(|(_, key)| !is_reading(key)) {
                     self.work.push_back(Work::Transition(*subscription_id, Rc::clone(&transition)));
                 }
             }

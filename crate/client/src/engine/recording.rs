@@ -74,7 +74,13 @@ impl Engine {
                 GroupUpdate::Record(update) => ServerMessage::DeliveryState(update.clone()),
             },
             // Not reached yet, or no frame.
-            Work::Transition(..) | Work::Ended(..) | Work::TooOld(..) | Work::Begin(..) | Work::Answer(..) => return,
+            Work::Transition(..)
+            | Work::Ended(..)
+            | Work::Range(..)
+            | Work::Refused(..)
+            | Work::TooOld(..)
+            | Work::Begin(..)
+            | Work::Answer(..) => return,
         });
     }
 

@@ -39,6 +39,15 @@ impl Outbox {
         sent.filter(|it| follows(&it.request.lane_id)).filter_map(|it| it.after).min_by_key(place)
     }
 
+    /// The earliest acknowledged append to these lanes that awaits its checkpoint.
+    pub(crate) fn first_provisional(&self, follows: impl Fn(&Bytes32) -> bool) -> Option<FastRecordId> {
+        let ids = self.entries.values().filter_map(|entry| match entry.state {
+            OutboxState::Provisional(id) if follows(&entry.request.lane_id) => Some(id),
+            _ => None,
+        });
+        ids.min_by_key(|id| (id.broker_epoch, id.sequence))
+    }
+
     /// The provider refused a cursor of this epoch, so the checkpoints up to its end are not tried again.
     pub(crate) fn forget_checkpoints(&mut self, broker_epoch: u64) {
         for after in self.entries.values_mut().map(|entry| &mut entry.after).chain([&mut self.checkpoint]) {

@@ -7,13 +7,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
 use futures_util::future::BoxFuture;
+use remuda_broker::documents::Denied;
 use remuda_broker::exchange::{Connection, Ended, Exchange};
+use remuda_broker::range;
 use remuda_provider::stream::{Endpoint, Frames, Link};
 use remuda_wire::chain::BrokerState;
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerFrameBatch, ServerMessage};
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::range::{RangePage, RangeQuery};
 use remuda_wire::{Bytes32, Signed};
 
 use self::peer::Peer;
+use crate::lie::Part;
 use crate::site::Site;
 
 /// Beyond this many grants or long-poll sessions, the wrapper forgets them and is honest to their holders.
@@ -111,6 +116,19 @@ impl Endpoint for Wrapper {
 
     fn answer(&self, frame: ClientFrame) -> BoxFuture<'_, Result<Vec<u8>>> {
         Box::pin(self.poll(frame))
+    }
+
+    fn range(&self, grant: &StreamGrant, query: &RangeQuery) -> Result<Option<RangePage>, Denied> {
+        let Site { liar, keys, exchange, .. } = &*self.site;
+        // An honest page would lead a client past a lie of the session.
+        if self.site.lacks_ranges || liar.lies().iter().any(|lie| lie.part() != Part::Range) {
+            return Ok(None);
+        }
+        let mut page = range::read(exchange, grant, query)?;
+        if !liar.lies().is_empty() {
+            liar.bend_page(&mut page, keys)?;
+        }
+        Ok(Some(page))
     }
 
     fn connect(&self) -> Box<dyn Link + '_> {

@@ -25,6 +25,7 @@ pub struct Opened {
 ///
 /// With `inherits`, a new fast subscription takes over the stored items of its lanes and resumes where the least advanced lane stopped.
 /// A new standard subscription replays the stream instead. `uncatalogued` names positions that an older release may have stored.
+/// Only the catalog entries that satisfy `is_donor` are inherited from.
 ///
 /// # Errors
 /// [`StoreError`].
@@ -33,6 +34,7 @@ pub async fn open(
     own: &Coverage,
     inherits: bool,
     uncatalogued: Vec<Coverage>,
+    is_donor: &dyn Fn(&Coverage) -> bool,
 ) -> Result<Opened, StoreError> {
     let transaction = store.history(true)?;
     let mut catalog = transaction.catalog().await?;
@@ -44,15 +46,18 @@ pub async fn open(
                 catalog.push(coverage);
             }
         }
-        let donors = donors(&transaction, own, &catalog).await?;
+        let related: Vec<_> = catalog.iter().filter(|other| is_donor(other)).cloned().collect();
+        let donors = donors(&transaction, own, &related).await?;
         if own.is_fast {
             opened.position = inherit(&transaction, own, &donors).await?;
             // An earlier subscription that saw no checkpoint has no cursor to resume from.
-            let was_subscribed = catalog.iter().any(|other| other == own || own.overlaps(other));
+            let was_subscribed = related.iter().any(|other| other == own || own.overlaps(other));
             opened.expected_from = was_subscribed.then_some(StreamPoint::START);
         } else {
             opened.expected_from = first_stored(&transaction, own, &donors).await?;
         }
+    } else if opened.position.is_none() && catalog.contains(own) {
+        opened.expected_from = Some(StreamPoint::START);
     }
     if !catalog.contains(own) {
         transaction.put_coverage(own)?;

@@ -4,6 +4,7 @@
 //! and the others store a reference. A reference always points at stored bytes, never at another reference.
 //! Every function here runs inside one transaction.
 
+mod earlier;
 mod inherit;
 mod prune;
 mod read;
@@ -18,6 +19,7 @@ use remuda_wire::codec::VersionOne;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
+pub use self::earlier::{extend, front, EarlierPosition, Front};
 pub use self::inherit::{open, resume_point, Opened};
 pub use self::prune::{prune, remove, usage};
 pub use self::read::{read, stream_of};

@@ -8,7 +8,7 @@ use remuda_wire::Canonical;
 use super::read::{Items, Resolved, PAGE_BYTES};
 use super::row::{Entry, Row};
 use super::share::{overlapping, refer_to};
-use super::{Coverage, HistoryStore, HistoryTransaction};
+use super::{earlier, Coverage, HistoryStore, HistoryTransaction};
 use crate::retention::{ItemSize, Retention, Usage};
 use crate::{PositionKey, StoreError};
 
@@ -51,6 +51,7 @@ async fn delete_oldest(
     rest.skip_through(through);
     hand_over(&transaction, key, through).await?;
     transaction.delete_rows(key, through)?;
+    earlier::forget(&transaction, key)?;
     rest.encode()?.iter().try_for_each(|row| transaction.put_row(key, row))?;
     transaction.complete().await?;
     Ok(through.saturating_add(1).saturating_sub(first.number))
@@ -65,6 +66,7 @@ pub async fn remove(store: &impl HistoryStore, key: PositionKey) -> Result<(), S
     hand_over(&transaction, key, u64::MAX).await?;
     transaction.delete_rows(key, u64::MAX)?;
     transaction.delete_position(key)?;
+    earlier::forget(&transaction, key)?;
     transaction.complete().await
 }
 
@@ -114,10 +116,10 @@ pub async fn usage(store: &impl HistoryStore) -> Result<Vec<(Coverage, Usage)>, 
     let mut report = Vec::new();
     for coverage in transaction.catalog().await? {
         let mut usage = Usage::default();
-        scan(&transaction, coverage.key(), &mut |row, bytes| {
-            usage.add(row.entries.iter().map(Entry::count).sum(), bytes)
-        })
-        .await?;
+        for key in [coverage.key(), coverage.key().earlier()] {
+            scan(&transaction, key, &mut |row, bytes| usage.add(row.entries.iter().map(Entry::count).sum(), bytes))
+                .await?;
+        }
         report.push((coverage, usage));
     }
     Ok(report)

@@ -17,7 +17,11 @@ impl World {
             return false;
         }
         let head = self.provider.head();
-        self.clients[client].engine.subscriptions().values().all(|it| it.boundary().point() == Some(head))
+        self.clients[client]
+            .engine
+            .subscriptions()
+            .values()
+            .all(|it| it.boundary().point() == Some(head) && !it.boundary().is_unanchored())
     }
 
     /// The failures that `client` was told, with their codes.

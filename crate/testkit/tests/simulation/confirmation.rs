@@ -6,6 +6,7 @@ use remuda_position::outbox::OutboxState;
 
 use super::outbox::{all_end, begun, of};
 use super::pipelining::append;
+use super::provider::without_ranges;
 use super::schedules::transports_of;
 use super::world::simulate;
 
@@ -38,11 +39,11 @@ fn a_writer_that_reloads_before_the_checkpoint_confirms_its_first_append() {
     }
 }
 
-/// A provider serves only the preceding epoch (§12.2.2), so two restarts halt the subscription until it accepts the gap.
+/// Without range reads a provider serves only the preceding epoch (§12.2.2), so two restarts halt the subscription until it accepts the gap.
 #[test]
 fn appends_settle_while_the_subscription_is_halted_at_a_gap() {
     for (seed, order) in (0..24).flat_map(|seed| [(seed, Ordered), (seed, Unordered)]) {
-        simulate(of(Class::Fast), seed, async |world| {
+        simulate(without_ranges(), seed, async |world| {
             world.transports = transports_of(seed);
             let client = begun(world, Class::Fast).await;
             append(world, client, order, 6);

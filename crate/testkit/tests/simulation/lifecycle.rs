@@ -6,7 +6,7 @@ use remuda_position::{StoredItemBody, StoredTransition};
 use remuda_wire::transition::TransitionKind;
 
 use super::honest::three_lanes;
-use super::provider::settings;
+use super::provider::{settings, without_ranges};
 use super::weather::Weather;
 use super::world::{simulate, World};
 
@@ -122,7 +122,7 @@ fn a_subscription_at_the_head_ignores_the_transition_that_another_replays() {
 
 #[test]
 fn a_cursor_that_is_too_old_is_a_failure_and_no_loop() {
-    simulate(settings(), 12, async |world| {
+    simulate(without_ranges(), 12, async |world| {
         let spec = three_lanes(world);
         let client = world.open_client(vec![spec.clone()]);
         world.run_for(500).await;

@@ -18,6 +18,7 @@ mod outbox;
 mod pipelining;
 mod provider;
 mod random;
+mod ranges;
 mod read_ahead;
 mod recordings;
 mod remedies;

@@ -22,9 +22,13 @@ fn unordered_appends_do_not_wait_for_each_other() {
             world.transports = Transports::WebSocket;
             let client = begun(world, class).await;
             append(world, client, order, 90);
-            // The first append leaves before the others are queued.
-            let overlap = world.run_until(1_000, |world| world.clients[client].engine.outbox().sent >= 89).await;
-            assert_eq!(overlap, order == Unordered);
+            let mut in_flight = 0;
+            let count = |world: &mut World| {
+                in_flight = in_flight.max(world.clients[client].engine.outbox().sent);
+                false
+            };
+            world.run_until(1_000, count).await;
+            assert!(if order == Unordered { in_flight > 60 } else { in_flight == 1 }, "{in_flight} in flight");
             all_end(world, client).await;
             assert_eq!(world.check_appends(), Vec::<String>::new());
         });

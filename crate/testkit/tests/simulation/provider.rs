@@ -12,7 +12,7 @@ use remuda_broker::outbox::Outbox;
 use remuda_broker::outbox::Window;
 use remuda_broker::record::{application_header, StoredRecord};
 use remuda_broker::refusal::Code;
-use remuda_client::{ChainReadError, GroupId};
+use remuda_client::{ChainReadError, GroupId, RangeFault, RangeRequest};
 use remuda_dev_provider::demo;
 use remuda_dev_provider::lie::Lie;
 use remuda_dev_provider::node::NodeFault;
@@ -72,6 +72,11 @@ fn new_store(seed: u64) -> Arc<Store> {
 /// Settings of a provider that tells the truth, without a writer of its own.
 pub fn settings() -> Settings {
     Settings { lanes: 6, block_ms: 0, ..Settings::default() }
+}
+
+/// A provider that implements only CIP-39.
+pub fn without_ranges() -> Settings {
+    Settings { no_ranges: true, ..settings() }
 }
 
 impl Provider {
@@ -182,6 +187,13 @@ impl Provider {
         let state = running.site.node.chain.broker_state(stream_id, view.map(|view| &view.block_hash));
         let state = state.expect("the provider's store works");
         Ok(state.ok_or(ChainReadError::Gone)?.to_bytes())
+    }
+
+    /// One page of a range read.
+    pub fn read_range(&self, request: &RangeRequest) -> Result<Vec<u8>, RangeFault> {
+        let running = self.running.as_ref().ok_or(RangeFault::Transport(TransportError::Offline))?;
+        let page = running.wrapper.range(&request.grant, &request.query).expect("a permitted query");
+        Ok(page.ok_or(RangeFault::Unsupported)?.to_bytes())
     }
 
     /// Finalizes one more block.

@@ -15,7 +15,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes, Bytes32, Signature, Signed};
 
 use super::honest::three_lanes;
-use super::provider::settings;
+use super::provider::{settings, without_ranges};
 use super::world::{simulate, CrashAt, World};
 
 fn application() -> SigningKey {
@@ -133,7 +133,7 @@ fn records_behind_the_last_hole(world: &World, key: PositionKey) -> Vec<u64> {
 
 #[test]
 fn a_gap_that_is_accepted_is_an_item_and_the_reader_goes_on_behind_it() {
-    simulate(settings(), 40, async |world| {
+    simulate(without_ranges(), 40, async |world| {
         let spec = SubscriptionSpec::FullStream;
         let (client, key) = left_behind(world, &spec).await;
         let before = world.position(key).expect("a position");
@@ -158,7 +158,7 @@ fn a_gap_that_is_accepted_is_an_item_and_the_reader_goes_on_behind_it() {
 
 #[test]
 fn what_lies_between_the_floor_and_the_first_batch_is_a_gap_too() {
-    simulate(settings(), 41, async |world| {
+    simulate(without_ranges(), 41, async |world| {
         let spec = SubscriptionSpec::FullStream;
         let (client, key) = left_behind(world, &spec).await;
         // No cursor names the beginning of the lineage: the provider goes on at its head.
@@ -344,7 +344,7 @@ fn a_generation_whose_snapshots_cover_different_checkpoints_is_refused() {
 
 #[test]
 fn a_snapshot_of_two_lineages_ago_ends_at_the_signed_floor_and_not_at_the_head() {
-    simulate(settings(), 45, async |world| {
+    simulate(without_ranges(), 45, async |world| {
         let spec = SubscriptionSpec::FullStream;
         let key = key_of(world, &spec);
         let writer = world.open_client(vec![spec.clone()]);
@@ -363,7 +363,7 @@ fn a_snapshot_of_two_lineages_ago_ends_at_the_signed_floor_and_not_at_the_head()
         assert!(world.run_until(30_000, failed).await);
         assert_eq!(world.failures(reader), ["provider/cursor-too-old"]);
         let asked: Vec<_> = world.clients[reader].asked.iter().map(|request| request.source.clone()).collect();
-        let [remuda_wire::request::SubscriptionSource::Fast(source)] = &asked[..] else { panic!("{asked:?}") };
+        let [.., remuda_wire::request::SubscriptionSource::Fast(source)] = &asked[..] else { panic!("{asked:?}") };
         assert_eq!(
             source.after.map(|id| id.broker_epoch),
             Some(0),
@@ -397,7 +397,7 @@ fn an_older_snapshot_moves_no_position_back() {
 
 #[test]
 fn a_reader_behind_the_floor_is_led_on_by_a_later_snapshot() {
-    simulate(settings(), 47, async |world| {
+    simulate(without_ranges(), 47, async |world| {
         let spec = SubscriptionSpec::FullStream;
         let (client, key) = left_behind(world, &spec).await;
         // Somebody else has kept up, on a database of their own.
@@ -439,10 +439,10 @@ fn a_crash_at_every_storage_step_of_a_beginning() {
         assert!(records == (0..10).collect::<Vec<_>>() || records == (5..10).collect::<Vec<_>>(), "{records:?}");
         world.storage_steps
     };
-    let steps = simulate(settings(), 48, async |world| script(world, None).await);
+    let steps = simulate(without_ranges(), 48, async |world| script(world, None).await);
     assert!(steps >= 4, "{steps} steps");
     for step in 1..=steps {
-        simulate(settings(), 48, async |world| script(world, Some(CrashAt(step))).await);
+        simulate(without_ranges(), 48, async |world| script(world, Some(CrashAt(step))).await);
     }
 }
 

@@ -47,6 +47,8 @@ pub struct Client {
     pub asked: Vec<OpenSubscriptionRequest>,
     /// Bytes of the bodies that it was given.
     pub received: usize,
+    /// Bytes of range reads.
+    pub page_bytes: usize,
 }
 
 impl Client {

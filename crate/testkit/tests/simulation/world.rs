@@ -16,8 +16,8 @@ use std::time::Duration;
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_broker::clock::Clock;
 use remuda_client::{
-    ChainReadError, CommandId, CommandOutcome, Engine, EngineConfig, Event, Keyring, Output, StalePolicy,
-    SubscriptionSpec, VoidPolicy,
+    ChainReadError, CommandId, CommandOutcome, Engine, EngineConfig, Event, Keyring, Output, RangeAsker, RangeFault,
+    StalePolicy, SubscriptionSpec, VoidPolicy,
 };
 use remuda_dev_provider::settings::Settings;
 use remuda_position::memory::MemoryStore;
@@ -51,6 +51,7 @@ pub enum Input {
     Signed { slot: Slot, digest: Bytes32 },
     Grant(Option<Box<StreamGrant>>),
     Chain { view: Option<FinalizedView>, answer: Result<Vec<u8>, ChainReadError> },
+    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
     Load(PositionKey),
     Apply(Box<Admission>),
     Committed(Box<Result<Committed, StoreError>>),
@@ -217,6 +218,7 @@ impl World {
             posts: 0,
             asked: Vec::new(),
             received: 0,
+            page_bytes: 0,
         });
         let client = self.clients.len() - 1;
         self.begin(client);
@@ -254,7 +256,11 @@ impl World {
             confirms_appends: stream == Stream::Main && self.confirms_appends,
             transports: Some(self.transports),
         };
-        Engine::new(config).expect("a grant for this stream")
+        let mut engine = Engine::new(config).expect("a grant for this stream");
+        if stream == Stream::Main {
+            engine.enable_range_reads();
+        }
+        engine
     }
 
     fn begin(&mut self, client: usize) {
@@ -455,6 +461,10 @@ impl World {
                 let answer = answer.as_deref().map_err(|error| *error);
                 engine.handle_chain_read(view.as_ref(), answer, now_ms);
             }
+            Input::Range { asker, answer } => {
+                tab.page_bytes += answer.as_ref().map_or(0, Vec::len);
+                engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now_ms);
+            }
             Input::Load(key) if self.random.chance(self.weather.unreadable) => {
                 engine.handle_load_failed(key, &StoreError::Aborted, now_ms);
             }
@@ -568,6 +578,14 @@ impl World {
                     };
                     let wait = self.latency() + Duration::from_millis(self.weather.slow_read_ms);
                     self.later_exactly(client, wait, Input::Chain { view, answer });
+                }
+                Output::ReadRange { asker, request } => {
+                    let answer = if self.random.chance(self.weather.lose_read) {
+                        Err(RangeFault::Transport(TransportError::Aborted))
+                    } else {
+                        self.provider.read_range(&request)
+                    };
+                    self.later(client, Input::Range { asker, answer });
                 }
                 Output::Load { key } => self.later(client, Input::Load(key)),
                 Output::Commit(admission) => {

@@ -80,7 +80,12 @@ impl<R> FastSubscription<R> {
 
     /// Begins anew, as when nothing was known.
     pub fn forget(&mut self) {
-        self.state = FastState::default();
+        self.restart(FastState::default());
+    }
+
+    /// Starts again at `state`, and drops the records that wait.
+    pub fn restart(&mut self, state: FastState) {
+        self.state = state;
         self.batch = OpenBatch::default();
     }
 

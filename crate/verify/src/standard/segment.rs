@@ -42,6 +42,11 @@ impl<R> StandardSubscription<R> {
         Ok(())
     }
 
+    /// Where the chains stand.
+    pub const fn state(&self) -> &StandardState {
+        self.replay.state()
+    }
+
     /// Records since the last segment.
     pub const fn waiting(&self) -> usize {
         self.records.len()

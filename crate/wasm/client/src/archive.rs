@@ -29,6 +29,7 @@ use crate::{snapshots, to_js};
 #[wasm_bindgen]
 impl Client {
     /// Subscribes without storing. `spec` also has a random `id`, which is its key, and the checkpoint `after`.
+    /// With `from: "start"` it replays through range reads.
     ///
     /// # Errors
     /// As [`Client::subscribe`].
@@ -42,7 +43,8 @@ impl Client {
             })
         };
         let key = PositionKey(digest(&text(spec, "id")?, "id")?);
-        self.send(Command::Follow(key, lanes, optional(spec, "after").map(end).transpose()?));
+        let command = if optional(spec, "from").is_some() { Command::Replay } else { Command::Follow };
+        self.send(command(key, lanes, optional(spec, "after").map(end).transpose()?));
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use js_sys::{Array, Uint8Array};
 use remuda::{Command, Outcome};
-use remuda_client::{CommandId, Failure, GroupId, TailKey};
+use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
 use remuda_position::outbox::AppendOrder;
 use remuda_position::{Boundary, Fence, PositionKey, Store};
 use remuda_web::clock::random_bytes;
@@ -71,11 +71,30 @@ impl Client {
     /// # Errors
     /// As [`Client::subscribe`].
     pub fn key(&self, spec: &JsValue) -> Result<String, JsValue> {
-        let (context, stream_id) = (&self.0.context, &self.0.stream_id);
         Ok(match asked_for(spec)? {
-            AskedFor::Subscription(spec) => spec.key(context, stream_id).0.to_string(),
-            AskedFor::Tail(scope) => TailKey::derive(context, stream_id, &scope).0.to_string(),
+            AskedFor::Subscription(lanes) => self.position_key(&lanes, options::start(spec)?).0.to_string(),
+            AskedFor::Tail(scope) => TailKey::derive(&self.0.context, &self.0.stream_id, &scope).0.to_string(),
         })
+    }
+
+    /// The key under which the records before a subscription's first item are read, newest first.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`.
+    #[wasm_bindgen(js_name = earlierKey)]
+    pub fn earlier_key(&self, key: &str) -> Result<String, JsValue> {
+        Ok(PositionKey(digest(key, "key")?).earlier().0.to_string())
+    }
+
+    /// Stores about `count` more records under [`Client::earlier_key`]. False if the provider has none. By the owner.
+    ///
+    /// # Errors
+    /// Those of [`remuda::Client::load_earlier`].
+    #[wasm_bindgen(js_name = loadEarlier)]
+    pub async fn load_earlier(&self, spec: JsValue, count: u32) -> Result<bool, JsValue> {
+        let AskedFor::Subscription(lanes) = asked_for(&spec)? else { return Err(bad_argument("a tail has no proofs")) };
+        let key = self.position_key(&lanes, options::start(&spec)?);
+        self.0.load_earlier(key, &lanes, count).await.map_err(|failure| thrown(&failure))
     }
 
     /// Subscribes and returns the key of its position, or begins a tail and returns its key. The owner opens it once connected.
@@ -85,7 +104,10 @@ impl Client {
     pub fn subscribe(&self, spec: &JsValue) -> Result<String, JsValue> {
         let (context, stream_id) = (&self.0.context, &self.0.stream_id);
         let (key, command) = match asked_for(spec)? {
-            AskedFor::Subscription(spec) => (spec.key(context, stream_id).0, Command::Subscribe(spec)),
+            AskedFor::Subscription(lanes) => match options::start(spec)? {
+                None => (self.position_key(&lanes, None).0, Command::Subscribe(lanes)),
+                Some(start) => (self.position_key(&lanes, Some(start)).0, Command::SubscribeFrom(lanes, start)),
+            },
             AskedFor::Tail(scope) => {
                 let key = TailKey::derive(context, stream_id, &scope);
                 self.1.tails.borrow_mut().insert(key);
@@ -357,6 +379,11 @@ impl Client {
 }
 
 impl Client {
+    fn position_key(&self, spec: &SubscriptionSpec, start: Option<Start>) -> PositionKey {
+        let key = spec.key(&self.0.context, &self.0.stream_id);
+        start.map_or(key, |start| start.key(spec, key))
+    }
+
     pub(crate) fn send(&self, command: Command) {
         self.0.commands.send(command);
     }
@@ -384,6 +411,7 @@ fn outcome(outcome: &Result<Outcome, Failure>) -> Result<JsValue, JsValue> {
         Outcome::Request(outcome) => to_js::command_outcome(outcome),
         Outcome::Hydrated(outcome) => snapshots::hydrated(outcome),
         Outcome::Archive(outcome) => archive::settled(outcome),
+        Outcome::Range(_) => Ok(JsValue::UNDEFINED),
         Outcome::Drafted(outcome) => snapshots::drafted(outcome),
         Outcome::Decided(state) => Ok(group::state_members(Builder::new(), state.as_ref().map_err(thrown)?).build()),
     }

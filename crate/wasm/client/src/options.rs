@@ -1,9 +1,10 @@
 //! Reading what is particular to a client of streams.
 
 use js_sys::{Array, Function, Uint8Array};
-use remuda_client::{Append, Decision, GroupId, Keyring, SubscriptionSpec};
+use remuda_client::{Append, Decision, GroupId, Keyring, Start, SubscriptionSpec};
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::random_bytes;
+use remuda_wire::range::MAX_LAST_RECORDS;
 use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes, Bytes32};
 use wasm_bindgen::{JsCast, JsValue};
@@ -77,6 +78,18 @@ pub fn asked_for(spec: &JsValue) -> Result<AskedFor, JsValue> {
             ))
         }
     }))
+}
+
+/// The `from` of a subscription to lanes: `"start"`, `"now"` or `{ last }`.
+pub fn start(spec: &JsValue) -> Result<Option<Start>, JsValue> {
+    let Some(from) = optional(spec, "from") else { return Ok(None) };
+    let last = || count::<u32>(&from, "last").ok().filter(|last| (1..=MAX_LAST_RECORDS).contains(last));
+    let start = match from.as_string().as_deref() {
+        Some("start") => Some(Start::First),
+        Some("now") => Some(Start::Now),
+        _ => last().map(Start::Last),
+    };
+    start.map(Some).ok_or_else(|| bad_argument("`from` must be \"start\", \"now\" or { last: 1 to 10,000 }"))
 }
 
 /// `{ lane, payload, createdAtMs, messageId?, expiresAtMs? }`: what is appended. It is dated by the provider's clock.

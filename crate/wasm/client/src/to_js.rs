@@ -247,6 +247,7 @@ fn subscription(key: PositionKey, subscription: &Subscription) -> JsValue {
         .with("verifiedRecords", &records)
         .with("verifiedBatches", &batches)
         .with("durableWatermark", &subscription.watermark())
+        .with("caughtUp", &subscription.is_caught_up())
         .with("floor", &subscription.floor().map(JustifiedRefusal::floor))
         .with_value(
             "failure",
@@ -318,6 +319,7 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Painted { .. }
         | Event::Followed { .. }
         | Event::Archive { .. }
+        | Event::Range { .. }
         | Event::Recorded(_)
         | Event::Void(_)
         | Event::Stale(_)

@@ -1,0 +1,104 @@
+//! The state of one subscription's range reads.
+
+use remuda_position::StreamPoint;
+use remuda_wire::audit::HeldObject;
+use remuda_wire::range::MAX_PAGE_BYTES;
+
+/// The first page is small, so that a slow link stores progress early.
+const FIRST_PAGE_BYTES: u32 = 256 << 10;
+/// Pages grow while they arrive within this time, and shrink when they take four times as long.
+const QUICK_PAGE_MS: u64 = 1_000;
+/// How often one position may start a catch-up in one session. More would be a provider that contradicts itself.
+const MAX_ROUNDS: u8 = 3;
+
+/// Why the subscription reads ranges when it opens next.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Reason {
+    /// Only if its start or its position needs it.
+    #[default]
+    None,
+    /// It is far behind.
+    Speed,
+    /// The CIP-39 transport cannot serve its position.
+    Position,
+    /// An optional read has failed, so the CIP-39 transport comes first.
+    Skipped,
+}
+
+/// The head that a subscription has to reach.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// It is not known yet.
+    #[default]
+    Pending,
+    /// The provider has no range reads.
+    Unknown,
+    /// The provider's claim, made after the subscription opened.
+    At(StreamPoint),
+}
+
+/// A part of a page that is not a frame.
+#[derive(Debug)]
+pub(crate) enum RangeStep {
+    /// Request the page at this point. It precedes a page's frames, so at most two pages are in memory.
+    Next(StreamPoint),
+    /// Start the position at this object.
+    Head(HeldObject),
+    /// The range has reached this head. Join the live stream.
+    Join(StreamPoint),
+}
+
+/// Range reads of one subscription.
+#[derive(Debug, Default)]
+pub(crate) struct CatchUp {
+    pub reason: Reason,
+    /// Whether its frames come from pages. The provider's session does not know it then.
+    pub is_reading: bool,
+    /// Whether the next page must start with the genesis transition.
+    pub expects_genesis: bool,
+    /// The point that the page in flight was asked from.
+    pub asked_from: Option<StreamPoint>,
+    /// The session and the head at which the last range ended.
+    pub joined: Option<(u64, StreamPoint)>,
+    /// Whether it opened at the live head because no cursor names its position. A batch may have slipped in between.
+    pub lacks_cursor: bool,
+    pub target: Target,
+    pub probe_at_ms: Option<u64>,
+    /// Failed requests in a row.
+    pub failures: u32,
+    rounds: (u64, Option<StreamPoint>, u8),
+    page_bytes: u32,
+    asked_at_ms: u64,
+}
+
+impl CatchUp {
+    /// The subscription left its session or its range.
+    pub fn detach(&mut self) {
+        (self.is_reading, self.lacks_cursor, self.target, self.probe_at_ms) = (false, false, Target::Pending, None);
+    }
+
+    /// Counts a catch-up from `position`. False when there were too many.
+    pub fn begin_round(&mut self, session: u64, position: Option<StreamPoint>) -> bool {
+        let (last_session, last_position, count) = self.rounds;
+        let count = if (last_session, last_position) == (session, position) { count.saturating_add(1) } else { 1 };
+        self.rounds = (session, position, count);
+        count <= MAX_ROUNDS
+    }
+
+    /// Notes a request, and returns its `max_bytes`.
+    pub fn ask(&mut self, from: Option<StreamPoint>, now_ms: u64) -> u32 {
+        (self.asked_from, self.asked_at_ms) = (from, now_ms);
+        self.page_bytes = self.page_bytes.clamp(FIRST_PAGE_BYTES, MAX_PAGE_BYTES);
+        self.page_bytes
+    }
+
+    /// Notes that the page has arrived.
+    pub const fn arrived(&mut self, now_ms: u64) {
+        let took_ms = now_ms.saturating_sub(self.asked_at_ms);
+        if took_ms < QUICK_PAGE_MS {
+            self.page_bytes = self.page_bytes.saturating_mul(4);
+        } else if took_ms > 4 * QUICK_PAGE_MS {
+            self.page_bytes /= 4;
+        }
+    }
+}

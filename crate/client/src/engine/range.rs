@@ -1,0 +1,404 @@
+//! Range reads: a subscription takes its frames from HTTP pages, and then joins the live stream.
+//!
+//! ```text
+//! far behind, refused cursor, or a start that CIP-39 lacks ─▶ pages ─▶ head ─▶ OpenSubscription at the position
+//! live without a range ─▶ one probe for the head: caught up, far behind, or rolled back
+//! ```
+//! The frames of a page go through the same queue, verifier and commits as those of a session.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+
+use remuda_position::{HeadStart, PositionKey, StreamPoint};
+use remuda_session::{ErrorKind, TransportError};
+use remuda_verify::authentic::Authority;
+use remuda_verify::fast::FastState;
+use remuda_wire::grant::Verb;
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, ResumePoint};
+use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
+use remuda_wire::verdict::{ProtocolViolation, Refusal};
+use remuda_wire::{Bytes32, Canonical, List, Remedy, VersionOne};
+
+use super::{Engine, Output};
+use crate::catch_up::{RangeStep, Reason, Target};
+use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
+use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
+use crate::verifier::Verifier;
+use crate::work::{Told, TooOld, Work};
+use crate::{CommandId, Event, Failure, Start};
+
+/// A subscription that lacks more records than this reads ranges.
+const FAR_BEHIND: u64 = 2_048;
+/// A browser cannot tell a missing route without CORS headers from a lost connection. This many failures decide it.
+const FAILURES_OF_MISSING_ROUTE: u32 = 4;
+
+/// What the engine knows of its provider's range reads.
+#[derive(Debug, Default)]
+pub(super) struct RangeSupport {
+    is_enabled: bool,
+    has_served: bool,
+    /// The session in which the route was missing.
+    missing_in: Option<u64>,
+}
+
+impl Engine {
+    /// Lets the engine emit [`Output::ReadRange`]. Without it, only the CIP-39 transports are used.
+    pub const fn enable_range_reads(&mut self) {
+        self.ranges.is_enabled = true;
+    }
+
+    /// Reads one page for the application, and answers with [`Event::Range`]. The page is not verified.
+    pub fn read_range(&mut self, id: CommandId, query: RangeQuery, now_ms: u64) {
+        if self.has_ranges() {
+            self.request_range(RangeAsker::Command(id), query, now_ms);
+        } else {
+            self.tell(Event::Range { id, outcome: Err(RangeFault::Unsupported.into()) });
+        }
+    }
+
+    /// Takes the answer to an [`Output::ReadRange`].
+    pub fn handle_range(&mut self, asker: RangeAsker, answer: Result<&[u8], RangeFault>, now_ms: u64) {
+        let page =
+            answer.map(|bytes| RangePage::from_bytes(bytes).map_err(|error| Failure::from(Refusal::from(error))));
+        self.ranges.has_served |= matches!(page, Ok(Ok(_)));
+        let id = match asker {
+            RangeAsker::Reader(id) | RangeAsker::Probe(id) => id,
+            RangeAsker::Command(id) => {
+                let outcome = page.unwrap_or_else(|fault| Err(fault.into())).map(Rc::new);
+                return self.tell(Event::Range { id, outcome });
+            }
+        };
+        let Some(&key) = self.routes.get(&id) else { return };
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        // A recorded subscription keeps its id from one session to the next.
+        if subscription.catch_up.is_reading != matches!(asker, RangeAsker::Reader(_)) {
+            return;
+        }
+        match page {
+            Ok(Ok(page)) if subscription.catch_up.is_reading => {
+                subscription.catch_up.failures = 0;
+                if let Err(failure) = self.queue_page(key, id, page, now_ms) {
+                    self.work.push_back(Work::Ended(id, failure));
+                }
+            }
+            Ok(Ok(page)) => self.probed(key, id, &page, now_ms),
+            // Something else answers at this address.
+            Ok(Err(_)) if !self.ranges.has_served => self.range_failed(key, id, RangeFault::Unsupported, now_ms),
+            Ok(Err(failure)) => self.work.push_back(Work::Ended(id, failure)),
+            Err(fault) => self.range_failed(key, id, fault, now_ms),
+        }
+        self.handle_channel(now_ms);
+        self.open_due(now_ms);
+    }
+
+    fn has_ranges(&self) -> bool {
+        self.ranges.is_enabled
+            && self.ranges.missing_in != Some(self.sessions)
+            && self.config.grant.verbs.contains(Verb::Replay)
+    }
+
+    fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
+        let (grant, time_ms) = (self.config.grant.clone(), self.clock.provider_ms(now_ms));
+        self.outputs.push_back(Output::ReadRange { asker, request: Box::new(RangeRequest { query, grant, time_ms }) });
+    }
+
+    /// Where a subscription that opens now starts its range. `None` means that it opens in the session.
+    pub(super) fn range_start(&mut self, key: PositionKey) -> Result<Option<RangeStart>, Failure> {
+        let (has_ranges, is_recorded) = (self.has_ranges(), self.recorder_of(&key).is_some());
+        let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.spec.has_ranges()) else {
+            return Ok(None);
+        };
+        let Subscription { boundary, catch_up, start, spec, .. } = subscription;
+        if catch_up.joined.is_some_and(|(session, _)| session == self.sessions) {
+            return Ok(None);
+        }
+        let is_new = boundary.revision().is_none();
+        if is_new && *start != Start::default_of(spec) {
+            return match start {
+                _ if !has_ranges => Err(RangeFault::Unsupported.into()),
+                Start::First => Ok(Some(RangeStart::First)),
+                Start::Now => Ok(Some(RangeStart::Last(0))),
+                Start::Last(count) => Ok(Some(RangeStart::Last(*count))),
+            };
+        }
+        let unconfirmed = || self.outbox.first_provisional(|lane| spec.scope().contains(lane));
+        Ok(match catch_up.reason {
+            _ if !has_ranges => None,
+            Reason::Skipped => None,
+            Reason::Speed | Reason::Position if !is_new || !spec.is_fast() => Some(resume(subscription)),
+            _ if boundary.is_unanchored() => Some(resume(subscription)),
+            // No cursor precedes an epoch's first batch, and the append may be in it.
+            _ if is_new && subscription.is_internal() => unconfirmed()
+                .map(|id| RangeStart::Continue(StreamPoint { broker_epoch: id.broker_epoch, next_sequence: 0 })),
+            // A position at the head lets a reader resume even if it leaves before the next batch.
+            _ if is_new && spec.is_fast() && !subscription.is_transient && !is_recorded => Some(RangeStart::Last(0)),
+            _ => None,
+        })
+    }
+
+    /// Requests a page for a subscription whose verifier is open under `id`.
+    pub(super) fn request_page(&mut self, key: PositionKey, id: Bytes32, start: RangeStart, now_ms: u64) {
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        let from = match &start {
+            RangeStart::Resume(position) => Some(position.point),
+            RangeStart::Continue(point) => Some(*point),
+            RangeStart::First | RangeStart::Last(_) => None,
+        };
+        let catch_up = &mut subscription.catch_up;
+        (catch_up.is_reading, catch_up.expects_genesis) =
+            (true, start == RangeStart::First && subscription.spec.is_fast());
+        let max_bytes = catch_up.ask(from, now_ms);
+        let query = RangeQuery { version: VersionOne, scope: subscription.spec.scope(), start, until: None, max_bytes };
+        self.request_range(RangeAsker::Reader(id), query, now_ms);
+    }
+
+    fn queue_page(&mut self, key: PositionKey, id: Bytes32, page: RangePage, now_ms: u64) -> Result<(), Failure> {
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
+        let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
+        catch_up.arrived(now_ms);
+        if catch_up.expects_genesis {
+            match page.entries.first() {
+                Some(RangeEntry::Transition(first)) if first.previous_lineage.is_none() => {
+                    subscription.boundary.begin_at_genesis();
+                }
+                _ => return Err(Refusal::from(ProtocolViolation::EpochWithoutTransition).into()),
+            }
+        }
+        let step = |step| Work::Range(id, Box::new(step));
+        if let RangeEnd::More(next) = page.end {
+            if page.entries.is_empty() || Some(next) <= catch_up.asked_from {
+                return Err(Refusal::from(ProtocolViolation::RecordOrder).into());
+            }
+            self.work.push_back(step(RangeStep::Next(next)));
+        }
+        for entry in page.entries.into_vec() {
+            self.work.push_back(match entry {
+                RangeEntry::Record(mut record) => {
+                    record.subscription_id = id;
+                    Work::Delivery(Rc::new(record))
+                }
+                RangeEntry::Checkpoint(mut frame) if is_fast => {
+                    frame.subscription_id = id;
+                    Work::Checkpoint(Box::new(frame))
+                }
+                RangeEntry::Transition(transition) if is_fast => Work::Adopt(id, Rc::new(transition)),
+                _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
+            });
+        }
+        match page.end {
+            RangeEnd::More(_) => {}
+            RangeEnd::Done => self.work.push_back(step(RangeStep::Join(page.head))),
+            RangeEnd::Head(latest) => self.work.extend([RangeStep::Head(latest), RangeStep::Join(page.head)].map(step)),
+            RangeEnd::Floor(anchor) => {
+                // The details of a refusal are the anchor without its tag.
+                let details = anchor.to_bytes().split_off(1);
+                let failure = Failure::new(ErrorKind::CursorTooOld.code(), Remedy::ReEnterAtBoundary, "");
+                self.work.push_back(Work::TooOld(id, Box::new(TooOld { anchor, details, failure })));
+            }
+            RangeEnd::Diverged => return Err(diverged(is_fast)),
+        }
+        Ok(())
+    }
+
+    /// Performs a step once the frames before it are applied.
+    pub(super) fn apply_range(
+        &mut self,
+        key: PositionKey,
+        id: Bytes32,
+        step: RangeStep,
+        now_ms: u64,
+    ) -> Result<(), Failure> {
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
+        match step {
+            RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
+            RangeStep::Head(latest) => {
+                let authority =
+                    Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
+                let latest = authority.authenticate_held(latest).map_err(Refusal::from)?;
+                let start = HeadStart::new(latest, subscription.spec.scope(), subscription.spec.is_fast());
+                if subscription.start == Start::First || subscription.boundary.revision().is_some() {
+                    return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into());
+                }
+                self.admit(key, start, Told::Started)?;
+            }
+            RangeStep::Join(head) => {
+                if let Some(passed) = subscription.passed.take() {
+                    self.work.push_front(Work::Range(id, Box::new(RangeStep::Join(head))));
+                    self.write(key, passed.passage.into_admission(), passed.told);
+                    return Ok(());
+                }
+                (subscription.catch_up.joined, subscription.catch_up.reason) =
+                    (Some((self.sessions, head)), Reason::None);
+                self.reopen(key, now_ms);
+            }
+        }
+        Ok(())
+    }
+
+    /// Switches a subscription to range reads. False if it has none, or if they did not help before.
+    pub(super) fn catch_up(&mut self, key: PositionKey, reason: Reason, now_ms: u64) -> bool {
+        let has_ranges = self.has_ranges();
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return false };
+        let position = subscription.boundary.end();
+        if !has_ranges || !subscription.catch_up.begin_round(self.sessions, position) {
+            return false;
+        }
+        (subscription.catch_up.reason, subscription.catch_up.joined) = (reason, None);
+        self.reopen(key, now_ms);
+        true
+    }
+
+    fn reopen(&mut self, key: PositionKey, now_ms: u64) {
+        if let Some(recorder) = self.recorder_of(&key) {
+            recorder.switch();
+        }
+        let left = self.detach(key);
+        if let Some(subscription) = self.subscriptions.get_mut(&key) {
+            // Records that waited come again, so no transition withdraws them.
+            subscription.discarded = 0;
+            subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        }
+        self.close_at_provider([left], now_ms);
+        self.tell(Event::StatusChanged);
+    }
+
+    /// A subscription is live in the session. Unless a range has just told it the head, it asks.
+    pub(super) fn went_live(&mut self, key: PositionKey, now_ms: u64) {
+        let is_recorded = self.recorder_of(&key).is_some();
+        let Some(it) = self.subscriptions.get_mut(&key) else { return };
+        it.is_newcomer = false;
+        it.catch_up.reason = Reason::None;
+        let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient && !is_recorded;
+        if it.spec.has_ranges() && (wants_head || it.catch_up.lacks_cursor) {
+            it.catch_up.probe_at_ms = Some(now_ms);
+            self.probe_due(now_ms);
+        }
+    }
+
+    /// Sends the probes whose time has come.
+    pub(super) fn probe_due(&mut self, now_ms: u64) {
+        let has_ranges = self.has_ranges();
+        let mut due = alloc::vec::Vec::new();
+        for it in self.subscriptions.values_mut() {
+            let Some((id, _)) = it.subscription_id.zip(it.catch_up.probe_at_ms.take_if(|at_ms| *at_ms <= now_ms))
+            else {
+                continue;
+            };
+            let start = it.boundary.point().map_or_else(|| resume(it), RangeStart::Continue);
+            if has_ranges {
+                due.push((
+                    id,
+                    RangeQuery { version: VersionOne, scope: it.spec.scope(), start, until: None, max_bytes: 0 },
+                ));
+            } else {
+                it.catch_up.target = Target::Unknown;
+                self.outputs.push_back(Output::Event(Event::StatusChanged));
+            }
+        }
+        for (id, query) in due {
+            self.request_range(RangeAsker::Probe(id), query, now_ms);
+        }
+    }
+
+    fn probed(&mut self, key: PositionKey, id: Bytes32, page: &RangePage, now_ms: u64) {
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        subscription.catch_up.failures = 0;
+        subscription.catch_up.target = Target::At(page.head);
+        let has_position = subscription.boundary.revision().is_some() || !subscription.spec.is_fast();
+        if page.end == RangeEnd::Diverged {
+            self.work.push_back(Work::Ended(id, diverged(subscription.spec.is_fast())));
+        } else if subscription.catch_up.lacks_cursor && page.head.next_sequence > 0 {
+            self.catch_up(key, Reason::Position, now_ms);
+        } else if has_position && page.backlog > FAR_BEHIND {
+            self.catch_up(key, Reason::Speed, now_ms);
+        }
+        self.tell(Event::StatusChanged);
+    }
+
+    fn range_failed(&mut self, key: PositionKey, id: Bytes32, fault: RangeFault, now_ms: u64) {
+        let jitter = self.jitter();
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        let is_optional =
+            subscription.boundary.revision().is_none() && subscription.start == Start::default_of(&subscription.spec);
+        let catch_up = &mut subscription.catch_up;
+        catch_up.failures = catch_up.failures.saturating_add(1);
+        let seems_missing = fault == RangeFault::Transport(TransportError::Offline)
+            && !self.ranges.has_served
+            && catch_up.failures >= FAILURES_OF_MISSING_ROUTE;
+        let is_missing = fault == RangeFault::Unsupported || seems_missing;
+        if is_missing {
+            self.ranges.missing_in = Some(self.sessions);
+        }
+        if !catch_up.is_reading {
+            let delay_ms = if is_missing { 0 } else { self.backoff.delay_ms(catch_up.failures, jitter) };
+            catch_up.probe_at_ms = Some(now_ms.saturating_add(delay_ms));
+        } else if is_missing || catch_up.reason == Reason::Speed || is_optional && !subscription.is_internal() {
+            subscription.catch_up.reason = Reason::Skipped;
+            self.reopen(key, now_ms);
+        } else {
+            self.work.push_back(Work::Ended(id, fault.into()));
+        }
+    }
+}
+
+/// Adjusts the verifier and the request of a subscription that opens at the start of an epoch, which no cursor names.
+pub(super) fn prepare(
+    subscription: &mut Subscription,
+    request: &mut OpenSubscriptionRequest,
+    range: Option<&RangeStart>,
+    session: u64,
+) {
+    let Subscription { boundary, catch_up, verifier, .. } = subscription;
+    let joined = catch_up.joined.take().filter(|(joined_in, _)| *joined_in == session).map(|(_, head)| head);
+    catch_up.target = joined.map_or(Target::Pending, Target::At);
+    let (Some(Verifier::Fast(verifier)), SubscriptionSource::Fast(source)) = (verifier, &mut request.source) else {
+        return;
+    };
+    let broker_epoch = match (range, joined) {
+        (Some(RangeStart::Resume(ResumePoint { point, .. }) | RangeStart::Continue(point)), _)
+            if source.after.is_none() =>
+        {
+            point.broker_epoch
+        }
+        // The session takes no cursor from before the previous epoch (§12.2.2).
+        (None, Some(head))
+            if source.after.is_none_or(|after| after.broker_epoch.saturating_add(1) < head.broker_epoch) =>
+        {
+            (source.after, catch_up.lacks_cursor) = (None, true);
+            boundary.broker_epoch().unwrap_or(head.broker_epoch)
+        }
+        _ => return,
+    };
+    let tail = boundary.tail();
+    verifier.restart(FastState {
+        broker_epoch: Some(broker_epoch),
+        next_sequence: Some(0),
+        tail,
+        ..FastState::default()
+    });
+}
+
+/// The range after a subscription's cursor. As in a session, the transitions after its last checkpoint come again.
+fn resume(Subscription { boundary, .. }: &Subscription) -> RangeStart {
+    let point = boundary.checkpoint().map(StreamPoint::from).or(boundary.end()).unwrap_or(StreamPoint::START);
+    // Only a scope of more lanes than a range may have exceeds the list.
+    List::new(boundary.receipt_tails())
+        .map_or(RangeStart::Continue(point), |tails| RangeStart::Resume(ResumePoint { point, tails }))
+}
+
+/// A fast stream's session refuses such a position too, so the code is the same there.
+fn diverged(is_fast: bool) -> Failure {
+    let failure = Failure::rolled_back();
+    if is_fast {
+        Failure { code: ErrorKind::NotCheckpointBoundary.code().into(), ..failure }
+    } else {
+        failure
+    }
+}
+
+impl SubscriptionSpec {
+    /// Groups and their dead letters have no range reads.
+    const fn has_ranges(&self) -> bool {
+        !matches!(self, Self::Group(_) | Self::DeadLetters(_))
+    }
+}

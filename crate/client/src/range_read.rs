@@ -1,0 +1,104 @@
+//! One range read as the driver performs it: the signed request, and the ways in which it fails.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use remuda_session::TransportError;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::range::RangeQuery;
+use remuda_wire::{Bytes32, Canonical, Remedy, Signature, Writer};
+use sha2::{Digest, Sha256};
+
+use crate::{CommandId, Failure};
+
+const FAILED: &str = "client/range-read";
+
+/// Who waits for a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RangeAsker {
+    /// The subscription of this id reads it.
+    Reader(Bytes32),
+    /// The live subscription of this id wants only the head.
+    Probe(Bytes32),
+    /// The application.
+    Command(CommandId),
+}
+
+/// A request for a page. The provider authenticates it as it does those of the snapshot store.
+#[derive(Clone, Debug)]
+pub struct RangeRequest {
+    /// What is asked for.
+    pub query: RangeQuery,
+    /// The holder's grant.
+    pub grant: StreamGrant,
+    /// The time by the provider's clock.
+    pub time_ms: u64,
+}
+
+impl RangeRequest {
+    /// The path to post to, below a node's URL.
+    pub fn path(&self) -> alloc::string::String {
+        format!("/snapshots/{}/range", self.grant.stream_id)
+    }
+
+    /// The digest that the holder signs.
+    pub fn digest(&self) -> Bytes32 {
+        let line = format!("remuda/snapshots/v1\nPOST {}\n", self.path());
+        let hash = Sha256::new().chain_update(line).chain_update(self.time_ms.to_be_bytes());
+        Bytes32(hash.chain_update(Sha256::digest(self.query.to_bytes())).finalize().into())
+    }
+
+    /// The body: the proof of the grant, then the query.
+    pub fn body(&self, signature: Signature) -> Vec<u8> {
+        let (grant, query, mut writer) = (self.grant.to_bytes(), self.query.to_bytes(), Writer::new());
+        writer.length(grant.len());
+        for part in [&grant[..], &self.time_ms.to_be_bytes(), &Sha256::digest(&query), &signature.0, &query] {
+            writer.raw(part);
+        }
+        writer.as_slice().to_vec()
+    }
+}
+
+/// Why there is no page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RangeFault {
+    /// The provider does not have the route.
+    Unsupported,
+    /// The request failed, and may succeed later.
+    Transport(TransportError),
+}
+
+impl From<RangeFault> for Failure {
+    fn from(fault: RangeFault) -> Self {
+        match fault {
+            RangeFault::Unsupported => Self::new(
+                "client/no-range-reads",
+                Remedy::Surface,
+                "This needs range reads, which need `remuda-provider` as the `node` and a grant with REPLAY.",
+            ),
+            RangeFault::Transport(error) => {
+                let failure = Self::new(
+                    "client/range-read",
+                    Remedy::Retry,
+                    "History could not be read from the provider. Check the network, and that a proxy passes `/snapshots/`.",
+                );
+                Self { meaning: format!("{} Cause: {error}", failure.meaning), ..failure }
+            }
+        }
+    }
+}
+
+impl Failure {
+    /// The provider's history lacks records that this client has verified.
+    pub fn rolled_back() -> Self {
+        Self::new(
+            "client/position-rolled-back",
+            Remedy::Surface,
+            "The provider has lost records that this client verified, for example by restoring a backup. The stored items stay. Ask the stream's owner to recover it, or call `remove()` and subscribe again.",
+        )
+    }
+
+    pub(crate) fn is_range_read(&self) -> bool {
+        self.code == FAILED
+    }
+}

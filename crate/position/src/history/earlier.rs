@@ -1,0 +1,127 @@
+//! The records before a subscription's first item.
+//!
+//! They are stored under a position of their own, newest first, so item numbers only ever grow.
+//! That position holds the [`Front`]: the link that the next older page must end with.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
+use remuda_wire::codec::{Canonical, List};
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::RecordId;
+use remuda_wire::scope::LaneScope;
+use remuda_wire::{object, Bytes32};
+
+use super::read::{Items, Resolved, PAGE_BYTES};
+use super::{HistoryStore, HistoryTransaction};
+use crate::item::pack;
+use crate::{Boundary, PositionKey, StoreError, StoredItem, StoredItemBody, StoredPosition};
+
+object! {
+    /// Where the stored history of a subscription starts.
+    pub struct Front {
+        /// Every record from here on is stored.
+        known_from: StreamPoint,
+        /// The end of the next range. It passes `known_from` when the link is the checkpoint of a stored record.
+        until: StreamPoint,
+        /// Fast: the digest that the range ends with. Standard: the oldest known receipt of each chain.
+        links: List<Bytes32, MAX_PROOF_LANES_PER_SUBSCRIPTION>,
+        /// False once the provider has said that it retains nothing earlier.
+        has_earlier: bool,
+    }
+}
+
+object! {
+    /// The position of the earlier records, as it is stored.
+    pub struct EarlierPosition {
+        revision: u64,
+        front: Front,
+        last_item: u64,
+    }
+}
+
+/// The front of a subscription's history, or `None` before it has a position.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn front(
+    store: &impl HistoryStore,
+    key: PositionKey,
+    scope: &LaneScope,
+) -> Result<Option<Front>, StoreError> {
+    Ok(current(&store.history(false)?, key, scope).await?.map(|position| position.front))
+}
+
+/// Stores `records`, which are ascending and end at the front `from`, and moves the front to `to`.
+///
+/// # Errors
+/// [`StoreError::Conflict`] if the front has moved meanwhile, or another [`StoreError`].
+pub async fn extend(
+    store: &impl HistoryStore,
+    key: PositionKey,
+    scope: &LaneScope,
+    (from, to): (&Front, Front),
+    records: Vec<StoredItem>,
+) -> Result<(), StoreError> {
+    let transaction = store.history(true)?;
+    let stored = current(&transaction, key, scope).await?;
+    // Without stored records the front follows the position, which only moves past batches that have none.
+    let is_current =
+        |it: &EarlierPosition| it.front == *from || it.revision == 0 && it.front.known_from > from.known_from;
+    let EarlierPosition { revision, last_item, .. } = stored.filter(is_current).ok_or(StoreError::Conflict)?;
+    let count = u64::try_from(records.len()).unwrap_or(u64::MAX);
+    for row in pack(last_item.saturating_add(1), records.into_iter().rev()) {
+        transaction.put_row(key.earlier(), &row)?;
+    }
+    let position =
+        EarlierPosition { revision: revision.saturating_add(1), front: to, last_item: last_item.saturating_add(count) };
+    transaction.put_position(key.earlier(), &StoredPosition::Earlier(position).to_bytes())?;
+    transaction.complete().await
+}
+
+/// Deletes the earlier records of a subscription.
+pub(super) fn forget(transaction: &impl HistoryTransaction, key: PositionKey) -> Result<(), StoreError> {
+    transaction.delete_rows(key.earlier(), u64::MAX)?;
+    transaction.delete_position(key.earlier())
+}
+
+async fn current(
+    transaction: &impl HistoryTransaction,
+    key: PositionKey,
+    scope: &LaneScope,
+) -> Result<Option<EarlierPosition>, StoreError> {
+    if let Some(StoredPosition::Earlier(position)) = transaction.position(key.earlier()).await? {
+        return Ok(Some(position));
+    }
+    let Some(stored) = transaction.position(key).await? else { return Ok(None) };
+    let (mut items, mut first, mut oldest) = (Items::new(key, 0, PAGE_BYTES), None, BTreeMap::new());
+    while let Some(Resolved { item, .. }) = items.next(transaction).await? {
+        let (id, lane, link) = match item.body {
+            StoredItemBody::Record(it) => (RecordId::Fast(it.record_id), it.header.lane_id, it.checkpoint),
+            StoredItemBody::StandardRecord(it) => (RecordId::Standard(it.record_id), it.header.lane_id, it.receipt),
+            _ => continue,
+        };
+        first.get_or_insert(id);
+        oldest.entry(lane).or_insert(link);
+        if matches!(id, RecordId::Fast(_)) || oldest.len() >= scope.lanes().map_or(1, <[_]>::len) {
+            break;
+        }
+    }
+    let boundary = Boundary::stored(key, stored);
+    let (known_from, links) = match first {
+        Some(id) => (StreamPoint::before(id), oldest.into_values().collect()),
+        None => {
+            let tails = boundary.receipt_tails();
+            let link = boundary.tail().or(tails.first().copied().filter(|_| tails.len() == 1));
+            (boundary.end().ok_or(StoreError::Corrupt)?, Vec::from_iter(link))
+        }
+    };
+    let until = if matches!(first, Some(RecordId::Fast(_))) { known_from.next() } else { known_from };
+    let links = List::new(links).map_err(|_| StoreError::Corrupt)?;
+    Ok(Some(EarlierPosition {
+        revision: 0,
+        front: Front { known_from, until, links, has_earlier: true },
+        last_item: 0,
+    }))
+}

@@ -1,0 +1,46 @@
+//! Posts range reads to the nodes that serve them.
+
+use std::rc::Rc;
+
+use remuda_client::{RangeAsker, RangeFault, RangeRequest};
+use remuda_position::history::HistoryStore;
+use remuda_position::Store;
+use remuda_session::{Transport, TransportError};
+use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
+
+use super::{transport_error, Driver, Holder, Input};
+use crate::dial::{Endpoint, PlainLoopback};
+use crate::fetch::{self, ExchangeLimits, HttpFault};
+
+const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ENCODED_PAGE_BYTES, timeout_ms: 20_000 };
+
+impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
+    pub(super) fn read_range(&self, asker: RangeAsker, request: Box<RangeRequest>) {
+        let (holder, nodes, plain) = (Rc::clone(&self.holder), self.addresses.nodes.urls(), self.addresses.plain);
+        self.beside(async move {
+            let answer = match holder.sign(request.digest()).await {
+                Some(signature) => post(&nodes, &request.path(), &request.body(signature), plain).await,
+                None => Err(RangeFault::Transport(TransportError::Other)),
+            };
+            Input::Range { asker, answer }
+        });
+    }
+}
+
+/// Tries each node in turn. The route is missing only if no node might have it.
+async fn post(nodes: &[String], path: &str, body: &[u8], plain: PlainLoopback) -> Result<Vec<u8>, RangeFault> {
+    let mut failure = RangeFault::Unsupported;
+    for node in nodes {
+        let uri = format!("{}{path}", node.trim_end_matches('/'));
+        let Ok(endpoint) = Endpoint::admit(&uri, Transport::LongPoll, plain) else { continue };
+        match fetch::post(&endpoint, body, LIMITS, &|| ()).await.and_then(fetch::binary) {
+            Ok(page) => return Ok(page),
+            Err(
+                HttpFault::Http { status: 400 | 403..=405 | 501 }
+                | HttpFault::Page { status: 200 | 400 | 403..=405 | 501 },
+            ) => {}
+            Err(fault) => failure = RangeFault::Transport(transport_error(&fault)),
+        }
+    }
+    Err(failure)
+}
