@@ -10,6 +10,7 @@ export type { HolderKey } from "../keys/holder-key.js";
 export * as limits from "./limits.js";
 export { LiveIterator } from "./live.js";
 export type { LiveItem, WithdrawnRecord } from "./live.js";
+export type { HistoryOptions } from "./pager.js";
 export { persistStorage } from "../runtime/page-life.js";
 export type { Persistence } from "../runtime/page-life.js";
 export { Remuda } from "./remuda.js";

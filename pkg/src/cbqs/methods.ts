@@ -16,7 +16,7 @@ export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
   return {
     idempotent: {
-      ...bind(client, "boundary", "outbox", "laneId", "prune", "usage"),
+      ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage"),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
@@ -63,6 +63,7 @@ export function streamMethods(service: StreamService) {
       deleteGroup: (group: GroupName): Promise<GroupMutation> => client.deleteGroup(names.resolve(group)),
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
+      loadEarlier: (spec: AnySpec, count: number): Promise<boolean> => client.loadEarlier(names.resolve(spec), count),
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
         subscriptions.hydrate(names.resolve(spec), generation),
       send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),

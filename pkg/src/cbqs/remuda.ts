@@ -27,6 +27,7 @@ import type {
 import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
 import type { Place } from "./snapshots.js";
+import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
@@ -203,11 +204,11 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * - `client/invalid-argument` when the lanes or the verification are not possible;
    * - the reason of `signal`, when that is aborted.
    */
-  subscribe(spec: (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) & SubscribeOptions): Subscription {
-    const { after = 0n, signal, ...given } = toOptions(spec);
+  subscribe(spec: (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) & SubscribeOptions & HistoryOptions): Subscription {
+    const { after = 0n, signal, onGap, ...given } = toOptions(spec);
     const rest = this.setup.spec(given as Partial<SubscriptionSpec>);
     return new Subscription(
-      this.#items(rest),
+      new Pager(this, rest, this.#items(rest), after, onGap),
       {
         spec: rest,
         worker: this.#worker as Supervisor,

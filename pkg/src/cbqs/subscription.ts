@@ -1,12 +1,12 @@
-import { toLimit, toU64 } from "../common/arguments.js";
+import { invalid, toLimit, toU64 } from "../common/arguments.js";
 import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
 import { ItemIterator } from "../runtime/items.js";
-import type { ItemSource } from "../runtime/items.js";
 import { unpack } from "./page.js";
+import type { Pager } from "./pager.js";
 import { documentReceipt, signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
@@ -26,7 +26,7 @@ const RECORDING_BYTES = 64 * 1024 * 1024;
  * reason of its `signal` once that is aborted.
  */
 export class Subscription implements AsyncIterable<Item> {
-  readonly #source: ItemSource;
+  readonly #source: Pager;
   readonly #owner: SubscriptionOwner;
   readonly #worker: Supervisor<StreamMethods>;
   readonly #after: bigint | number;
@@ -34,7 +34,7 @@ export class Subscription implements AsyncIterable<Item> {
 
   /** @internal Use `Remuda.subscribe`. */
   constructor(
-    source: ItemSource,
+    source: Pager,
     owner: SubscriptionOwner,
     after: bigint | number,
     signal: AbortSignal | undefined,
@@ -53,6 +53,26 @@ export class Subscription implements AsyncIterable<Item> {
   /** What iterating gives, as a stream: it reads from the database as it is read. */
   readable(): ReadableStream<Item> {
     return this[Symbol.asyncIterator]().readable();
+  }
+
+  /**
+   * Resolves to `count` records before the oldest item that this object has given, oldest first. Fewer mean that the provider retains no more,
+   * or that it cannot be reached and no more are stored. Stored items are used first. Others are fetched, verified and stored.
+   * With `before`, an item number, it gives the records before that item instead.
+   *
+   * Throws `client/range-read` or `client/no-session` when it has no stored item to give and the provider cannot be reached,
+   * `client/no-range-reads` when the provider has none, a `verify/…` or `protocol/…` code for a false page, or a `store/…` code.
+   */
+  loadEarlier(count: number, { before, signal }: { before?: bigint; signal?: AbortSignal } = {}): Promise<Item[]> {
+    return this.#held(signal, (key) => this.#source.loadEarlier(key, count, before, signal));
+  }
+
+  /**
+   * Resolves to true once the subscription has stored all that the provider had when it opened. It waits while offline.
+   * Resolves to false if the provider has no range reads and so cannot tell. Throws the failure that ends the subscription, or `client/closed`.
+   */
+  caughtUp({ signal }: { signal?: AbortSignal } = {}): Promise<boolean> {
+    return this.#held(signal, (key) => this.#source.caughtUp(key, signal));
   }
 
   /** Its key, the same in every tab: what `status` and the events name it by. Throws as {@link boundary} does. */
@@ -78,6 +98,8 @@ export class Subscription implements AsyncIterable<Item> {
    * to begin with them begins nowhere else by itself: its subscription has failed, and goes on when somebody subscribes or hydrates again.
    */
   hydrate(generation: ExpectedGeneration, options: { signal?: AbortSignal } = {}): Promise<Hydrated> {
+    const { from } = this.#source.spec;
+    if (from) return Promise.reject(invalid("from", "absent for `hydrate`", from));
     return this.#worker.call("hydrate", [this.#owner.spec, generation], options.signal);
   }
 
@@ -105,7 +127,13 @@ export class Subscription implements AsyncIterable<Item> {
    * Where a snapshot can be had, `hydrate` instead. Throws `client/no-floor` where there is none, and as `createLane`.
    */
   acceptGap({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
-    return this.#held(signal, (key) => this.#owner.acceptGap(key, signal));
+    return this.#held(signal, (key) =>
+      this.#owner.acceptGap(key, signal).catch(async (thrown: RemudaError) => {
+        // A first subscription accepts its floor by itself.
+        const [first] = thrown.code === "client/no-floor" ? await this.read(0, 1) : [];
+        if (first?.kind !== "gap" || first.after || first.assurance === "none") throw thrown;
+      }),
+    );
   }
 
   /**

@@ -21,7 +21,7 @@ export type Assurance = "lane-set" | "full-batch" | "receipt" | "transition";
 
 /** What records of both classes have. Each was durably stored with its position before it was handed out. */
 export interface RecordFields {
-  /** The local number of the item in its subscription, ascending: what `after` takes. */
+  /** The local number of the item in its subscription, ascending: what `after` takes. Items that `loadEarlier` fetched have 0 and below. */
   item: bigint;
   /** Who wrote it, and what: members write `application` records, the provider the others. */
   record: "application" | "lane-created" | "lane-closed" | "key-batch-header" | "key-envelope";
@@ -262,6 +262,8 @@ export interface SubscriptionStatus {
   verifiedBatches: bigint;
   /** The peer's claim, not ours. */
   durableWatermark: bigint | null;
+  /** Whether it has stored all that the provider had when it opened. Null if the provider has no range reads and so cannot tell. */
+  caughtUp?: boolean | null;
   /** The first sequence that the provider still has, by a signed floor that this subscription is behind: it has failed for that. */
   floor: bigint | null;
   failure: Failure | null;

@@ -1,59 +1,127 @@
-import { useMemo, useSyncExternalStore } from "react";
-import { RemudaError } from "../common/error.js";
+import { useEffect, useMemo, useSyncExternalStore } from "react";
+import type { HistoryOptions } from "../cbqs/pager.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Subscription } from "../cbqs/subscription.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
 
-/** The newest items of a subscription, in order, and why no more come. */
+/** The newest items of a subscription, and its state. */
 export interface Items {
+  /** Oldest first. */
   items: readonly Item[];
+  /** Why no more items come, or why the last `loadEarlier` failed. */
   error: RemudaError | null;
+  /** Whether the subscription has stored all that the provider had when it opened. */
+  caughtUp: boolean;
+  /** False once `loadEarlier` has found the start of the retained history. */
+  hasEarlier: boolean;
+  /** Adds up to `count` earlier records, 50 by default, to the front of `items`. A failure goes to `error`. */
+  loadEarlier(count?: number): Promise<void>;
 }
 
-const NOTHING: Items = { items: [], error: null };
+/** The options of `subscribe`, and the length of the list. */
+export type ItemsOptions = (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) &
+  HistoryOptions & {
+    /** Only items after this one are listed. */
+    after?: bigint;
+    /** The most items to list, 1,000 by default. Raising it adds earlier items. `loadEarlier` adds items beyond it. */
+    limit?: number;
+  };
+
+const NOTHING: Items = { items: [], error: null, caughtUp: false, hasEarlier: true, loadEarlier: async () => {} };
 const DEFAULT_LIMIT = 1_000;
+const MAX_COUNT = 10_000;
 
-/**
- * Subscribes while the component is there, and gives the last `limit` items (1,000 unless said otherwise) after `after`. Null stands for a connection
- * that is not open yet.
- */
-export function useItems(remuda: Remuda | null, spec: SubscriptionSpec & { after?: bigint; limit?: number }): Items {
-  const { lanes, verification, after = 0n, limit = DEFAULT_LIMIT } = spec;
-  // Lanes that are listed anew with each rendering are the same lanes.
-  const name = typeof lanes === "string" ? lanes : lanes.join();
-  const store = useMemo(
-    () => itemStore(remuda, { lanes, verification, after } as SubscriptionSpec & { after: bigint }, limit),
-    [remuda, name, verification, after, limit],
-  );
-  return useSyncExternalStore(store.subscribe, store.read, () => NOTHING);
+/** Subscribes while the component is mounted, and lists the newest items. Pass null while the client is not open yet. */
+export function useItems(remuda: Remuda | null, { limit = DEFAULT_LIMIT, after = 0n, ...rest }: ItemsOptions): Items {
+  // Options that are written anew in each render are the same options.
+  const name = JSON.stringify([rest.lanes, rest.verification, rest.from, rest.onGap]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `name` stands for `rest`, and a new limit keeps the list.
+  const list = useMemo(() => new ItemList(remuda, { ...rest, after }, limit), [remuda, name, after]);
+  useEffect(() => list.setLimit(limit), [list, limit]);
+  return useSyncExternalStore(list.subscribe, list.read, () => NOTHING);
 }
 
-function itemStore(remuda: Remuda | null, spec: SubscriptionSpec & { after: bigint }, limit: number) {
-  let seen = NOTHING;
-  const follow = async (remuda: Remuda, signal: AbortSignal, changed: () => void) => {
+class ItemList {
+  #state: Items = NOTHING;
+  /** How many items `loadEarlier` has added beyond the limit. */
+  #extra = 0;
+  #open: { subscription: Subscription; signal: AbortSignal; changed(): void } | null = null;
+  #turn: Promise<void> = Promise.resolve();
+
+  constructor(
+    private readonly remuda: Remuda | null,
+    private readonly options: ItemsOptions,
+    private limit: number,
+  ) {}
+
+  readonly read = (): Items => this.#state;
+
+  readonly subscribe = (changed: () => void): (() => void) => {
+    const end = new AbortController();
+    [this.#state, this.#extra] = [{ ...NOTHING, loadEarlier: (count = 50) => this.#loadEarlier(count, true) }, 0];
+    if (this.remuda) void this.#follow(this.remuda, end.signal, changed);
+    return () => end.abort();
+  };
+
+  setLimit(limit: number): void {
+    const growth = limit - this.limit;
+    this.limit = limit;
+    if (growth > 0) void this.#loadEarlier(Math.min(growth, MAX_COUNT), false);
+    else if (growth < 0) this.#show({});
+  }
+
+  #show(change: Partial<Items>): void {
+    const next = { ...this.#state, ...change };
+    const items = next.items.slice(-(this.limit + this.#extra));
+    this.#state = { ...next, items, hasEarlier: next.hasEarlier || items.length < next.items.length };
+    this.#open?.changed();
+  }
+
+  async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void): Promise<void> {
     let fresh: Item[] = [];
-    // What comes together is drawn together.
-    const show = () => {
-      if (signal.aborted) return;
-      seen = { items: [...seen.items, ...fresh].slice(-limit), error: null };
+    // Items that arrive together are drawn together.
+    const show = (change: Partial<Items> = {}): void => {
+      if (!signal.aborted) this.#show({ items: [...this.#state.items, ...fresh], ...change });
       fresh = [];
-      changed();
     };
+    const fail = (thrown: unknown): void => show({ error: RemudaError.from(thrown) });
     try {
-      for await (const item of remuda.subscribe({ ...spec, signal })) if (fresh.push(item) === 1) setTimeout(show);
+      const subscription = remuda.subscribe({ ...this.options, signal });
+      this.#open = { subscription, signal, changed };
+      const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
+      subscription.caughtUp({ signal }).then((caughtUp) => show({ caughtUp }), onError);
+      for await (const item of subscription) if (fresh.push(item) === 1) setTimeout(show);
     } catch (thrown) {
-      if (signal.aborted) return;
-      seen = { items: [...seen.items, ...fresh].slice(-limit), error: RemudaError.from(thrown) };
-      fresh = [];
+      fail(thrown);
       changed();
     }
-  };
-  return {
-    read: () => seen,
-    subscribe: (changed: () => void) => {
-      const end = new AbortController();
-      seen = NOTHING;
-      if (remuda) void follow(remuda, end.signal, changed);
-      return () => end.abort();
-    },
-  };
+  }
+
+  #loadEarlier(count: number, isBeyondLimit: boolean): Promise<void> {
+    const open = this.#open;
+    this.#turn = this.#turn.then(async () => {
+      if (!open || open.signal.aborted) return;
+      const { subscription, signal } = open;
+      const before = this.#state.items[0]?.item;
+      try {
+        const loaded = await subscription.loadEarlier(count, { signal, ...(before !== undefined && { before }) });
+        if (signal.aborted) return;
+        const { items, error } = this.#state;
+        // New items may have pushed the first one out meanwhile, and the list must have no hole.
+        if (before !== undefined && items[0]?.item !== before) return;
+        const { after = 0n } = this.options;
+        const earlier = loaded.filter(({ item }) => (!after || item > after) && item < (items[0]?.item ?? item + 1n));
+        if (isBeyondLimit) this.#extra = Math.max(this.#extra, items.length + earlier.length - this.limit);
+        const hasEarlier = earlier.length >= count || this.remuda?.status.connection !== "open";
+        this.#show({ items: [...earlier, ...items], hasEarlier, error: error?.remedy === "retry" ? null : error });
+      } catch (thrown) {
+        const error = RemudaError.from(thrown);
+        if (signal.aborted) return;
+        if (!isBeyondLimit && error.code === "client/no-range-reads") this.#show({ hasEarlier: false });
+        else this.#show({ error });
+      }
+    });
+    return this.#turn;
+  }
 }

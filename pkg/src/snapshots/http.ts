@@ -1,6 +1,6 @@
 /** Signed requests to the provider's snapshot store. `docs/snapshots.md` has the format. */
 import { concatenate } from "../common/concatenate.js";
-import { RemudaError } from "../common/error.js";
+import { WorkerError } from "../common/worker-error.js";
 
 export const MAX_SNAPSHOT_BYTES = 64 << 20;
 const MAX_RESPONSE_BYTES = 320 << 20;
@@ -30,9 +30,9 @@ export async function request(access: StoreAccess, route: string, body: Uint8Arr
     if (!response) continue;
     if (response.status === 200) return response.bytes;
     cause = `${node}: HTTP ${response.status}, ${new TextDecoder().decode(response.bytes.subarray(0, 200))}`;
-    if ([400, 403, 413, 507].includes(response.status)) throw RemudaError.client("client/snapshot-refused", cause);
+    if ([400, 403, 413, 507].includes(response.status)) throw WorkerError.client("client/snapshot-refused", cause);
   }
-  throw RemudaError.client("client/snapshot-store", cause);
+  throw WorkerError.client("client/snapshot-store", cause);
 }
 
 async function withProof(access: StoreAccess, path: string, body: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {

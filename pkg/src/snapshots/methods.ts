@@ -1,7 +1,7 @@
 /** The worker's side of the snapshot store. It runs in the leader, which has the current grant and the chain's keys. */
 import type { Client } from "../../generated/client/remuda_client.js";
-import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
+import { WorkerError } from "../common/worker-error.js";
 import { bind } from "../runtime/rpc.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import type { Batch, Heads, HeadsQuery, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
@@ -17,7 +17,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     try {
       return JSON.parse(text);
     } catch (thrown) {
-      throw RemudaError.client("client/snapshot-store", "its answer is not JSON", thrown);
+      throw WorkerError.client("client/snapshot-store", "its answer is not JSON", thrown);
     }
   };
   return {
@@ -55,7 +55,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       checkSize(content.length);
       if ((await permissions()).generation < generation) {
         client.readChain();
-        throw RemudaError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
+        throw WorkerError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
       }
       const { file, digest } = await client.sealSnapshot(lane, receipt, content);
       file.set(await access.sign(digest), file.length - 64);
@@ -66,5 +66,5 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
 
 function checkSize(bytes: number): void {
   if (bytes > MAX_SNAPSHOT_BYTES)
-    throw RemudaError.client("client/snapshot-refused", `${bytes} bytes exceed 64 MiB; split the document`);
+    throw WorkerError.client("client/snapshot-refused", `${bytes} bytes exceed 64 MiB; split the document`);
 }

@@ -29,6 +29,9 @@ export const LIES = {
   "forge-lane-id": "verify/derived-id",
   "forge-key-receipt": "verify/envelope-root",
   "take-forged-batch": "verify/signature",
+  "withhold-batch": "verify/checkpoint-predecessor",
+  "reorder-batches": "verify/checkpoint-predecessor",
+  "foreign-batch": "verify/stream-mismatch",
 } as const;
 
 export type Lie = keyof typeof LIES;

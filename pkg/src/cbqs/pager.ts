@@ -1,0 +1,190 @@
+/** The part of a subscription's history that one `Subscription` gives: where it starts, and paging backwards from there. */
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
+import type { Remuda } from "./remuda.js";
+import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
+
+export interface HistoryOptions {
+  /**
+   * Where the first subscription on this device starts. Later ones resume at the stored position.
+   *
+   * - `"start"`: at the oldest retained record. This is the default on a standard stream.
+   * - `"now"`: after the latest record. This is the default on a fast stream.
+   * - `{ last: 50 }`: with the latest 50 records, at most 10,000. Later it starts with the latest 50 stored ones.
+   *
+   * Each of the three has its own position and item numbers. A value other than the default needs a provider with range reads.
+   */
+  from?: "start" | "now" | { last: number };
+  /** What happens when unread records have expired. `"fail"`, the default, throws `provider/cursor-too-old`. `"accept"` gives a `gap` item and continues. */
+  onGap?: "fail" | "accept";
+}
+
+const MAX_COUNT = 10_000;
+
+const countRecords = (items: Item[]): number => items.filter((item) => "record" in item).length;
+
+export class Pager implements ItemSource {
+  /** The item that iterators start after. With `from: { last }` it is unknown until those records are stored. */
+  #start: bigint | undefined;
+  #isNew: boolean | undefined;
+  /** The oldest item that was given. */
+  #oldest: bigint | undefined;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly client: Remuda,
+    readonly spec: SubscriptionSpec & HistoryOptions,
+    private readonly items: ItemSource,
+    private readonly after: bigint | number,
+    private readonly onGap: HistoryOptions["onGap"] = "fail",
+  ) {
+    if (onGap !== "fail" && onGap !== "accept") throw invalid("onGap", '"fail" or "accept"', onGap);
+  }
+
+  acquire(): Promise<string> {
+    return this.items.acquire();
+  }
+
+  release(key: string): void {
+    this.items.release(key);
+  }
+
+  isClosed(): boolean {
+    return this.items.isClosed();
+  }
+
+  watch(key: string, changed: () => void): () => void {
+    const unwatch = this.items.watch(key, changed);
+    const onStatus = (): unknown => this.#start === undefined && changed();
+    this.client.addEventListener("status", onStatus);
+    return () => {
+      unwatch();
+      this.client.removeEventListener("status", onStatus);
+    };
+  }
+
+  failure(key: string): Failure | null {
+    const { state, floor = null } = this.#status(key) ?? {};
+    if (this.onGap === "fail" || state !== "failed" || floor === null || this.client.status.halted)
+      return this.items.failure(key);
+    this.client.worker.call("acceptGap", [key]).catch((thrown) => this.isClosed() || this.client.report(thrown));
+    return null;
+  }
+
+  async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
+    const start = await this.#findStart(key);
+    return start === undefined ? [] : this.items.read(key, after || start, maxBytes);
+  }
+
+  async caughtUp(key: string, signal?: AbortSignal): Promise<boolean> {
+    await this.#until(key, signal, () => this.#hasCaughtUp(key));
+    return this.#status(key)?.caughtUp === true;
+  }
+
+  loadEarlier(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
+    if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
+    // Calls take turns, so that two of them never give the same items.
+    const loaded = this.#turn.then(async () => {
+      if ((await this.#findStart(key)) === undefined) await this.caughtUp(key, signal);
+      const from = before ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
+      const found = await this.#storedBefore(key, from, count);
+      await this.#addEarlier(key, found, from, count, signal);
+      if (before === undefined) this.#oldest = found[0]?.item ?? from;
+      return found;
+    });
+    this.#turn = Promise.allSettled([loaded]);
+    return loaded;
+  }
+
+  #status(key: string): SubscriptionStatus | undefined {
+    return this.client.status.subscriptions.find((status) => status.key === key);
+  }
+
+  #hasCaughtUp(key: string): boolean {
+    const status = this.#status(key);
+    return status !== undefined && status.caughtUp !== false;
+  }
+
+  async #findStart(key: string): Promise<bigint | undefined> {
+    const { from } = this.spec;
+    if (typeof from !== "object" || this.after) this.#start ??= BigInt(this.after);
+    else if (this.#start === undefined) {
+      const isComplete = this.#hasCaughtUp(key);
+      const boundary = await this.client.worker.call("boundary", [key]);
+      this.#isNew ??= !boundary;
+      if (this.#isNew && !isComplete) return undefined;
+      const end = (boundary?.lastItem ?? 0n) + 1n;
+      const [first] = await this.#storedBefore(key, end, from.last);
+      this.#start ??= (first?.item ?? end) - 1n;
+    }
+    return this.#start;
+  }
+
+  /** The subscription's own items before `before`, back to its `count`th record. */
+  async #storedBefore(key: string, before: bigint, count: number): Promise<Item[]> {
+    let found: Item[] = [];
+    for (let end = before - 1n; end > 0n && countRecords(found) < count; ) {
+      const after = end - BigInt(count - countRecords(found));
+      const part = await this.#between(key, after > 0n ? after : 0n, end);
+      found = part.concat(found);
+      end = (part[0]?.item ?? 1n) - 1n;
+    }
+    return found;
+  }
+
+  /** Adds records from before the first own item. They are stored newest first, and their number 1 is item 0. */
+  async #addEarlier(key: string, found: Item[], before: bigint, count: number, signal?: AbortSignal): Promise<void> {
+    const { client } = this;
+    const earlier = await client.worker.call("earlierKey", [key], signal);
+    let after = before > 0n ? 0n : 1n - before;
+    for (let missing = count - countRecords(found); missing > 0; ) {
+      const part = await this.#between(earlier, after, after + BigInt(missing));
+      found.unshift(...part.map((item) => ({ ...item, item: 1n - item.item })).reverse());
+      after += BigInt(part.length);
+      missing -= part.length;
+      if (missing === 0) return;
+      try {
+        const hasPosition = (): boolean => client.status.connection === "open" && Boolean(this.#status(key)?.boundary);
+        await this.#until(
+          null,
+          signal,
+          () =>
+            hasPosition() || this.#hasCaughtUp(key) || client.status.connection === "waiting" || !!this.failure(key),
+        );
+        if (this.#status(key)?.caughtUp && !this.#status(key)?.boundary) return;
+        if (!(await client.worker.call("loadEarlier", [this.spec, missing], signal))) return;
+      } catch (thrown) {
+        if (found.length > 0 && (thrown as RemudaError).remedy === "retry") return;
+        throw thrown;
+      }
+    }
+  }
+
+  /** The stored items after `after`, through `through`. */
+  async #between(key: string, after: bigint, through: bigint): Promise<Item[]> {
+    let items: Item[] = [];
+    for (let last = after; last < through; ) {
+      const page = await this.items.read(key, last, PAGE_BYTES);
+      items = items.concat(page.filter(({ item }) => item <= through));
+      last = page.at(-1)?.item ?? through;
+    }
+    return items;
+  }
+
+  /** Waits for a status. With a `key`, it throws the failure that ends that subscription. */
+  async #until(key: string | null, signal: AbortSignal | undefined, isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      signal?.throwIfAborted();
+      const failure = key && this.failure(key);
+      if (failure) throw RemudaError.fromFailure(failure);
+      if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
+      const end = new AbortController();
+      await new Promise((resolve) => {
+        this.client.addEventListener("status", resolve, { signal: end.signal });
+        signal?.addEventListener("abort", resolve, { signal: end.signal });
+      });
+      end.abort();
+    }
+  }
+}
