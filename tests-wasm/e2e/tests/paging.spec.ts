@@ -1,7 +1,6 @@
 /** History and paging as `pkg/docs/history.md` describes them, on `remuda-provider` with default options. */
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
-import { ROOT } from "../support/root.js";
 
 const texts = (items) =>
   items.filter((item) => item.record === "application").map((item) => new TextDecoder().decode(item.payload));
@@ -103,8 +102,7 @@ test("a page gives its stored history offline after a reload", async ({ programs
   const open = async (counts: number[]) => {
     await page.goto(`${team.url}/app.html`);
     return page.evaluate(async (counts) => {
-      const { connect } = await import("/pkg/dist/index.js");
-      const chat = (await connect("/access", { token: "reader" })).subscribe({ lanes: ["chat"], from: { last: 2 } });
+      const chat = (await app.remuda.connect("/access", { token: "reader" })).subscribe({ lanes: ["chat"], from: { last: 2 } });
       const text = ({ payload }) => new TextDecoder().decode(payload);
       const shown = [];
       for await (const item of chat) if (shown.push(text(item)) === 2) break;
@@ -112,9 +110,6 @@ test("a page gives its stored history offline after a reload", async ({ programs
       return shown;
     }, counts);
   };
-  await page.route("**/pkg/**", (route) =>
-    route.fulfill({ path: `${ROOT}${new URL(route.request().url()).pathname}` }),
-  );
   expect(await open([12])).toEqual(range(16, 30));
   await team.host.end();
   expect(await open([5, 7])).toEqual(range(16, 30));
