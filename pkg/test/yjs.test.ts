@@ -2,67 +2,16 @@ import "fake-indexeddb/auto";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
 import { documentTable } from "../src/cbqs/document-database.js";
 import type { RecordItem } from "../src/cbqs/types.js";
 import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/yjs/message.js";
 import type { Row } from "../src/yjs/row-store.js";
 import { RemudaProvider } from "../src/yjs.js";
-import { Browser } from "./browser.js";
 import { CONNECT, FAILED, LANE, record, status } from "./fakes.js";
-import { AWARENESS, ScriptedStream } from "./scripted-stream.js";
-
-const ROOM = { document: LANE, awareness: AWARENESS };
-const poll = (read: () => unknown) => expect.poll(read, { timeout: 30_000, interval: 10 });
-
-let b: Browser;
-let stream: ScriptedStream;
-
-function newBrowser(): void {
-  CONNECT.database = crypto.randomUUID();
-  b = new Browser();
-}
-
-beforeEach(() => {
-  newBrowser();
-  stream = new ScriptedStream();
-});
-afterEach(() => b.close());
-
-async function open(doc = new Y.Doc()) {
-  const provider = new RemudaProvider(await b.open(), ROOM, doc);
-  const errors: string[] = [];
-  provider.on("connection-error", ({ code }) => errors.push(code));
-  await provider.whenLoaded;
-  return { text: doc.getText(), provider, errors };
-}
-
-async function synced() {
-  const opened = await open();
-  stream.connect(b.client);
-  await opened.provider.whenSynced;
-  return opened;
-}
-
-/** The text that these records make. */
-function textOf(records: { payload: Uint8Array | null }[]): string {
-  const doc = new Y.Doc();
-  for (const { payload } of records) Y.applyUpdate(doc, decode(payload!)!.bytes);
-  return doc.getText().toJSON();
-}
-
-/** A record that appends `text` to somebody else's document. */
-function written(text: string, doc = new Y.Doc()): Uint8Array {
-  const before = Y.encodeStateVector(doc);
-  doc.getText().insert(doc.getText().length, text);
-  return encode(UPDATE, [], Y.encodeStateAsUpdate(doc, before));
-}
-
-async function append(index: number) {
-  await poll(() => stream.appends.length).toBeGreaterThan(index);
-  return stream.appends[index]!;
-}
+import { AWARENESS } from "./scripted-stream.js";
+import { append, b, newBrowser, open, poll, ROOM, stream, synced, textOf, written } from "./yjs-harness.js";
 
 async function rows(): Promise<Row[]> {
   const key = (await documentTable.keys([])).find(([owner]) => owner!.includes(CONNECT.database));

@@ -4,6 +4,7 @@ import { RemudaError } from "../common/error.js";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
 import { Edits, MANY_UPDATES } from "./edits.js";
 import { History } from "./history.js";
+import { isMarked, MARK } from "./history-mark.js";
 import type { Hub } from "./hub.js";
 import { Journal } from "./journal.js";
 import { decode, type Entry, UPDATE } from "./message.js";
@@ -70,8 +71,9 @@ export class Document {
     readonly options: ProviderOptions,
     public view: Y.Doc | null = null,
     public observer: DocumentObserver | null = null,
+    gc: boolean | undefined = view?.gc,
   ) {
-    this.replica = new Replica(view?.gc ?? true);
+    this.replica = new Replica(gc);
   }
 
   /** The number of appends that the own edits still need or await. */
@@ -129,7 +131,7 @@ export class Document {
     this.changed();
     // Another provider of the same document may bring what the stream already has.
     if (this.isLoaded && contains(this.replica.doc, update)) return;
-    const { row } = this.edits.add(update, "own");
+    const { row } = this.edits.add(this.#marked(update), "own");
     this.hasEdited = true;
     this.sender.wake();
     this.journal?.append([...this.edits.storeDependencies(), row]);
@@ -256,12 +258,17 @@ export class Document {
     this.#awaitsKey = !(await this.#outbox.adopt(remuda)) || !hasItems;
   }
 
-  /** Everything unverified as one update without deleted content; null if that would repeat a large one on its way. */
+  /** Everything unverified as one compact update; null if that would repeat a large one on its way. */
   #unverified(): Uint8Array | null {
     const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
     return this.view && this.isLoaded && !repeats
-      ? Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc))
+      ? this.#marked(Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc)))
       : null;
+  }
+
+  /** Each edit of a view with `gc: false` carries the history mark, until the stream has the mark. */
+  #marked(update: Uint8Array): Uint8Array {
+    return this.view?.gc === false && !isMarked(this.replica.doc) ? merge([update, MARK]) : update;
   }
 
   #show(updates: Uint8Array[]): void {

@@ -91,7 +91,9 @@ export class Hub {
 
   /** Opens a document without a provider, sends its stored edits and publishes its snapshot. Returns what prevented that. */
   async complete(lane: string, store: RowStore, snapshots?: SnapshotStore): Promise<RemudaError | null> {
-    const document = new Document(snapshots ? { snapshots } : {});
+    // Edits that an earlier release stored have no history mark. The page's open documents show what it would choose.
+    const gc = [...this.provided].some(({ view }) => view?.gc === false) ? false : undefined;
+    const document = new Document(snapshots ? { snapshots } : {}, null, null, gc);
     await document.load(this, lane, store);
     this.attach(document);
     return document.finish(true);

@@ -9,7 +9,7 @@ import { applyAll, hasOrphans, isUpdate } from "./updates.js";
 
 /** Call `addSnapshot` for each readable snapshot, oldest first, and then `finish`. */
 export class MergedHistory {
-  readonly whole = new Replica(true);
+  readonly whole = new Replica();
   /** The place of the last snapshot that lacks nothing from before it. */
   coveredThrough: PlaceKey = "";
   /** The states of readers that lack some content. */

@@ -1,10 +1,11 @@
 import * as Y from "yjs";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
 import { pack, unpack } from "./content.js";
+import { hasDeletedContent } from "./history-mark.js";
 import { type Entry, encode, Joiner, UPDATE } from "./message.js";
 import { later } from "./place.js";
 import { type Row, rowId } from "./row-store.js";
-import { applyAll } from "./updates.js";
+import { applyAll, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
@@ -27,8 +28,9 @@ export class Replica {
   #deferred: Uint8Array[] = [];
   #isExposed = false;
 
-  constructor(gc: boolean) {
-    this.#doc = new Y.Doc({ gc });
+  /** `gc` is the application's choice. Without one, the replica follows the snapshots that it takes. */
+  constructor(private readonly gc?: boolean) {
+    this.#doc = new Y.Doc({ gc: gc ?? true });
   }
 
   get doc(): Y.Doc {
@@ -71,7 +73,10 @@ export class Replica {
 
   /** Takes the content of a verified snapshot and returns its updates. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
-    return this.restore([{ ...this.#row(content), end }]);
+    const updates = this.restore([{ ...this.#row(content), end }]);
+    if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
+      this.#doc.gc = false;
+    return updates;
   }
 
   /** Takes verified entries. `end` is given if they make the content complete through it. */

@@ -1,5 +1,6 @@
 /** Operations on Yjs updates. */
 import * as Y from "yjs";
+import { isMarked, MARK_CLIENT } from "./history-mark.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
 export function applyAll(doc: Y.Doc, updates: Uint8Array[], origin?: unknown): Uint8Array[] {
@@ -12,6 +13,8 @@ export function applyAll(doc: Y.Doc, updates: Uint8Array[], origin?: unknown): U
         malformed.push(update);
       }
     }
+    // Yjs collects garbage when the transaction ends.
+    if (isMarked(doc)) doc.gc = false;
   };
   if (updates.length > 0) Y.transact(doc, apply, origin, false);
   return malformed;
@@ -25,10 +28,12 @@ export function isUpdate(bytes: Uint8Array): boolean {
   }
 }
 
-/** Whether `update` would change nothing. `Y.snapshotContainsUpdate` would cost a pass over the whole document. */
+/** Whether `update` would change no content. `Y.snapshotContainsUpdate` would cost a pass over the whole document. */
 export function contains({ store }: Y.Doc, update: Uint8Array): boolean {
   const { structs, ds } = Y.decodeUpdate(update);
-  if (structs.some(({ id, length }) => id.clock + length > Y.getState(store, id.client))) return false;
+  if (structs.some(({ id, length }) => id.client !== MARK_CLIENT && id.clock + length > Y.getState(store, id.client)))
+    return false;
+  ds.clients.delete(MARK_CLIENT);
   for (const [client, ranges] of ds.clients) {
     for (const { clock, len } of ranges) {
       if (clock + len > Y.getState(store, client)) return false;

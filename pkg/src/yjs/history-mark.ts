@@ -1,0 +1,21 @@
+/**
+ * Records in a document that it keeps deleted content (`gc: false`). The mark is one empty struct of a reserved client.
+ * It belongs to no shared type, and every snapshot, stored row and copy of the document carries it.
+ */
+import * as Y from "yjs";
+
+export const MARK_CLIENT = 0x72_6d_67_63;
+/** An update with one struct of `MARK_CLIENT`, at clock 0, of the kind GC and the length 1. It deletes nothing. */
+export const MARK = Uint8Array.of(1, 1, 0xe3, 0xce, 0xb5, 0x93, 0x07, 0, 0, 1, 0);
+
+export function isMarked({ store }: Y.Doc): boolean {
+  return store.clients.has(MARK_CLIENT);
+}
+
+/** Whether the whole state of a document shows that it was written with `gc: false`. Earlier releases set no mark. */
+export function hasDeletedContent(state: Uint8Array): boolean {
+  const { structs, ds } = Y.decodeUpdate(state);
+  return structs.some(
+    (struct) => struct instanceof Y.Item && !(struct.content instanceof Y.ContentDeleted) && Y.isDeleted(ds, struct.id),
+  );
+}
