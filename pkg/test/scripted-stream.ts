@@ -86,6 +86,14 @@ export class ScriptedStream {
     this.batches = [];
   }
 
+  /** Restarts from a backup that has the first `count` batches and no snapshot. */
+  restore(count: number): void {
+    this.batches.length = count;
+    this.#head = this.batches.at(-1)?.end ?? null;
+    this.snapshot = null;
+    this.crash();
+  }
+
   crash(): void {
     this.epoch += 1n;
     for (const connection of ["waiting", "open"] as const)

@@ -158,8 +158,9 @@ export class Document {
 
   /** The stream no longer has the verified history. The content counts as unverified until it is appended again. */
   rebase(): void {
-    this.edits.add(this.replica.clear(), "painted", { needsStoring: true });
-    this.history.seen = this.publisher.covered = "";
+    this.edits.addLost(this.replica.clear());
+    this.history.reset();
+    this.history.seen = this.publisher.covered = this.publisher.lastOutdated = "";
     this.showVerified([]);
   }
 

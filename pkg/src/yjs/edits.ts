@@ -31,6 +31,11 @@ export class Edits {
     return this.all.filter(({ source }) => source === "own");
   }
 
+  /** The content that the provider has lost and that this document still waits to see again. */
+  get lost(): Edit[] {
+    return this.own.filter(({ row }) => row.isLost);
+  }
+
   get rows(): Row[] {
     return this.all.filter(({ needsStoring }) => needsStoring).map(({ row }) => row);
   }
@@ -41,6 +46,20 @@ export class Edits {
     const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
     this.all.push(edit);
     return edit;
+  }
+
+  /** Takes verified content that the provider has lost. It counts as an own edit, because its author may never return. */
+  addLost(bytes: Uint8Array): void {
+    // Places of the lost history mean nothing now.
+    this.requeue(() => true);
+    this.add(bytes, "own", { dueMs: afterAuthor(bytes), number: 0 }).row.isLost = true;
+  }
+
+  /** Stops waiting for the lost content. It stays stored and shown, as unproven content of others. */
+  acceptLoss(): void {
+    const { lost } = this;
+    this.all = this.all.filter((edit) => !lost.includes(edit));
+    for (const { row } of lost) this.add(row.bytes, "painted", { needsStoring: true });
   }
 
   restore(row: Row): void {
@@ -58,10 +77,10 @@ export class Edits {
   /** Replaces many unsent edits by one. `difference` may offer an update that includes them all. */
   compact(difference: () => Uint8Array | null): void {
     for (const source of ["own", "tab"] as const) {
-      const unsent = this.all.filter((edit) => edit.source === source && !edit.sent);
+      const unsent = this.all.filter((edit) => edit.source === source && !edit.sent && !edit.row.isLost);
       if (unsent.length < MANY_UPDATES) continue;
       const bytes = difference() ?? merge(unsent.map(({ row }) => row.bytes));
-      this.all = this.all.filter((edit) => edit.source !== source || edit.sent);
+      this.all = this.all.filter((edit) => edit.source !== source || edit.sent || edit.row.isLost);
       this.add(bytes, source, { number: Math.min(...unsent.map(({ number }) => number)) });
     }
   }

@@ -5,6 +5,8 @@ import type { Batch, Checkpoint, FollowedEvent, Heads, PlaceKey } from "../snaps
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { NEVER, placeKey } from "./place.js";
+import type { Replica } from "./replica.js";
+import { isRewritten, isRolledBack, replaces } from "./rollback.js";
 import { Alarm, inParallel, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
 
@@ -21,6 +23,8 @@ interface Subscription {
   lanes: Set<string> | null;
   /** The end of its last batch, or the place that it started from. */
   place: PlaceKey;
+  /** The checkpoint that it started from, until a batch has confirmed that. */
+  cursor: Checkpoint | null;
   /** False while it has no checkpoint. It then started at the head, which may not be `place`. */
   isAnchored: boolean;
   /** Whether the head was still `place` after it went live. */
@@ -38,6 +42,10 @@ export class Follower {
   #heads: Heads | null = null;
   /** The code that ended the last subscription. */
   #refusal = "";
+  /** A provider is restored between connections, so a second mismatch in one connection is a false proof. */
+  readonly #rolledBack = new WeakSet<Document>();
+  /** The replicas whose last batch was compared with the provider's in this connection. */
+  readonly #compared = new WeakSet<Replica>();
 
   constructor(
     private readonly hub: Hub,
@@ -70,6 +78,8 @@ export class Follower {
     const after = batch.after ?? (firstSequence > 0n ? placeKey(end.brokerEpoch, firstSequence - 1n) : startOfEpoch);
     subscription.place = end.place;
     subscription.isAnchored = true;
+    subscription.cursor = null;
+    for (const document of this.documents) if (replaces(batch, document.replica.end)) this.#rollBack(document);
     const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
@@ -155,7 +165,9 @@ export class Follower {
   async #catchUp(stale: Document[]): Promise<void> {
     if (stale.length === 0) return;
     const { hub, signal } = this;
-    const places = new Map(stale.map((document) => [document, document.replica.place]));
+    const known = new Map(
+      stale.map((document) => [document, { end: document.replica.end, last: document.replica.last }]),
+    );
     const query = {
       lanes: stale.map(({ lane }) => lane),
       documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
@@ -179,13 +191,38 @@ export class Follower {
       for (const item of heads.transitions)
         if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
       document.epoch = heads.epoch;
-      if (isRolledBack(heads, places.get(document) ?? "")) {
-        document.rebase();
-        document.report(RemudaError.client("client/stream-rolled-back"));
+      try {
+        if (await this.#hasLost(document, heads, known.get(document) ?? document.replica)) this.#rollBack(document);
+      } catch (thrown) {
+        if (signal.aborted || !document.isAttached) return;
+        document.history.target = NEVER;
+        return document.history.fail(RemudaError.from(thrown));
       }
       await document.history.catchUp(hub, heads, signal);
       if (!document.isAttached) document.history.reset();
     });
+  }
+
+  async #hasLost(
+    { lane, replica, history }: Document,
+    heads: Heads,
+    known: Pick<Replica, "end" | "last">,
+  ): Promise<boolean> {
+    const head = heads.lanes.find((entry) => entry.lane === lane);
+    if (isRolledBack(heads, head, known)) return true;
+    // A replay compares checkpoints. Among many documents, one whose last batch is in its place costs no request.
+    const isReplayed = !history.problem && replica.place >= heads.replayFrom;
+    const isUnchanged = head?.last === known.last && this.documents.size > MANY_LANES;
+    if (isReplayed || isUnchanged || this.#compared.has(replica)) return false;
+    const hasLost = await isRewritten(this.hub.remuda, lane, replica);
+    this.#compared.add(replica);
+    return hasLost;
+  }
+
+  #rollBack(document: Document): void {
+    this.#rolledBack.add(document);
+    document.rebase();
+    document.report(RemudaError.client("client/stream-rolled-back"));
   }
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
@@ -211,7 +248,7 @@ export class Follower {
     const spec: SubscriptionSpec = lanes
       ? { lanes: [...lanes], verification: "scoped-proofs" }
       : { lanes: "all", verification: "full-stream" };
-    this.#subscription = { id, lanes, place, isAnchored: after !== null, isConfirmed: false };
+    this.#subscription = { id, lanes, place, cursor: after, isAnchored: after !== null, isConfirmed: false };
     await this.hub.remuda.worker.call("subscribe", [{ ...spec, id, after }]);
   }
 
@@ -229,6 +266,16 @@ export class Follower {
 
   #failed(error: RemudaError): void {
     const followed = this.#followed();
+    const cursor = error.code === "verify/checkpoint-predecessor" && this.#subscription?.cursor?.checkpoint;
+    const forked = followed.filter(
+      (document) => document.replica.end?.checkpoint === cursor && !this.#rolledBack.has(document),
+    );
+    if (forked.length > 0) {
+      for (const document of forked) this.#rollBack(document);
+      this.#restart();
+      this.wake();
+      return;
+    }
     // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
     const isOutdated = /cursor-too-old|-denied/.test(error.code);
     const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
@@ -240,14 +287,4 @@ export class Follower {
     }
     this.wake();
   }
-}
-
-/** Whether the stream has lost a checkpoint that was verified before it gave this answer. */
-function isRolledBack({ checkpoint, transitions }: Heads, place: PlaceKey): boolean {
-  return (
-    place > (checkpoint?.place ?? "") ||
-    transitions.some(
-      (item) => place > placeKey(item.fromEpoch, item.lastDurableSequence ?? 0) && place < placeKey(item.toEpoch, 0),
-    )
-  );
 }

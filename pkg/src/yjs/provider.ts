@@ -15,6 +15,7 @@ import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./type
 
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
+const ROLLED_BACK = /* @__PURE__ */ RemudaError.client("client/stream-rolled-back");
 
 /**
  * Keeps a Yjs document in IndexedDB and in a lane of a fast stream, and its awareness in another lane. It replaces
@@ -92,9 +93,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (options.connect ?? true) this.connect();
   }
 
-  /** Whether the provider is connected and `doc` holds everything that the stream held on connecting. */
+  /**
+   * Whether the provider is connected and `doc` holds everything that the stream held on connecting.
+   * After a rollback it is false until the stream has the lost content again.
+   */
   get synced(): boolean {
-    return !this.#isDestroyed && this.#document.history.synced;
+    const { history, edits } = this.#document;
+    return !this.#isDestroyed && history.synced && edits.lost.length === 0;
   }
 
   /** Whether every own edit survives closing the page. */
@@ -121,7 +126,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
   get historyError(): RemudaError | null {
-    return this.#document.history.error;
+    const { history, edits } = this.#document;
+    return history.error ?? (edits.lost.length > 0 ? ROLLED_BACK : null);
   }
 
   /** The checkpoint through which `durableDoc` is complete; null before there is one. */
@@ -142,7 +148,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** `lane-set` when everything that others wrote in `doc` is verified and nothing is known to be missing. */
   get assurance(): "none" | "lane-set" {
     const { edits, history, replica } = this.#document;
-    const isUnproven = edits.all.some(({ source }) => source === "painted");
+    const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.isLost);
     return isUnproven || history.problem || history.error || !replica.isExact ? "none" : "lane-set";
   }
 
@@ -179,15 +185,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Publishes a snapshot, and resolves when one has every edit up to now. Rejects as `whenDurable`, or with what prevents a snapshot. */
   async whenArchived(options: Abortable = {}): Promise<void> {
-    const { history, publisher, replica } = this.#document;
+    const { history, publisher, replica, edits } = this.#document;
     const obstacle = (): unknown =>
       [history.error, publisher.error].find((error) => error && error.remedy !== "retry") ?? this.#ended();
     await this.whenDurable(options);
     await this.#until(options, () => history.synced, obstacle);
-    const { last } = replica;
+    const { last, rollbacks } = replica;
     publisher.waiters += 1;
     this.#document.changed();
-    await this.#until(options, () => publisher.covers(last), obstacle).finally(() => publisher.waiters--);
+    const isOver = (): boolean => publisher.covers(last) || replica.rollbacks !== rollbacks;
+    await this.#until(options, isOver, obstacle).finally(() => publisher.waiters--);
+    if (replica.rollbacks !== rollbacks || edits.lost.length > 0) await this.whenArchived(options);
   }
 
   /**
@@ -196,10 +204,12 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * After a `closed` event it gives up the verified position instead, and appends what the stream lacks.
    */
   acceptGap(): void {
-    const { history, hub, failure } = this.#document;
+    const { history, hub, failure, edits } = this.#document;
     if (failure && this.#isLoaded) this.#document.rebase();
     else if (history.error) history.acceptsGap = true;
+    else if (edits.lost.length > 0) edits.acceptLoss();
     else return;
+    this.#document.showVerified([]);
     history.error = null;
     history.retryAtMs = 0;
     this.connect();

@@ -42,7 +42,10 @@ export class Publisher {
   }
 
   noteIndex({ snapshot, generation }: LaneHead): void {
-    if (!this.document.options.snapshots && !this.#mustReplace) this.noteSnapshot(snapshot, generation);
+    if (this.document.options.snapshots || this.#mustReplace) return;
+    // A restored provider may have the records, and lack their snapshot.
+    if (snapshot < this.covered) this.covered = snapshot;
+    this.noteSnapshot(snapshot, generation);
   }
 
   noteSnapshot(place: PlaceKey, generation: number): void {

@@ -22,6 +22,8 @@ export class Replica {
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
+  /** How often it was cleared. Places from before that mean nothing. */
+  rollbacks = 0;
   readonly joiner = new Joiner();
   #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
@@ -94,6 +96,7 @@ export class Replica {
   clear(): Uint8Array {
     const content = Y.encodeStateAsUpdate(this.doc);
     this.#doc = new Y.Doc({ gc: this.#doc.gc });
+    this.rollbacks += 1;
     this.rows = [];
     this.end = null;
     this.last = this.imported = "";

@@ -14,6 +14,8 @@ export interface Row {
   bytes: Uint8Array;
   /** An edit of another member that an own edit may depend on. */
   isPainted?: boolean;
+  /** Content that was verified before the provider lost it. */
+  isLost?: boolean;
   /** Creates the lane of an edit. */
   laneNonce?: string | undefined;
   /** The state rows together hold everything through the latest `end`. */
