@@ -12,8 +12,7 @@ new EditorView({ parent: document.body, extensions });
 
 /** @type {(text: string) => void} */
 const show = (text) => document.querySelector("[role=status]")?.replaceChildren(text);
-provider.on("connection-error", (error) => show(error.message));
 provider.on("sync-status", () => {
-  const error = provider.saveError ?? provider.historyError;
-  show(error?.message ?? (provider.pendingDurable ? "Saving" : provider.synced ? "Saved" : "Connecting"));
+  const { error, pendingDurable, synced } = provider;
+  show(error?.message ?? (pendingDurable ? "Saving" : synced ? "Saved" : "Connecting"));
 });

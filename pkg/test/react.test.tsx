@@ -9,6 +9,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Remuda } from "../src/cbqs/remuda.js";
 import type { Item } from "../src/cbqs/types.js";
+import { RemudaError } from "../src/common/error.js";
 import { useConnection, useDocument, useItems, useOutbox, useStatus } from "../src/react.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { Browser } from "./browser.js";
@@ -66,6 +67,22 @@ test("a connection is opened once, and closed when its component is gone", async
   await vi.waitFor(() => expect(opened.map(({ status }) => status.connection)).toEqual(["closed", "idle"]));
   await show(null);
   await vi.waitFor(() => expect(opened[1]!.status.connection).toBe("closed"));
+});
+
+test("a connection that failed is shown with its error, and opened again if that may pass", async () => {
+  const open = vi.fn(() => browser.open());
+  open.mockRejectedValueOnce(RemudaError.client("client/wasm-missing"));
+  const denied = vi.fn(() => Promise.reject(RemudaError.client("client/access-denied")));
+  const seen = new Set<unknown>();
+  function Connections() {
+    const [{ value, error }, refused] = [useConnection(open, []), useConnection(denied, [])];
+    seen.add(error?.code);
+    return <p>{`${value?.role} ${error?.code} ${refused.error?.code}`}</p>;
+  }
+  await show(<Connections />);
+  await act(() => vi.waitFor(() => expect(open).toHaveResolved(), 30_000));
+  await shows("owner undefined client/access-denied");
+  expect([seen.has("client/wasm-missing"), open.mock.calls.length, denied.mock.calls.length]).toEqual([true, 2, 1]);
 });
 
 test("the status, the items and the outbox are those of the database", async () => {

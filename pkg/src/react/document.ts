@@ -18,9 +18,11 @@ export interface DocumentState {
   isArchived: boolean;
   saveError: RemudaProvider["saveError"];
   historyError: RemudaProvider["historyError"];
+  /** Why the document does not load, sync or save now, or why there is no provider. */
+  error: RemudaProvider["error"];
 }
 
-const NOTHING: DocumentState = { provider: null, isConnected: false, isSynced: false, pendingDurable: 0, assurance: "lane-set", isStored: true, isArchived: false, saveError: null, historyError: null };
+const NOTHING: DocumentState = { provider: null, isConnected: false, isSynced: false, pendingDurable: 0, assurance: "lane-set", isStored: true, isArchived: false, saveError: null, historyError: null, error: null };
 const EVENTS = ["status", "synced", "sync-status", "assurance"] as const;
 
 /**
@@ -28,18 +30,18 @@ const EVENTS = ["status", "synced", "sync-status", "assurance"] as const;
  * `useDocument(() => new RemudaProvider(remuda, page, new Y.Doc()), [remuda, page])`.
  */
 export function useDocument(make: () => RemudaProvider, dependencies: DependencyList): DocumentState {
-  const { value: provider } = useOpened(make, (made) => made.destroy(), dependencies);
-  const store = useMemo(() => stateStore(provider), [provider]);
+  const { value: provider, error } = useOpened(make, (made) => made.destroy(), dependencies);
+  const store = useMemo(() => stateStore(provider, error), [provider, error]);
   return useSyncExternalStore(store.subscribe, store.read, () => NOTHING);
 }
 
-function stateStore(provider: RemudaProvider | null) {
-  let seen = NOTHING;
+function stateStore(provider: RemudaProvider | null, failure: DocumentState["error"]) {
+  let seen = failure ? { ...NOTHING, error: failure } : NOTHING;
   /** The same object for as long as it says the same. */
   const read = (): DocumentState => {
-    if (!provider) return NOTHING;
-    const { wsconnected: isConnected, synced: isSynced, pendingDurable, assurance, stored: isStored, archived: isArchived, saveError, historyError } = provider;
-    const now: DocumentState = { provider, isConnected, isSynced, pendingDurable, assurance, isStored, isArchived, saveError, historyError };
+    if (!provider) return seen;
+    const { wsconnected: isConnected, synced: isSynced, pendingDurable, assurance, stored: isStored, archived: isArchived, saveError, historyError, error } = provider;
+    const now: DocumentState = { provider, isConnected, isSynced, pendingDurable, assurance, isStored, isArchived, saveError, historyError, error };
     const isSame = (Object.keys(now) as (keyof DocumentState)[]).every((name) => now[name] === seen[name]);
     if (!isSame) seen = now;
     return seen;

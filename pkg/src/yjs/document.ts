@@ -202,6 +202,7 @@ export class Document {
       if (history.isCurrent) edits.requeue((place) => place <= history.seen || place < epochStart);
       if (edits.all.length > 0) this.sender.wake();
       else this.sender.error = null;
+      this.journal?.check();
       this.publisher.schedule();
       this.#outbox.schedule();
       for (const wake of this.#waiters.splice(0)) wake();

@@ -1,17 +1,20 @@
 import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { mayPass } from "../common/restart.js";
 import type { FollowedEvent, SnapshotStore } from "../snapshots/types.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
+import { LaneCreator } from "./lane-creator.js";
 import { RowStore } from "./row-store.js";
-import { inParallel } from "./scheduling.js";
+import { Alarm, backoffMs, inParallel, REPORTED_ATTEMPT } from "./scheduling.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
 /** What the documents of one client share. */
 export class Hub {
   readonly store: RowStore;
+  readonly lanes: LaneCreator;
   readonly documents = new Set<Document>();
   /** The documents that have a provider, attached or not. */
   readonly provided = new Set<Document>();
@@ -33,6 +36,7 @@ export class Hub {
 
   private constructor(readonly remuda: Remuda) {
     this.store = RowStore.of(remuda);
+    this.lanes = new LaneCreator(remuda);
     remuda.addEventListener("status", () => this.#onStatus());
     remuda.addEventListener("followed", (event) => {
       for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);
@@ -137,13 +141,21 @@ export class Hub {
       document.history.reset();
       this.#follow(document);
     }
-    if (this.isOpen) this.#sendStoredEdits().catch((thrown: unknown) => this.report(thrown));
+    if (this.#connection) void this.#sendStoredEdits(this.#connection.signal);
   }
 
-  async #sendStoredEdits(): Promise<void> {
-    await this.#completeAll(await this.store.lanesWithEdits(), (lane) =>
-      this.complete(lane, this.store, this.snapshots),
-    );
+  /** Tries until the storage can be read, or the connection ends. */
+  async #sendStoredEdits(signal: AbortSignal, failures = 0): Promise<void> {
+    try {
+      const lanes = await this.store.lanesWithEdits();
+      await this.#completeAll(lanes, (lane) => this.complete(lane, this.store, this.snapshots));
+    } catch (thrown) {
+      if (failures === 0) this.report(thrown);
+      if (mayPass(RemudaError.from(thrown)))
+        new Alarm(signal, () => this.#sendStoredEdits(signal, failures + 1)).within(
+          backoffMs(failures + REPORTED_ATTEMPT),
+        );
+    }
   }
 
   async #reencrypt(): Promise<void> {

@@ -25,18 +25,24 @@ export class Journal {
   /** Passes the stored rows to `take`, which must make them the owner's. */
   async load(take: (states: Row[], edits: Row[]) => void): Promise<void> {
     // Edits are read first, because another tab may turn an edit into state between the two reads.
-    const [found, states] = await Promise.all([
+    const [found, foundStates] = await Promise.all([
       this.store.read(this.lane, "edit"),
       this.store.read(this.lane, "state"),
     ]);
     const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
     const edits = found.filter(({ id }) => !own.has(id));
+    const states = foundStates.filter(({ id }) => !own.has(id));
     take(states, edits);
     for (const row of [...states, ...edits]) this.#stored.add(row);
   }
 
   has(row: Row): boolean {
     return this.#stored.has(row) && this.#generation === this.store.table.generation;
+  }
+
+  /** Writes the rows again if the database was opened anew, because it may have lost them. */
+  check(): void {
+    if (this.#generation !== this.store.table.generation && !this.error) this.save();
   }
 
   /** Stores edits now, without waiting for earlier writes. */

@@ -30,16 +30,20 @@ export async function laneNonce(room: Room, which: keyof Lanes): Promise<string 
   return bytesToHex(new Uint8Array(digest));
 }
 
-/** Sends a record once. A missing lane is created first, if its nonce is given. */
-export async function sendTo(remuda: Remuda, record: AppendRecord, nonce: string | undefined): Promise<Place> {
+/** Sends a record once. A missing lane is created first, if `create` is given. */
+export async function sendTo(
+  remuda: Remuda,
+  record: AppendRecord,
+  create: (() => Promise<unknown>) | null,
+): Promise<Place> {
   try {
     return await remuda.send(record);
   } catch (thrown) {
     const { code } = RemudaError.from(thrown);
     // The next attempt is then encrypted under the active key.
     if (/encryption/.test(code)) await remuda.worker.call("readChain", []);
-    if (code !== "provider/lane-not-found" || !nonce) throw thrown;
-    await remuda.createLane({ laneNonce: nonce });
+    if (code !== "provider/lane-not-found" || !create) throw thrown;
+    await create();
     return remuda.send(record);
   }
 }

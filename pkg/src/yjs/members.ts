@@ -108,9 +108,9 @@ export class Members {
     const isWorthLane =
       hub.provided.size <= FEW_DOCUMENTS || Object.keys(this.awareness.getLocalState() ?? {}).length > 0;
     const expiresAtMs = expiry() + BigInt(hub.remuda.status.clockOffsetMs);
-    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, isWorthLane ? this.laneNonce : undefined).catch(
-      this.#report,
-    );
+    const laneNonce = isWorthLane && hub.lanes.waiting.size === 0 && this.laneNonce;
+    const create = laneNonce ? () => hub.remuda.createLane({ laneNonce }) : null;
+    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, create).catch(this.#report);
   }
 
   async #renew(): Promise<void> {

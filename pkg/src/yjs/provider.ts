@@ -5,12 +5,15 @@ import { documentItem } from "../cbqs/snapshots.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
 import { Members } from "./members.js";
 import { SafetyNet } from "./safety-net.js";
+import { Stall, type Wait } from "./stall.js";
+import { Startup } from "./startup.js";
 import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
 /** The code of a `closed` event: that of a server which took a decision. */
@@ -25,25 +28,22 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly roomname: string;
   readonly doc: Y.Doc;
   readonly awareness: Awareness;
-  /** Resolves when this browser's stored copy is in `doc`, offline too. */
-  readonly whenLoaded: Promise<void>;
-  /** Resolves when `synced` first becomes true. Rejects with the error that halted the client. */
-  readonly whenSynced: Promise<void>;
   shouldConnect = false;
   wsconnected = false;
   wsconnecting = false;
   readonly #document: Document;
   readonly #safetyNet: SafetyNet | null;
-  readonly #open: () => Promise<void>;
-  #opening: Promise<void>;
-  #openError: RemudaError | null = null;
+  readonly #end = new AbortController();
+  readonly #startup: Startup;
+  readonly #stall: Stall;
+  #whenLoaded: Promise<void> | null = null;
+  #whenSynced: Promise<void> | null = null;
   #members: Members | null = null;
   #awarenessNonce: string | undefined;
   #durable: DurablePlace | null = null;
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
-  #isLoaded = false;
-  #isDestroyed = false;
+  #hasSynced = false;
 
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
@@ -58,7 +58,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       changed: () => this.#update(),
       edited: (row) => {
         this.#members?.shareWithTabs(row.bytes);
-        if (!document.journal) this.#safetyNet?.add(row).catch((thrown: unknown) => document.report(thrown));
+        if (!document.journal) this.#safetyNet?.add(row);
       },
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {
@@ -72,25 +72,51 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
     this.#safetyNet =
       globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
-    const halted = (): unknown => this.#openError ?? (document.hub?.remuda.status.halted && document.hub.ended);
-    this.whenLoaded = document.until(
-      () => this.#isLoaded,
-      () => this.#openError,
-    );
-    this.whenSynced = document.until(() => this.synced, halted);
-    // Nobody has to await them: the `closed` event reports the same error.
-    void Promise.allSettled([this.whenLoaded, this.whenSynced]);
+    const { signal } = this.#end;
+    const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
+    this.#startup = new Startup(remuda, { signal, load, changed: () => this.#started() });
+    const isQueued = (): boolean => document.sender.isWaitingForTurn;
+    this.#stall = new Stall({ signal, remuda: () => this.remuda, isQueued, changed: () => document.changed() });
     if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
     doc.on("update", this.#edited);
     doc.on("destroy", this.#destroyed);
-    this.#open = () =>
-      this.#load(remuda, room).catch((thrown: unknown) => {
-        document.failure = this.#openError = RemudaError.from(thrown);
-        this.#safetyNet?.release();
-        document.changed();
-      });
-    this.#opening = this.#open();
+    this.#startup.run();
     if (options.connect ?? true) this.connect();
+  }
+
+  /** The client, once it is open. After a failed `connect()` it is the one that the provider opened by trying again. */
+  get remuda(): Remuda | null {
+    return this.#startup.remuda;
+  }
+
+  /** Resolves when this browser's stored copy is in `doc`, offline too. Rejects if retrying cannot help. */
+  get whenLoaded(): Promise<void> {
+    this.#whenLoaded ??= this.#when(
+      () => this.#startup.isLoaded,
+      () => this.#startup.failure,
+    );
+    return this.#whenLoaded;
+  }
+
+  /** Resolves when `synced` first becomes true. Rejects as `whenLoaded`, or with the error that halted the client. */
+  get whenSynced(): Promise<void> {
+    this.#whenSynced ??= this.#when(
+      () => this.#hasSynced || this.synced,
+      () => this.#startup.failure ?? (this.remuda?.status.halted && this.#document.hub?.ended),
+    );
+    return this.#whenSynced;
+  }
+
+  /** Why the document does not load, sync or save now; null if nothing is in its way. It includes a lost connection. */
+  get error(): RemudaError | null {
+    return (
+      this.#startup.error ??
+      this.#document.failure ??
+      this.#document.journal?.error ??
+      this.#stall.error ??
+      this.saveError ??
+      this.historyError
+    );
   }
 
   /**
@@ -99,7 +125,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    */
   get synced(): boolean {
     const { history, edits } = this.#document;
-    return !this.#isDestroyed && history.synced && edits.lost.length === 0;
+    return !this.#end.signal.aborted && history.synced && edits.lost.length === 0;
   }
 
   /** Whether every own edit survives closing the page. */
@@ -121,7 +147,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
   get saveError(): RemudaError | null {
     const { journal, sender, pending, failure } = this.#document;
-    return journal?.error ?? (pending > 0 ? (failure ?? sender.error) : null);
+    const stall = this.#stall.error?.code.startsWith("transport/") ? null : this.#stall.error;
+    return journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
   }
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
@@ -167,7 +194,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this.#until(
       options,
       () => this.stored,
-      () => this.#document.journal?.error ?? this.#openError,
+      () => this.#document.journal?.error ?? this.#startup.failure,
     );
   }
 
@@ -177,7 +204,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const { edits, sender } = this.#document;
     let last: number | undefined;
     const isDurable = (): boolean => {
-      if (this.#isLoaded) last ??= edits.count;
+      if (this.#startup.isLoaded) last ??= edits.count;
       return last !== undefined && edits.own.every(({ number }) => number > (last as number));
     };
     return this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
@@ -205,7 +232,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    */
   acceptGap(): void {
     const { history, hub, failure, edits } = this.#document;
-    if (failure && this.#isLoaded) this.#document.rebase();
+    if (failure && this.#startup.isLoaded) this.#document.rebase();
     else if (history.error) history.acceptsGap = true;
     else if (edits.lost.length > 0) edits.acceptLoss();
     else return;
@@ -216,52 +243,54 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     hub?.wake();
   }
 
-  /** Connects, or retries refused edits while it is connected. */
+  /** Connects, or tries again at once: a failed start, a lost connection or refused edits. */
   connect(): void {
-    if (this.#isDestroyed) return;
+    if (this.#end.signal.aborted) return;
     this.shouldConnect = true;
     this.#document.failure = null;
     this.#document.sender.retry();
-    if (this.#openError) {
-      this.#openError = null;
-      this.#opening = this.#open();
-    }
+    if (this.#startup.failure) this.#whenLoaded = this.#whenSynced = null;
+    this.#startup.run();
+    if (this.#stall.error) this.remuda?.worker.online(false);
     this.#attach();
     this.#update();
   }
 
   /** Stops sending and receiving until `connect`. Edits are still stored. Going offline needs no call. */
   disconnect(): void {
-    if (this.#isDestroyed) return;
+    if (this.#end.signal.aborted) return;
     this.#document.hub?.detach(this.#document);
     this.#leave();
   }
 
   /** Detaches from `doc`. The last edits are stored and sent in the background. The connection stays open. */
   override destroy(): void {
-    if (this.#isDestroyed) return;
+    if (this.#end.signal.aborted) return;
     const document = this.#document;
     const sends = this.shouldConnect;
     document.flush();
-    this.#isDestroyed = true;
+    this.#end.abort();
     this.#leave();
     this.doc.off("update", this.#edited);
     this.doc.off("destroy", this.#destroyed);
     document.view = document.observer = null;
     super.destroy();
-    void this.#opening.then(async () => {
+    void Promise.resolve(this.#startup.attempt).then(async () => {
+      if (!this.#startup.isLoaded) this.#safetyNet?.release();
       const publishes = document.hasEdited || document.pending > 0;
-      if (sends && publishes && this.#isLoaded) document.hub?.attach(document);
+      if (sends && publishes && this.#startup.isLoaded) document.hub?.attach(document);
       const error = await document.finish(publishes);
       if (error && publishes) document.report(error);
     });
   }
 
-  async #load(connection: Remuda | PromiseLike<Remuda>, room: Room): Promise<void> {
+  async #load(remuda: Remuda, room: Room): Promise<void> {
     const document = this.#document;
+    // It remembers the client's failures from now on.
+    Diagnosis.of(remuda);
+    document.changed();
     const nonces = [laneNonce(room, "document"), laneNonce(room, "awareness")] as const;
-    const [remuda, documentNonce, awarenessNonce] = await Promise.all([connection, ...nonces]);
-    const lanes = await lanesOf(remuda, room);
+    const [lanes, documentNonce, awarenessNonce] = await Promise.all([lanesOf(remuda, room), ...nonces]);
     const hub = Hub.of(remuda);
     hub.provided.add(document);
     hub.snapshots ??= document.options.snapshots;
@@ -273,16 +302,24 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#attach();
     await loading;
     await this.#safetyNet?.recover(hub.store);
-    this.#isLoaded = true;
+  }
+
+  /** An attempt to start has ended. */
+  #started(): void {
+    const { failure } = this.#startup;
+    if (failure) {
+      this.#document.failure = failure;
+      this.#safetyNet?.release();
+    }
     this.#attach();
-    document.changed();
+    this.#document.changed();
   }
 
   #attach(): void {
     const { hub } = this.#document;
     if (!hub || !this.shouldConnect) return;
     this.#members ??= new Members(hub, this.#document, this.doc, this.awareness, this.#awarenessNonce);
-    if (this.#isLoaded) hub.attach(this.#document);
+    if (this.#startup.isLoaded) hub.attach(this.#document);
   }
 
   #leave(): void {
@@ -301,16 +338,37 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return abortable(options, () => this.#document.until(isDone, () => options.signal?.reason ?? error()));
   }
 
+  /** Nobody has to await the result: the `closed` event reports the same error. */
+  #when(isDone: () => unknown, error: () => unknown): Promise<void> {
+    const done = this.#document.until(isDone, error);
+    void Promise.allSettled([done]);
+    return done;
+  }
+
+  /** Null if the document waits for nothing, or if another error explains the wait. */
+  #waitsFor(): Wait | null {
+    const { hub, history, replica, sender, edits } = this.#document;
+    if (this.#end.signal.aborted || this.#startup.error) return null;
+    if (!this.#startup.isLoaded) return [this.remuda ? "load" : "connect"];
+    if (!this.shouldConnect || (hub?.isOpen && (history.error ?? sender.error))) return null;
+    if (!history.synced) return ["sync", replica.place];
+    const [oldest] = edits.own;
+    return oldest ? ["save", [oldest.number, sender.partsSent]] : null;
+  }
+
   /** Emits an event for each value that has changed. */
   #update(): void {
     const { hub, failure, journal, sender, history, publisher } = this.#document;
     if (failure && this.shouldConnect) {
+      this.#emitted.closed = failure;
       this.#leave();
       if (failure.code === "client/closed") return;
       this.#emit("connection-error", failure, this);
       this.#emit("closed", { code: CLOSED, reason: failure.message, error: failure }, this);
       return;
     }
+    this.#stall.watch(this.#waitsFor());
+    this.#hasSynced ||= this.synced;
     const wasConnected = this.wsconnected;
     this.wsconnected = this.shouldConnect && Boolean(hub?.isOpen);
     this.wsconnecting = this.shouldConnect && !hub?.isOpen && !hub?.isOffline;
@@ -322,9 +380,18 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (durable && this.#hasChanged("durable", durable)) this.#emit("durable", durable);
     if (this.#hasChanged("assurance", assurance)) this.#emit("assurance", assurance);
     if (this.#hasChanged("synced", synced)) for (const name of ["synced", "sync"] as const) this.#emit(name, synced);
-    for (const [name, part] of Object.entries({ journal, sender, history, publisher }))
+    const startup = this.#startup.failure && this.#startup.failure === this.#emitted.closed ? null : this.#startup;
+    for (const [name, part] of Object.entries({ startup, stall: this.#stall, journal, sender, history, publisher }))
       if (this.#hasChanged(name, part?.error?.code) && part?.error) this.#emit("connection-error", part.error, this);
-    const saving = [pending, this.stored, this.archived, this.saveError?.code, this.historyError?.code];
+    const saving = [
+      pending,
+      this.stored,
+      this.archived,
+      synced,
+      this.saveError?.code,
+      this.historyError?.code,
+      this.error?.message,
+    ];
     if (this.#hasChanged("saving", `${saving}`)) this.#emit("sync-status", { pending });
   }
 

@@ -77,7 +77,8 @@ export class RowStore {
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
     });
     return Promise.all(rows.map(open)).catch((thrown: unknown) => {
-      throw RemudaError.client("client/document-store", "its key is gone; call signOut() to start afresh", thrown);
+      const meaning = "The key of the stored document is gone. Call signOut() to start afresh.";
+      throw new RemudaError({ code: "client/document-store", remedy: "fix-request", meaning }, { cause: thrown });
     });
   }
 

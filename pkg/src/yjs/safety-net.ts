@@ -3,9 +3,11 @@ import { rescue, rescued } from "../cbqs/rescued-edits.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document } from "./document.js";
 import { type Row, RowStore, rowId } from "./row-store.js";
+import { Alarm } from "./scheduling.js";
 import type { Room } from "./types.js";
 import { isUpdate, merge } from "./updates.js";
 
+const RETRY_MS = 2_000;
 const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
 
 /**
@@ -17,6 +19,10 @@ export class SafetyNet {
   readonly #released = new AbortController();
   readonly #name: string;
   readonly #rows: Row[] = [];
+  /** The rows whose write failed. */
+  readonly #unwritten: Row[] = [];
+  readonly #retry = new Alarm(this.#released.signal, () => this.#write(this.#unwritten.splice(0)));
+  #hasFailed = false;
   readonly #writes: Promise<unknown>[] = [];
   /** Read while the worker starts, which also opens the database. */
   readonly #mayHaveRows: Promise<unknown>;
@@ -31,14 +37,13 @@ export class SafetyNet {
     globalThis.addEventListener?.("pagehide", () => this.#rescue(), { signal: document.signal });
   }
 
-  async add(edit: Row): Promise<void> {
+  add(edit: Row): void {
     const row = { ...edit, id: `${this.#lock} ${edit.id}` };
-    const written = Promise.all([
-      this.#rows.push(row) === 1 && hold(navigator.locks, this.#lock, {}, untilAborted(this.#released.signal)),
-      unclaimed.write(this.#name, [row]),
-    ]);
-    this.#writes.push(written);
-    await written;
+    if (this.#rows.push(row) === 1) {
+      const held = hold(navigator.locks, this.#lock, {}, untilAborted(this.#released.signal));
+      this.#writes.push(held.catch((thrown: unknown) => this.document.report(thrown)));
+    }
+    this.#write([row]);
   }
 
   /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
@@ -68,6 +73,18 @@ export class SafetyNet {
   /** Lets another provider claim the edits. */
   release(): void {
     this.#released.abort();
+  }
+
+  /** A failed write is repeated until the journal takes over. */
+  #write(rows: Row[]): void {
+    if (this.document.journal) return;
+    const failed = (thrown: unknown): void => {
+      if (!this.#hasFailed) this.document.report(thrown);
+      this.#hasFailed = true;
+      this.#unwritten.push(...rows);
+      this.#retry.within(RETRY_MS);
+    };
+    this.#writes.push(unclaimed.write(this.#name, rows).catch(failed));
   }
 
   #rescue(): void {

@@ -1,8 +1,8 @@
-import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import type { Document } from "./document.js";
 import type { Edit } from "./edits.js";
+import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
 import { ABANDONED_MS, PART_BYTES, split } from "./message.js";
 import { NEVER, placeKey } from "./place.js";
@@ -19,6 +19,8 @@ const WINDOW = 4;
 export class Sender {
   /** Why edits are not being sent. Sending is retried. */
   error: RemudaError | null = null;
+  /** How many parts of large updates the provider has taken. */
+  partsSent = 0;
   readonly #alarm: Alarm;
   /** The update being sent. A large one resumes at its next part after a reconnect. */
   #current: { sent: NonNullable<Edit["sent"]>; parts: Uint8Array[]; progressMs: number } | null = null;
@@ -40,6 +42,11 @@ export class Sender {
     return REFUSALS.test(this.error?.code ?? "") ? this.error : null;
   }
 
+  /** Whether the lane is not created yet because of the grant's rate limit. */
+  get isWaitingForTurn(): boolean {
+    return Boolean(this.document.hub?.lanes.waiting.has(this.document.edits.laneNonce));
+  }
+
   /** Forgets the last failure and tries now. */
   retry(): void {
     this.error = null;
@@ -52,7 +59,7 @@ export class Sender {
     const { hub, history, edits } = this.document;
     if (!hub || !history.isCurrent || this.#isWaiting || this.#inFlight >= WINDOW || edits.all.length === 0) return;
     try {
-      if (!(await this.#sendPart(hub.remuda))) return;
+      if (!(await this.#sendPart(hub))) return;
       this.retry();
     } catch (thrown) {
       this.#failed(RemudaError.from(thrown));
@@ -61,14 +68,15 @@ export class Sender {
   });
 
   /** Returns whether a part was sent and answered. */
-  async #sendPart(remuda: Remuda): Promise<boolean> {
+  async #sendPart({ remuda, lanes }: Hub): Promise<boolean> {
     const { lane, edits } = this.document;
     const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
     if (this.#current && (!isWanted || Date.now() - this.#current.progressMs > ABANDONED_MS / 2)) this.#abandon();
     if (!this.#current) this.#begin();
     const [current, payload] = [this.#current, this.#current?.parts[0]];
     if (!current || !payload) return false;
-    const answer = sendTo(remuda, { lane, payload }, edits.laneNonce);
+    const { laneNonce } = edits;
+    const answer = sendTo(remuda, { lane, payload }, laneNonce ? () => lanes.create(laneNonce) : null);
     if (this.#isFlowing && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
       this.#current = null;
       void this.#awaitInWindow(current.sent, answer);
@@ -81,7 +89,7 @@ export class Sender {
     if (current.parts.length === 0) {
       current.sent.place = placeKey(brokerEpoch, sequence);
       this.#current = null;
-    }
+    } else this.partsSent += 1;
     return true;
   }
 

@@ -52,11 +52,11 @@ export interface ProviderEvents {
   synced(isSynced: boolean): void;
   /** The connection is gone: it comes back by itself. */
   "connection-close"(event: null, provider: RemudaProvider): void;
-  /** Something was refused. What was edited is kept. */
+  /** Something failed, or the document has made no progress for some seconds. No edit was dropped. */
   "connection-error"(error: RemudaError, provider: RemudaProvider): void;
   /** Connecting again by itself cannot help: `connect` tries again. */
   closed(event: { code: number; reason: string; error: RemudaError }, provider: RemudaProvider): void;
-  /** `pendingDurable`, `stored`, `archived`, `saveError` or `historyError` has changed. */
+  /** `synced`, `pendingDurable`, `stored`, `archived`, `error`, `saveError` or `historyError` has changed. */
   "sync-status"(event: { pending: number }): void;
   snapshot(snapshot: PublishedSnapshot): void;
   durable(place: DurablePlace): void;

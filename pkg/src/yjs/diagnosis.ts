@@ -1,0 +1,89 @@
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+
+/** How long a failure or a probe of the provider's address explains a stall. */
+const FRESH_MS = 20_000;
+const PROBE_MS = 3_000;
+/** These say that there is no connection, and not why. */
+const VAGUE = /^(transport|session|close)\/|key-unresolved/;
+
+const diagnoses = new WeakMap<Remuda, Diagnosis>();
+
+/** Names the likely reason why one client makes no progress. */
+export class Diagnosis {
+  /** When a document of the client last made progress in each stage, by `performance.now()`. */
+  readonly progressMs: Record<string, number> = {};
+  #failure: Dated<RemudaError> | null = null;
+  #probe: Dated<Promise<RemudaError | null>> | null = null;
+
+  static of(remuda: Remuda): Diagnosis {
+    const diagnosis = diagnoses.get(remuda) ?? new Diagnosis(remuda);
+    diagnoses.set(remuda, diagnosis);
+    return diagnosis;
+  }
+
+  private constructor(private readonly remuda: Remuda) {
+    let wasOpen = false;
+    remuda.addEventListener("status", ({ detail: { connection } }) => {
+      if (connection === "open" && !wasOpen) this.#failure = this.#probe = null;
+      wasOpen = connection === "open";
+    });
+    remuda.addEventListener("failure", ({ detail: { key, failure } }) => {
+      const known = fresh(this.#failure);
+      if (key || (known && !VAGUE.test(known.code) && VAGUE.test(failure.code))) return;
+      this.#failure = [RemudaError.fromFailure(failure), performance.now()];
+    });
+  }
+
+  /** Null if nothing has failed. */
+  async cause(): Promise<RemudaError | null> {
+    if (this.remuda.status.connection === "open") return fresh(this.#failure);
+    const failure = this.#failure?.[0] ?? null;
+    const { nodes, streamId } = this.remuda.setup.options;
+    if (!nodes[0] || (failure && !VAGUE.test(failure.code))) return failure;
+    if (!fresh(this.#probe)) this.#probe = [probe(nodes[0], streamId), performance.now()];
+    return (await this.#probe?.[0]) ?? failure;
+  }
+}
+
+type Dated<T> = [value: T, atMs: number];
+
+function fresh<T>(dated: Dated<T> | null): T | null {
+  return dated && dated[1] > performance.now() - FRESH_MS ? dated[0] : null;
+}
+
+/** A browser hides a refusal of the page's origin. A request that needs no permission shows that the address answers. */
+async function probe(node: string, streamId: string): Promise<RemudaError | null> {
+  const url = `${node.replace(/\/+$/, "")}/snapshots/${streamId}/heads`;
+  const origin = globalThis.location?.origin;
+  const post = (mode: RequestMode): Promise<Response> =>
+    fetch(url, { method: "POST", mode, credentials: "omit", signal: AbortSignal.timeout(PROBE_MS) });
+  const refused = {
+    code: "client/origin-refused",
+    remedy: "surface",
+    meaning:
+      "The provider refuses this page's origin. Allow it with --origin. A proxy without a provider behind it looks the same.",
+    details: `${origin} at ${node}`,
+  } as const;
+  try {
+    const response = await post("cors").catch((thrown: unknown) => {
+      if (origin && thrown instanceof TypeError) return post("no-cors");
+      throw thrown;
+    });
+    // A provider that has just started answers only the second request.
+    if (response.type === "opaque")
+      return await post("cors").then(
+        () => null,
+        () => new RemudaError(refused),
+      );
+    if ((await response.text()).includes("origin-denied")) return new RemudaError(refused);
+    return response.status < 500 ? null : unreachable(`${node}: HTTP ${response.status}`);
+  } catch (thrown) {
+    return unreachable(node, thrown);
+  }
+}
+
+function unreachable(details: string, cause?: unknown): RemudaError {
+  const meaning = "The provider cannot be reached. Check the network, and that the provider is running.";
+  return new RemudaError({ code: "transport/offline", remedy: "retry", meaning, details }, { cause });
+}

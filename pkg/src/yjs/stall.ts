@@ -1,0 +1,75 @@
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import { Diagnosis } from "./diagnosis.js";
+import { Alarm } from "./scheduling.js";
+
+/** Seconds are counted one by one, so that the time a page was frozen or busy is not taken for a stall. */
+const TICK_MS = 1_000;
+const OFFLINE_TICKS = 4;
+const SILENT_TICKS = 8;
+
+const AWAITED = {
+  connect: "the access endpoint, the worker or the WebAssembly file",
+  load: "the worker or the browser's storage",
+  sync: "the provider to send the document",
+  save: "the provider to confirm edits",
+};
+
+/** A stage of a document, and a value that changes when it makes progress there. */
+export type Wait = [stage: keyof typeof AWAITED, progress?: unknown];
+
+export interface StallOwner {
+  /** Ends the watch. */
+  signal: AbortSignal;
+  remuda(): Remuda | null;
+  /** Whether the document waits for its turn under a rate limit. */
+  isQueued(): boolean;
+  /** `error` has changed. */
+  changed(): void;
+}
+
+/** Reports a document that has made no progress for some seconds. */
+export class Stall {
+  error: RemudaError | null = null;
+  readonly #tick: Alarm;
+  #wait: Wait | null = null;
+  #ticks = 0;
+
+  constructor(private readonly owner: StallOwner) {
+    this.#tick = new Alarm(owner.signal, () => this.#check());
+  }
+
+  /** Takes what the document waits for now; null for nothing. */
+  watch(wait: Wait | null): void {
+    if (`${wait}` === `${this.#wait}`) return;
+    const remuda = this.owner.remuda();
+    if (remuda && this.#wait) Diagnosis.of(remuda).progressMs[this.#wait[0]] = performance.now();
+    this.#wait = wait;
+    this.#ticks = 0;
+    this.error = null;
+    if (wait) this.#tick.postpone(TICK_MS);
+    else this.#tick.cancel();
+  }
+
+  async #check(): Promise<void> {
+    const [wait, remuda] = [this.#wait as Wait, this.owner.remuda()];
+    const diagnosis = remuda && Diagnosis.of(remuda);
+    const isOffline = wait[0] === "sync" && remuda?.status.connection !== "open";
+    // A client with many documents serves them in turn.
+    const isBehindOthers = (diagnosis?.progressMs[wait[0]] ?? -Infinity) > performance.now() - 2 * TICK_MS;
+    this.#ticks = !isOffline && (isBehindOthers || this.owner.isQueued()) ? 0 : this.#ticks + 1;
+    this.#tick.within(TICK_MS);
+    if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
+    const error =
+      (await diagnosis?.cause()) ??
+      new RemudaError({
+        code: "client/stalled",
+        remedy: "retry",
+        meaning: "The document makes no progress, and keeps waiting. Check the network and the server.",
+        details: `it waits for ${isOffline ? "a connection to the provider" : AWAITED[wait[0]]}`,
+      });
+    if (wait !== this.#wait || error.message === this.error?.message) return;
+    this.error = error;
+    this.owner.changed();
+  }
+}
