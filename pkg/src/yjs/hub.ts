@@ -7,7 +7,7 @@ import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
 import { RowStore } from "./row-store.js";
-import { Alarm, backoffMs, inParallel, REPORTED_ATTEMPT } from "./scheduling.js";
+import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT } from "./scheduling.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
@@ -15,6 +15,10 @@ const hubs = new WeakMap<Remuda, Hub>();
 export class Hub {
   readonly store: RowStore;
   readonly lanes: LaneCreator;
+  /** Many documents take turns, because the client's queue of requests is bounded. No kind delays another. */
+  readonly sending = limited(32);
+  readonly announcing = limited(8);
+  readonly publishing = limited(4);
   readonly documents = new Set<Document>();
   /** The documents that have a provider, attached or not. */
   readonly provided = new Set<Document>();

@@ -3,6 +3,7 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { Hub } from "./hub.js";
+import { REFUSED_MS } from "./publisher.js";
 import { RowStore } from "./row-store.js";
 import { inParallel } from "./scheduling.js";
 
@@ -11,7 +12,7 @@ export interface KeeperOptions extends Abortable {
   intervalMs?: number;
   /** Called when a document's snapshot is up to date again. */
   onSnapshot?(lane: string): void;
-  /** Called when a document or a whole round fails. The next round retries. Default: the client's `failure` event. */
+  /** Called when a document or a whole round fails. The next round retries, or one ten minutes later if a snapshot was refused. Default: the client's `failure` event. */
   onError?(error: RemudaError, lane: string | null): void;
 }
 
@@ -24,10 +25,15 @@ export async function keepDocuments(remuda: Remuda, options: KeeperOptions = {})
   const { signal, intervalMs = 10_000, onSnapshot, onError = (error) => hub.report(error) } = options;
   if (!(intervalMs >= 1 && intervalMs < 2 ** 31)) throw invalid("intervalMs", "from 1 to 2^31 - 1", intervalMs);
   const isOver = (): unknown => signal?.aborted || hub.ended;
+  /** When the snapshot of a lane was last refused. A refusal is reported once. */
+  const refused = new Map<string, number>();
   const keep = async ({ lane }: { lane: string }): Promise<void> => {
-    if (isOver() || !hub.isOpen) return;
+    if (isOver() || !hub.isOpen || performance.now() < (refused.get(lane) ?? -Infinity) + REFUSED_MS) return;
     const error = await hub.complete(lane, RowStore.inMemory());
     if (isOver()) return;
+    const wasRefused = refused.delete(lane);
+    if (error?.code === "client/snapshot-refused") refused.set(lane, performance.now());
+    if (wasRefused && refused.has(lane)) return;
     if (error) onError(error, lane);
     else if (hub.isOpen) onSnapshot?.(lane);
   };

@@ -1,5 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { limited } from "./scheduling.js";
 
 const RETRY_MS = 1_000;
 /** The provider counts a grant's new lanes over one minute. A refusal that outlasts this will not pass. */
@@ -9,13 +10,14 @@ const PATIENCE_MS = 70_000;
 export class LaneCreator {
   /** The nonces in the queue. */
   readonly waiting = new Set<string | undefined>();
+  readonly #creating = limited(16);
   #queue: Promise<unknown> = Promise.resolve();
   #limitedSinceMs: number | null = null;
 
   constructor(private readonly remuda: Remuda) {}
 
   async create(laneNonce: string): Promise<void> {
-    if (this.waiting.size === 0 && (await this.#try(laneNonce))) return;
+    if (await this.#creating(async () => this.waiting.size === 0 && this.#try(laneNonce))) return;
     this.waiting.add(laneNonce);
     const turn = this.#queue.then(async () => {
       while (!(await this.#try(laneNonce))) await this.remuda.wait(RETRY_MS);

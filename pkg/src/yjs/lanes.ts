@@ -4,6 +4,7 @@ import type { AppendRecord } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
+import type { Limited } from "./scheduling.js";
 import type { Room } from "./types.js";
 
 /** The lanes of a document, by id. */
@@ -35,15 +36,17 @@ export async function sendTo(
   remuda: Remuda,
   record: AppendRecord,
   create: (() => Promise<unknown>) | null,
+  inTurn: Limited,
 ): Promise<Place> {
+  const send = (): Promise<Place> => inTurn(() => remuda.send(record));
   try {
-    return await remuda.send(record);
+    return await send();
   } catch (thrown) {
     const { code } = RemudaError.from(thrown);
     // The next attempt is then encrypted under the active key.
     if (/encryption/.test(code)) await remuda.worker.call("readChain", []);
     if (code !== "provider/lane-not-found" || !create) throw thrown;
     await create();
-    return remuda.send(record);
+    return send();
   }
 }

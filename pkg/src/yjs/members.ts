@@ -17,6 +17,9 @@ const FEW_DOCUMENTS = 8;
 /** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
 const EXPECTED = /^(provider|transport|command|encryption|session)\/|no-session|closed|owner-|suspended/;
 
+/** The open exchanges of each `Y.Doc`. An editor may make its next provider before it destroys the last. */
+const exchanges = new WeakMap<Y.Doc, Set<Members>>();
+
 /** A connected document's exchange with other tabs, and with the members on its awareness lane. */
 export class Members {
   readonly #end = new AbortController();
@@ -39,6 +42,7 @@ export class Members {
     const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
     this.#tabs = storage === "memory" ? null : new BroadcastChannel(name);
     this.#tabs?.addEventListener("message", ({ data }) => this.hear(data, true));
+    exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
     this.#presence = new Presence(awareness, (message) => this.#say(message));
     globalThis.addEventListener?.("pagehide", () => this.#presence.leave(), { signal });
@@ -90,6 +94,12 @@ export class Members {
     this.#end.abort();
     this.#tabs?.close();
     if (this.document.awarenessLane) this.#presence.forget();
+    exchanges.get(this.doc)?.delete(this);
+    // The farewell has removed their cursor too.
+    for (const other of exchanges.get(this.doc) ?? []) {
+      other.#hasGreeted = false;
+      other.update();
+    }
   }
 
   /** Appends what a member lacks who cannot get it from the store, or who runs version 0.1. */
@@ -105,12 +115,16 @@ export class Members {
     if (!lane || this.#end.signal.aborted) return;
     this.#tabs?.postMessage(payload);
     if (!hub.isOpen || !hub.canAppend) return;
-    const isWorthLane =
-      hub.provided.size <= FEW_DOCUMENTS || Object.keys(this.awareness.getLocalState() ?? {}).length > 0;
     const expiresAtMs = expiry() + BigInt(hub.remuda.status.clockOffsetMs);
-    const laneNonce = isWorthLane && hub.lanes.waiting.size === 0 && this.laneNonce;
-    const create = laneNonce ? () => hub.remuda.createLane({ laneNonce }) : null;
-    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, create).catch(this.#report);
+    const laneNonce = this.#isWorthLane && this.laneNonce;
+    const create = laneNonce ? () => hub.announcing(() => hub.remuda.createLane({ laneNonce })) : null;
+    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, create, hub.announcing).catch(this.#report);
+  }
+
+  get #isWorthLane(): boolean {
+    const { provided, lanes } = this.hub;
+    if (provided.size <= FEW_DOCUMENTS) return true;
+    return Object.keys(this.awareness.getLocalState() ?? {}).length > 0 && lanes.waiting.size === 0;
   }
 
   async #renew(): Promise<void> {

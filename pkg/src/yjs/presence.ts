@@ -1,11 +1,15 @@
 import type { Awareness } from "y-protocols/awareness";
 import { applyAwarenessUpdate, encodeAwarenessUpdate, removeAwarenessStates } from "y-protocols/awareness";
+import type { Doc } from "yjs";
 import { AWARENESS, encode } from "./message.js";
 
 /** After this long without news a client is taken for gone: by `y-protocols`, and by the provider of the stream. */
 const OUTDATED_MS = 30_000;
 /** A state is said again when it is this old. */
 const RENEWED_MS = OUTDATED_MS / 2;
+
+/** The awareness that last spoke for each document. Another one has the same client id, and must continue its clock. */
+const speakers = new WeakMap<Doc, Awareness>();
 
 interface Changes {
   added: number[];
@@ -24,6 +28,7 @@ export class Presence {
   constructor(awareness: Awareness, tell: (message: Uint8Array) => Promise<void>) {
     this.#awareness = awareness;
     this.#tell = tell;
+    this.#takeOver();
     awareness.on("update", this.#changed);
   }
 
@@ -43,6 +48,7 @@ export class Presence {
 
   /** The own state, as a message. */
   state(states = this.#awareness.getStates()): Uint8Array {
+    this.#takeOver();
     return encode(AWARENESS, [], encodeAwarenessUpdate(this.#awareness, [this.#awareness.clientID], states));
   }
 
@@ -80,6 +86,14 @@ export class Presence {
 
   end(): void {
     this.#awareness.off("update", this.#changed);
+  }
+
+  #takeOver(): void {
+    const { doc, meta, clientID } = this.#awareness;
+    const [speaker, own] = [speakers.get(doc), meta.get(clientID)];
+    const clock = speaker !== this.#awareness && speaker?.meta.get(clientID)?.clock;
+    if (own && clock) own.clock = Math.max(own.clock, clock + 1);
+    speakers.set(doc, this.#awareness);
   }
 
   readonly #changed = ({ added, updated, removed }: Changes): void => {

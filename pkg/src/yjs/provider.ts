@@ -11,9 +11,11 @@ import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
 import { Members } from "./members.js";
+import { onceObserved } from "./observed.js";
 import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
+import { claim, Subdocuments } from "./subdocuments.js";
 import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
 /** The code of a `closed` event: that of a server which took a decision. */
@@ -36,6 +38,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly #end = new AbortController();
   readonly #startup: Startup;
   readonly #stall: Stall;
+  readonly #subdocuments: Subdocuments | null;
+  /** Aborted when the stored copy may enter `doc`. Lexical misses content that arrives before it observes. */
+  readonly #held = new AbortController();
   #whenLoaded: Promise<void> | null = null;
   #whenSynced: Promise<void> | null = null;
   #members: Members | null = null;
@@ -44,6 +49,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
   #hasSynced = false;
+  /** The provider that made this one for a subdocument. */
+  #parent: RemudaProvider | null = null;
 
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
@@ -57,6 +64,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       origin: this,
       changed: () => this.#update(),
       edited: (row) => {
+        this.#begin();
         this.#members?.shareWithTabs(row.bytes);
         if (!document.journal) this.#safetyNet?.add(row);
       },
@@ -80,8 +88,16 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
     doc.on("update", this.#edited);
     doc.on("destroy", this.#destroyed);
-    this.#startup.run();
+    claim(doc);
+    const open = (subdocument: Y.Doc): RemudaProvider => this.#openSubdocument(remuda, subdocument);
+    this.#subdocuments = options.subdocuments === false ? null : new Subdocuments(doc, signal, open);
     if (options.connect ?? true) this.connect();
+    else onceObserved(doc, this.#held.signal, () => this.#begin());
+  }
+
+  /** Whether `destroy()` was called, or `doc` was destroyed. */
+  get isDestroyed(): boolean {
+    return this.#end.signal.aborted;
   }
 
   /** The client, once it is open. After a failed `connect()` it is the one that the provider opened by trying again. */
@@ -115,7 +131,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       this.#document.journal?.error ??
       this.#stall.error ??
       this.saveError ??
-      this.historyError
+      this.historyError ??
+      this.#subdocumentError
     );
   }
 
@@ -125,30 +142,33 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    */
   get synced(): boolean {
     const { history, edits } = this.#document;
-    return !this.#end.signal.aborted && history.synced && edits.lost.length === 0;
+    return !this.isDestroyed && history.synced && edits.lost.length === 0;
   }
 
   /** Whether every own edit survives closing the page. */
   get stored(): boolean {
-    return this.#document.isStored;
+    return this.#document.isStored && this.#children.every(({ stored }) => stored);
   }
 
   /** How many own edits, merged as they are appended, are not durable at the provider. */
   get pendingDurable(): number {
-    return this.#document.pending;
+    return this.#children.reduce((sum, { pendingDurable }) => sum + pendingDurable, this.#document.pending);
   }
 
   /** Whether every edit is in a published snapshot, and so safe beyond the stream's retention. */
   get archived(): boolean {
     const { pending, publisher, replica } = this.#document;
-    return this.synced && pending === 0 && publisher.covers(replica.last);
+    return (
+      this.synced && pending === 0 && publisher.covers(replica.last) && this.#children.every(({ archived }) => archived)
+    );
   }
 
   /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
   get saveError(): RemudaError | null {
     const { journal, sender, pending, failure } = this.#document;
     const stall = this.#stall.error?.code.startsWith("transport/") ? null : this.#stall.error;
-    return journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
+    const own = journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
+    return own ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
   }
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
@@ -190,16 +210,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   /** Resolves when every own edit survives closing the page. Rejects with the storage error. */
-  whenStored(options: Abortable = {}): Promise<void> {
-    return this.#until(
+  async whenStored(options: Abortable = {}): Promise<void> {
+    const stored = this.#until(
       options,
-      () => this.stored,
+      () => this.#document.isStored,
       () => this.#document.journal?.error ?? this.#startup.failure,
     );
+    await Promise.all([stored, ...this.#children.map((child) => child.whenStored(options))]);
   }
 
   /** Resolves when every own edit up to now is durable, by the provider's signature. Rejects if it refuses them or the client ends. */
-  whenDurable(options: Abortable = {}): Promise<void> {
+  async whenDurable(options: Abortable = {}): Promise<void> {
     this.#document.flush();
     const { edits, sender } = this.#document;
     let last: number | undefined;
@@ -207,7 +228,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       if (this.#startup.isLoaded) last ??= edits.count;
       return last !== undefined && edits.own.every(({ number }) => number > (last as number));
     };
-    return this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
+    const durable = this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
+    await Promise.all([durable, ...this.#children.map((child) => child.whenDurable(options))]);
   }
 
   /** Publishes a snapshot, and resolves when one has every edit up to now. Rejects as `whenDurable`, or with what prevents a snapshot. */
@@ -215,7 +237,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const { history, publisher, replica, edits } = this.#document;
     const obstacle = (): unknown =>
       [history.error, publisher.error].find((error) => error && error.remedy !== "retry") ?? this.#ended();
+    publisher.retry();
     await this.whenDurable(options);
+    await Promise.all(this.#children.map((child) => child.isDestroyed || child.whenArchived(options)));
     await this.#until(options, () => history.synced, obstacle);
     const { last, rollbacks } = replica;
     publisher.waiters += 1;
@@ -245,12 +269,14 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Connects, or tries again at once: a failed start, a lost connection or refused edits. */
   connect(): void {
-    if (this.#end.signal.aborted) return;
+    if (this.isDestroyed) return;
     this.shouldConnect = true;
     this.#document.failure = null;
     this.#document.sender.retry();
     if (this.#startup.failure) this.#whenLoaded = this.#whenSynced = null;
+    this.#held.abort();
     this.#startup.run();
+    for (const child of this.#children) child.connect();
     if (this.#stall.error) this.remuda?.worker.online(false);
     this.#attach();
     this.#update();
@@ -258,17 +284,20 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Stops sending and receiving until `connect`. Edits are still stored. Going offline needs no call. */
   disconnect(): void {
-    if (this.#end.signal.aborted) return;
+    if (this.isDestroyed) return;
+    for (const child of this.#children) child.disconnect();
     this.#document.hub?.detach(this.#document);
     this.#leave();
   }
 
   /** Detaches from `doc`. The last edits are stored and sent in the background. The connection stays open. */
   override destroy(): void {
-    if (this.#end.signal.aborted) return;
+    if (this.isDestroyed) return;
     const document = this.#document;
     const sends = this.shouldConnect;
     document.flush();
+    for (const child of this.#children) child.destroy();
+    this.#held.abort();
     this.#end.abort();
     this.#leave();
     this.doc.off("update", this.#edited);
@@ -280,8 +309,39 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       const publishes = document.hasEdited || document.pending > 0;
       if (sends && publishes && this.#startup.isLoaded) document.hub?.attach(document);
       const error = await document.finish(publishes);
+      if (this.#parent) this.#parent.#document.changed();
       if (error && publishes) document.report(error);
     });
+  }
+
+  get #children(): RemudaProvider[] {
+    return this.#subdocuments?.all ?? [];
+  }
+
+  get #subdocumentError(): RemudaError | null {
+    return this.#children.find(({ error }) => error)?.error ?? null;
+  }
+
+  #openSubdocument(connection: Remuda | PromiseLike<Remuda>, subdocument: Y.Doc): RemudaProvider {
+    const { base: _base, awareness: _awareness, ...shared } = this.#document.options;
+    const options = { ...shared, presence: false, connect: this.shouldConnect };
+    const child = new RemudaProvider(
+      this.remuda ?? connection,
+      `subdocument/${subdocument.guid}`,
+      subdocument,
+      options,
+    );
+    child.#begin();
+    child.#parent = this;
+    child.on("connection-error", (error) => error === child.error || this.#emit("connection-error", error, this));
+    return child;
+  }
+
+  /** Starts to load, if that was held back. */
+  #begin(): void {
+    if (this.#held.signal.aborted) return;
+    this.#held.abort();
+    this.#startup.run();
   }
 
   async #load(remuda: Remuda, room: Room): Promise<void> {
@@ -335,12 +395,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   #until(options: Abortable, isDone: () => unknown, error: () => unknown): Promise<void> {
+    this.#begin();
     return abortable(options, () => this.#document.until(isDone, () => options.signal?.reason ?? error()));
   }
 
   /** Nobody has to await the result: the `closed` event reports the same error. */
   #when(isDone: () => unknown, error: () => unknown): Promise<void> {
-    const done = this.#document.until(isDone, error);
+    const done = this.#until({}, isDone, error);
     void Promise.allSettled([done]);
     return done;
   }
@@ -348,7 +409,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** Null if the document waits for nothing, or if another error explains the wait. */
   #waitsFor(): Wait | null {
     const { hub, history, replica, sender, edits } = this.#document;
-    if (this.#end.signal.aborted || this.#startup.error) return null;
+    if (this.isDestroyed || !this.#held.signal.aborted || this.#startup.error) return null;
     if (!this.#startup.isLoaded) return [this.remuda ? "load" : "connect"];
     if (!this.shouldConnect || (hub?.isOpen && (history.error ?? sender.error))) return null;
     if (!history.synced) return ["sync", replica.place];
@@ -358,7 +419,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Emits an event for each value that has changed. */
   #update(): void {
-    const { hub, failure, journal, sender, history, publisher } = this.#document;
+    const { hub, failure, journal, sender, history } = this.#document;
+    if (this.#parent) this.#parent.#document.changed();
     if (failure && this.shouldConnect) {
       this.#emitted.closed = failure;
       this.#leave();
@@ -381,7 +443,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (this.#hasChanged("assurance", assurance)) this.#emit("assurance", assurance);
     if (this.#hasChanged("synced", synced)) for (const name of ["synced", "sync"] as const) this.#emit(name, synced);
     const startup = this.#startup.failure && this.#startup.failure === this.#emitted.closed ? null : this.#startup;
-    for (const [name, part] of Object.entries({ startup, stall: this.#stall, journal, sender, history, publisher }))
+    const subdocument = this.error === this.#subdocumentError ? this : null;
+    for (const [name, part] of Object.entries({ startup, stall: this.#stall, journal, sender, history, subdocument }))
       if (this.#hasChanged(name, part?.error?.code) && part?.error) this.#emit("connection-error", part.error, this);
     const saving = [
       pending,

@@ -13,6 +13,8 @@ const QUIET_MS = 400;
 const LATEST_MS = 20_000;
 /** About what a record costs a newcomer beside its payload. */
 const RECORD_BYTES = 400;
+/** A refused snapshot is built again after this long, unless the document shrinks or a caller asks. */
+export const REFUSED_MS = 600_000;
 
 /** Publishes the snapshots of one document. Writers wait for different times, and the first one does it for all. */
 export class Publisher {
@@ -30,6 +32,10 @@ export class Publisher {
   #attempts = 0;
   #isBusy = false;
   #mustReplace = false;
+  /** The document's size when its snapshot was refused; null unless the last attempt was. */
+  #refusedBytes: number | null = null;
+  /** The code that was reported since the last success. */
+  #reported = "";
 
   constructor(private readonly document: Document) {
     this.#quiet = new Alarm(document.signal, () => this.#attempts === 0 && this.#run());
@@ -68,16 +74,26 @@ export class Publisher {
     this.#mustReplace = true;
   }
 
+  /** Forgets a refusal. The quota may have been raised. */
+  retry(): void {
+    if (this.#refusedBytes === null) return;
+    this.#refusedBytes = this.error = null;
+    this.#attempts = 0;
+  }
+
   /** Called after each change of the document. */
   schedule(): void {
     if (!this.#isDue || this.#isBusy) return;
     const { replica, hub } = this.document;
+    if (replica.storedBytes < 0.9 * (this.#refusedBytes ?? 0)) this.retry();
     const isUrgent =
       this.waiters > 0 ||
       this.#mustReplace ||
       this.#generation < (hub?.generation ?? 0) ||
       this.covered < this.lastOutdated;
-    if (this.#attempts > 0) this.#deadline.within(backoffMs(this.#attempts));
+    // A proxy may cut a large upload off instead of refusing it, so each megabyte lengthens the back-off.
+    const retryMs = Math.min(backoffMs(this.#attempts) * (1 + replica.storedBytes / 1e6), REFUSED_MS);
+    if (this.#attempts > 0) this.#deadline.within(this.#refusedBytes === null ? retryMs : REFUSED_MS);
     else if (isUrgent && hub?.canAppend) void this.#run();
     else if (isUrgent || !this.covered) this.#deadline.within(this.#delay(2_000));
     else this.#deadline.within(this.#delay(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
@@ -105,12 +121,20 @@ export class Publisher {
     this.#isBusy = true;
     this.#deadline.cancel();
     try {
-      await this.#publish(hub);
+      await hub.publishing(() => this.#publish(hub));
       this.#attempts = 0;
-      this.error = null;
+      this.#refusedBytes = this.error = null;
+      this.#reported = "";
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (++this.#attempts >= REPORTED_ATTEMPT || error.code === "client/snapshot-refused") this.error = error;
+      const isRefused = error.code === "client/snapshot-refused";
+      this.#refusedBytes = isRefused ? this.document.replica.storedBytes : null;
+      this.#deadline.cancel();
+      if (++this.#attempts >= REPORTED_ATTEMPT || isRefused) {
+        this.error = error;
+        if (this.#reported !== error.code) this.document.observer?.error(error);
+        this.#reported = error.code;
+      }
     }
     this.#isBusy = false;
     this.document.changed();

@@ -56,6 +56,21 @@ export async function inParallel<T>(items: T[], task: (item: T) => Promise<void>
   await Promise.all(Array.from({ length: 8 }, work));
 }
 
+export type Limited = <T>(task: () => Promise<T>) => Promise<T>;
+
+/** Returns a function that runs tasks in the order of its calls, at most `width` at a time. */
+export function limited(width: number): Limited {
+  const waiting: (() => void)[] = [];
+  let free = width;
+  return async (task) => {
+    if (free-- <= 0) await new Promise<void>((resolve) => waiting.push(resolve));
+    return task().finally(() => {
+      free += 1;
+      waiting.shift()?.();
+    });
+  };
+}
+
 /** Failures that may pass, such as a key on its way, are reported from this attempt on: after about two seconds. */
 export const REPORTED_ATTEMPT = 4;
 

@@ -68,7 +68,7 @@ export class Sender {
   });
 
   /** Returns whether a part was sent and answered. */
-  async #sendPart({ remuda, lanes }: Hub): Promise<boolean> {
+  async #sendPart({ remuda, lanes, sending }: Hub): Promise<boolean> {
     const { lane, edits } = this.document;
     const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
     if (this.#current && (!isWanted || Date.now() - this.#current.progressMs > ABANDONED_MS / 2)) this.#abandon();
@@ -76,7 +76,7 @@ export class Sender {
     const [current, payload] = [this.#current, this.#current?.parts[0]];
     if (!current || !payload) return false;
     const { laneNonce } = edits;
-    const answer = sendTo(remuda, { lane, payload }, laneNonce ? () => lanes.create(laneNonce) : null);
+    const answer = sendTo(remuda, { lane, payload }, laneNonce ? () => lanes.create(laneNonce) : null, sending);
     if (this.#isFlowing && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
       this.#current = null;
       void this.#awaitInWindow(current.sent, answer);

@@ -14,12 +14,17 @@ export type Room = string | { document: string; awareness: string } | { name: st
 export interface ProviderOptions {
   /** Default: a new one. */
   awareness?: Awareness;
-  /** Whether to connect at once. Default true. */
+  /**
+   * Whether to connect at once. Default true. With false, the stored copy enters `doc` when the application is ready for it:
+   * when it observes or edits `doc`, reads a `when…` member, or calls `connect()`.
+   */
   connect?: boolean;
   /** Whether edits of others are shown before a checkpoint proves them. Default true. */
   paint?: boolean;
   /** Whether `awareness` is shared with others. Default true. */
   presence?: boolean;
+  /** Whether loaded subdocuments are stored and shared too, each in the room "subdocument/" + its `guid`. Default true. */
+  subdocuments?: boolean;
   /** Where snapshots are stored. Default: at the connection's node. All members must use the same store. */
   snapshots?: SnapshotStore;
   /** A Yjs update that every member starts with, such as a template. It counts as durable and is not appended. */

@@ -18,6 +18,7 @@ import { EditorState } from "prosemirror-state";
 import { EditorView } from "prosemirror-view";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
+import { connect } from "remuda";
 import { RemudaProvider } from "remuda/yjs";
 import { yCollab } from "y-codemirror.next";
 import { yCursorPlugin, ySyncPlugin } from "y-prosemirror";
@@ -27,17 +28,22 @@ import { open } from "./stream.js";
 const parameters = new URLSearchParams(location.search);
 const name = parameters.get("name") ?? "somebody";
 const user = { name, color: "#30a0c0" };
-const remuda = open("editors");
+const connection = (): ReturnType<typeof open> => (remuda ??= open("editors"));
+let remuda: ReturnType<typeof open> | undefined;
 const place = document.querySelector("main")!;
 
 function bound(editor: string): { doc: Y.Doc; provider: RemudaProvider } {
   const doc = new Y.Doc();
-  const provider = new RemudaProvider(remuda, editor, doc);
+  const provider = new RemudaProvider(connection(), editor, doc);
   provider.awareness.setLocalStateField("user", user);
   return { doc, provider };
 }
 
-const editors: Record<string, () => void> = {
+const editors: Record<string, () => unknown> = {
+  status() {
+    const provider = new RemudaProvider(connect("/access", { token: name }), "status", new Y.Doc());
+    provider.on("sync-status", () => place.replaceChildren(provider.error?.message ?? ""));
+  },
   prosemirror() {
     const { doc, provider } = bound("prosemirror");
     const plugins = [ySyncPlugin(doc.getXmlFragment("prosemirror")), yCursorPlugin(provider.awareness)];
@@ -48,16 +54,28 @@ const editors: Record<string, () => void> = {
     new Editor({ element: place, extensions: [Document, Paragraph, Text, Collaboration.configure({ document: doc })] });
   },
   codemirror() {
-    const { doc, provider } = bound("codemirror");
+    let { doc, provider } = bound("codemirror");
     const text = doc.getText("codemirror");
-    new CodeView({ parent: place, state: CodeState.create({ extensions: [yCollab(text, provider.awareness)] }) });
+    const state = (): CodeState => CodeState.create({ doc: text.toJSON(), extensions: [yCollab(text, provider.awareness)] });
+    const view = new CodeView({ parent: place, state: state() });
+    addEventListener("replace-provider", () => {
+      provider.destroy();
+      provider = new RemudaProvider(connection(), "codemirror", doc);
+      provider.awareness.setLocalStateField("user", { ...user, name: `${name} again` });
+      view.setState(state());
+    });
   },
-  lexical() {
+  async lexical() {
+    const doc = new Y.Doc();
+    const provider = new RemudaProvider(connection(), "lexical", doc, { connect: false });
+    // On a busy page, the stored copy is read before React runs the effect in which Lexical observes the document.
+    const other = new RemudaProvider(connection(), "lexical", new Y.Doc(), { connect: false });
+    await other.whenLoaded;
+    other.doc.destroy();
     const providerFactory = (id: string, docs: Map<string, Y.Doc>) => {
-      const doc = new Y.Doc();
       docs.set(id, doc);
       // Lexical narrows the type of awareness states, which no provider knows: it is as with `y-websocket`.
-      return new RemudaProvider(remuda, id, doc, { connect: false }) as unknown as Provider;
+      return provider as unknown as Provider;
     };
     createRoot(place).render(
       <StrictMode>

@@ -23,5 +23,20 @@ for (const editor of ["prosemirror", "tiptap", "codemirror", "lexical"]) {
     // Where an editor draws cursors, their names are between.
     await expect(ada).toContainText(/Hello from Ada.* and Bob/);
     await expect(bob).toContainText(/Hello from Ada.* and Bob/);
+
+    if (editor === "lexical") {
+      // Lexical observes the document only after the provider could have loaded the stored copy.
+      await ada.page().reload();
+      await expect(ada).toHaveText("Hello from Ada and Bob");
+    }
+    if (editor === "codemirror") {
+      const cursor = ada.locator(".cm-ySelectionInfo");
+      // Each move raises the clock that a new provider has to pass.
+      for (let move = 0; move < 10; move++) await bob.press("ArrowLeft");
+      await expect(cursor).toHaveText("Bob");
+      await bob.evaluate(() => dispatchEvent(new Event("replace-provider")));
+      await bob.press("ArrowRight");
+      await expect(cursor).toHaveText("Bob again");
+    }
   });
 }
