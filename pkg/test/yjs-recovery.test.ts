@@ -99,9 +99,11 @@ describe("storage", () => {
   test("that is opened anew during a write gets every waiting edit", async () => {
     const { provider, text } = await open();
     const { write } = documentTable;
-    let reopenings = 2;
+    let { generation } = documentTable;
+    const last = generation + 2;
+    vi.spyOn(documentTable, "generation", "get").mockImplementation(() => generation);
     vi.spyOn(documentTable, "write").mockImplementation((changes) => {
-      if (reopenings-- > 0) documentTable.generation += 1;
+      generation = Math.min(generation + 1, last);
       return write(changes);
     });
     text.insert(0, "a");

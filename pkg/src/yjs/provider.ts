@@ -5,6 +5,7 @@ import { documentItem } from "../cbqs/snapshots.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { Announcer } from "./announcer.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
@@ -18,8 +19,6 @@ import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
-/** The code of a `closed` event: that of a server which took a decision. */
-const CLOSED = 4_400;
 const ROLLED_BACK = /* @__PURE__ */ RemudaError.client("client/stream-rolled-back");
 
 /**
@@ -46,8 +45,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #members: Members | null = null;
   #awarenessNonce: string | undefined;
   #durable: DurablePlace | null = null;
-  /** The values that the last events carried. */
-  readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
+  readonly #events: Announcer = new Announcer(this);
+  /** The error of the last `closed` event. */
+  #closedWith: RemudaError | null = null;
   #hasSynced = false;
   /** The provider that made this one for a subdocument. */
   #parent: RemudaProvider | null = null;
@@ -70,11 +70,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       },
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {
-        this.#emit("epoch", item);
-        if (item.transition === "void") this.#emit("void", item);
+        this.#events.emit("epoch", item);
+        if (item.transition === "void") this.#events.emit("void", item);
       },
-      published: (snapshot) => this.#emit("snapshot", snapshot),
-      error: (error) => this.#emit("connection-error", error, this),
+      published: (snapshot) => this.#events.emit("snapshot", snapshot),
+      error: (error) => this.#events.emit("connection-error", error, this),
     });
     this.#document = document;
     const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
@@ -333,7 +333,10 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     );
     child.#begin();
     child.#parent = this;
-    child.on("connection-error", (error) => error === child.error || this.#emit("connection-error", error, this));
+    child.on(
+      "connection-error",
+      (error) => error === child.error || this.#events.emit("connection-error", error, this),
+    );
     return child;
   }
 
@@ -417,62 +420,29 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return oldest ? ["save", [oldest.number, sender.partsSent]] : null;
   }
 
-  /** Emits an event for each value that has changed. */
   #update(): void {
     const { hub, failure, journal, sender, history } = this.#document;
     if (this.#parent) this.#parent.#document.changed();
     if (failure && this.shouldConnect) {
-      this.#emitted.closed = failure;
+      this.#closedWith = failure;
       this.#leave();
-      if (failure.code === "client/closed") return;
-      this.#emit("connection-error", failure, this);
-      this.#emit("closed", { code: CLOSED, reason: failure.message, error: failure }, this);
+      if (failure.code !== "client/closed") this.#events.closed(failure);
       return;
     }
     this.#stall.watch(this.#waitsFor());
     this.#hasSynced ||= this.synced;
-    const wasConnected = this.wsconnected;
     this.wsconnected = this.shouldConnect && Boolean(hub?.isOpen);
     this.wsconnecting = this.shouldConnect && !hub?.isOpen && !hub?.isOffline;
     this.#members?.update();
-    if (wasConnected && !this.wsconnected) this.#emit("connection-close", null, this);
-    const status = this.wsconnected ? "connected" : this.wsconnecting ? "connecting" : "disconnected";
-    if (this.#hasChanged("status", status)) this.#emit("status", { status });
-    const { durable, assurance, synced, pendingDurable: pending } = this;
-    if (durable && this.#hasChanged("durable", durable)) this.#emit("durable", durable);
-    if (this.#hasChanged("assurance", assurance)) this.#emit("assurance", assurance);
-    if (this.#hasChanged("synced", synced)) for (const name of ["synced", "sync"] as const) this.#emit(name, synced);
-    const startup = this.#startup.failure && this.#startup.failure === this.#emitted.closed ? null : this.#startup;
-    const subdocument = this.error === this.#subdocumentError ? this : null;
-    for (const [name, part] of Object.entries({ startup, stall: this.#stall, journal, sender, history, subdocument }))
-      if (this.#hasChanged(name, part?.error?.code) && part?.error) this.#emit("connection-error", part.error, this);
-    const saving = [
-      pending,
-      this.stored,
-      this.archived,
-      synced,
-      this.saveError?.code,
-      this.historyError?.code,
-      this.error?.message,
-    ];
-    if (this.#hasChanged("saving", `${saving}`)) this.#emit("sync-status", { pending });
-  }
-
-  #hasChanged(name: string, value: unknown): boolean {
-    const before = this.#emitted[name];
-    this.#emitted[name] = value;
-    return before !== value;
-  }
-
-  /** A listener's exception becomes an uncaught error. It must not interrupt storing, or other documents. */
-  #emit<Name extends keyof ProviderEvents>(name: Name, ...args: Parameters<ProviderEvents[Name]>): void {
-    try {
-      this.emit(name, args);
-    } catch (thrown) {
-      queueMicrotask(() => {
-        throw thrown;
-      });
-    }
+    this.#events.update({
+      startup: this.#startup.error === this.#closedWith ? null : this.#startup.error,
+      stall: this.#stall.error,
+      journal: journal?.error,
+      sender: sender.error,
+      history: history.error,
+      // A cause that the document shares with its subdocuments is reported once.
+      subdocument: this.error === this.#subdocumentError ? this.error : null,
+    });
   }
 
   readonly #edited = (update: Uint8Array, origin: unknown): void => {

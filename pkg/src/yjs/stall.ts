@@ -9,7 +9,7 @@ const OFFLINE_TICKS = 4;
 const SILENT_TICKS = 8;
 
 const AWAITED = {
-  connect: "the access endpoint, the worker or the WebAssembly file",
+  connect: "the access endpoint, the worker, the WebAssembly file or the browser's storage",
   load: "the worker or the browser's storage",
   sync: "the provider to send the document",
   save: "the provider to confirm edits",
