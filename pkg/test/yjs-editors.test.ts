@@ -3,6 +3,8 @@ import { expect, test, vi } from "vitest";
 import { Awareness, applyAwarenessUpdate } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { RemudaError } from "../src/common/error.js";
+import { Hub } from "../src/yjs/hub.js";
+import { keepDocuments } from "../src/yjs/keeper.js";
 import { AWARENESS, decode } from "../src/yjs/message.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { b, open, poll, ROOM, stream, synced, written } from "./yjs-harness.js";
@@ -81,4 +83,18 @@ test("a refused snapshot is reported once, and built again only when a caller as
   } finally {
     vi.useRealTimers();
   }
+});
+
+test("a keeper reports a refused snapshot once, and leaves it alone in its next rounds", async () => {
+  const remuda = await b.open();
+  stream.connect(b.client);
+  const due = vi.fn(async () => Response.json({ generation: 0, lanes: [{ lane: ROOM.document }] }));
+  vi.stubGlobal("fetch", due);
+  const build = vi.spyOn(Hub.of(remuda), "complete").mockResolvedValue(RemudaError.client("client/snapshot-refused"));
+  const [end, onError] = [new AbortController(), vi.fn()];
+  const kept = keepDocuments(remuda, { signal: end.signal, intervalMs: 1, onError });
+  await poll(() => due.mock.calls.length).toBeGreaterThan(5);
+  end.abort();
+  await kept;
+  expect([build.mock.calls.length, onError.mock.calls.length]).toEqual([1, 1]);
 });
