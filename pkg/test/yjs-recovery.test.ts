@@ -120,7 +120,7 @@ describe("a stall", () => {
     const shown: unknown[] = [];
     provider.on("sync-status", () => shown.push(provider.error?.details));
     await pass(30_000);
-    expect([errors, shown.at(-1)]).toEqual([["client/stalled"], expect.stringContaining("access endpoint")]);
+    expect([errors, shown.at(-1)]).toEqual([["client/no-progress"], expect.stringContaining("access endpoint")]);
     provider.destroy();
   });
 
@@ -130,7 +130,7 @@ describe("a stall", () => {
     text.insert(0, "a");
     const { payload } = await append(0);
     await pass(10_000);
-    expect([errors, provider.saveError?.details]).toEqual([["client/stalled"], expect.stringContaining("edits")]);
+    expect([errors, provider.saveError?.details]).toEqual([["client/no-progress"], expect.stringContaining("edits")]);
     stream.commit([payload]);
     await poll(() => [provider.pendingDurable, provider.error]).toEqual([0, null]);
   });

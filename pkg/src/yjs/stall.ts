@@ -63,7 +63,7 @@ export class Stall {
     const error =
       (await diagnosis?.cause()) ??
       new RemudaError({
-        code: "client/stalled",
+        code: "client/no-progress",
         remedy: "retry",
         meaning: "The document makes no progress, and keeps waiting. Check the network and the server.",
         details: `it waits for ${isOffline ? "a connection to the provider" : AWAITED[wait[0]]}`,
