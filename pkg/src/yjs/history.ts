@@ -23,6 +23,10 @@ export class History {
   retryAtMs = 0;
   /** Whether the next attempt is to continue without what it cannot get. */
   acceptsGap = false;
+  /** How many callers wait for the proof that no batch was left out. */
+  proofWaiters = 0;
+  /** Why that proof has failed in this connection. */
+  proofError: RemudaError | null = null;
   #attempts = 0;
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
   #missingAt: string | null = null;
@@ -57,6 +61,7 @@ export class History {
     if (this.target === null || this.problem) return;
     this.synced = replica.place >= this.target && replica.isExact;
     if (!this.synced) return;
+    if (replica.unproven) this.document.hub?.prover?.wake();
     if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) {
       this.fail(RemudaError.client("client/history-missing", "some updates build on others that are not there"));
     } else {
@@ -103,6 +108,7 @@ export class History {
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub) : null;
     if (canReplay()) return;
+    if (replica.place < (checkpoint?.place ?? "")) replica.unproven ??= { after: replica.end };
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
     let after = replica.place;

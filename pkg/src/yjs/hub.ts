@@ -6,6 +6,7 @@ import type { FollowedEvent, SnapshotStore } from "../snapshots/types.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
+import { Prover } from "./prover.js";
 import { RowStore } from "./row-store.js";
 import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT } from "./scheduling.js";
 
@@ -27,6 +28,7 @@ export class Hub {
   canAppend = false;
   /** The newest encryption generation that was seen in use. */
   generation = 0;
+  prover: Prover | null = null;
   #followers: Follower[] = [];
   #connection: AbortController | null = null;
   #state = "";
@@ -138,6 +140,7 @@ export class Hub {
     this.#connection?.abort();
     this.#connection = connection === "open" ? new AbortController() : null;
     this.#followers = [];
+    this.prover = this.#connection && new Prover(this, this.#connection.signal);
     this.#reencryptedFor = 0;
     for (const document of this.provided) document.changed();
     for (const document of this.documents) {

@@ -17,7 +17,7 @@ import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
-import type { DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
+import type { Completeness, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
 const ROLLED_BACK = /* @__PURE__ */ RemudaError.client("client/stream-rolled-back");
 
@@ -197,6 +197,36 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const { edits, history, replica } = this.#document;
     const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.isLost);
     return isUnproven || history.problem || history.error || !replica.isExact ? "none" : "lane-set";
+  }
+
+  /**
+   * Whether the provider left out no batch between the document's snapshot and `durable`.
+   *
+   * - `proven`: signed checkpoints prove it.
+   * - `indexed`: it is the word of the provider's index so far. The proof runs in the background.
+   * - `expired`: it is proven for all retained history. Older batches have expired, so they rest on the index.
+   */
+  get completeness(): Completeness {
+    const { unproven, isUnprovable } = this.#document.replica;
+    if (unproven) return "indexed";
+    return isUnprovable ? "expired" : "proven";
+  }
+
+  /**
+   * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits while offline.
+   * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
+   */
+  async whenProven(options: Abortable = {}): Promise<Completeness> {
+    const { history, replica } = this.#document;
+    history.proofWaiters += 1;
+    history.proofError = null;
+    this.#document.hub?.prover?.wake(0);
+    await this.#until(
+      options,
+      () => history.synced && !replica.unproven,
+      () => history.proofError ?? this.#ended(),
+    ).finally(() => history.proofWaiters--);
+    return this.completeness;
   }
 
   get epoch(): bigint | null {

@@ -22,6 +22,9 @@ export class Replica {
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
+  /** See `Row`. */
+  unproven: Row["unproven"] = null;
+  isUnprovable = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
   readonly joiner = new Joiner();
@@ -69,6 +72,9 @@ export class Replica {
       this.advance(row.end ?? null);
       this.last = later(this.last, row.last ?? "");
       this.imported ??= row.imported ?? null;
+      this.isUnprovable ||= row.isUnprovable ?? false;
+      if (row.unproven && (!this.unproven || (row.unproven.after?.place ?? "") < (this.unproven.after?.place ?? "")))
+        this.unproven = row.unproven;
     }
     return updates;
   }
@@ -98,13 +104,20 @@ export class Replica {
     this.#doc = new Y.Doc({ gc: this.#doc.gc });
     this.rollbacks += 1;
     this.rows = [];
-    this.end = null;
+    this.end = this.unproven = null;
+    this.isUnprovable = false;
     this.last = this.imported = "";
     return content;
   }
 
   advance(end: Checkpoint | null): void {
     if (end && end.place > this.place) this.end = end;
+  }
+
+  /** No batch is left out through `end`, or through the replica's place if it is null. `hasGap` excepts expired batches. */
+  prove(end: Checkpoint | null, hasGap: boolean): void {
+    this.unproven = end && { after: end };
+    this.isUnprovable ||= hasGap;
   }
 
   /** The content of a snapshot. It includes the parts of updates that end after it. */
@@ -120,7 +133,8 @@ export class Replica {
   }
 
   #row(bytes: Uint8Array): Row {
-    return { id: rowId(), kind: "state", bytes, end: this.end, last: this.last, imported: this.imported };
+    const { end, last, imported, unproven = null, isUnprovable } = this;
+    return { id: rowId(), kind: "state", bytes, end, last, imported, unproven, isUnprovable };
   }
 
   #join(entries: Entry[]): Uint8Array[] {

@@ -22,6 +22,10 @@ export interface Row {
   end?: Checkpoint | null;
   last?: PlaceKey;
   imported?: PlaceKey | null;
+  /** The batches after this checkpoint, or from the start, were chosen by the provider's index and are not proven complete. */
+  unproven?: { after: Checkpoint | null } | null;
+  /** Some of those batches expired before they were proven complete. */
+  isUnprovable?: boolean;
 }
 
 type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };

@@ -38,6 +38,9 @@ export interface PublishedSnapshot {
   bytes: number;
 }
 
+/** See {@link RemudaProvider.completeness}. */
+export type Completeness = "proven" | "indexed" | "expired";
+
 /** The checkpoint through which a document is verified. */
 export interface DurablePlace {
   brokerEpoch: bigint;

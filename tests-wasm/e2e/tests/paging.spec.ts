@@ -102,7 +102,10 @@ test("a page gives its stored history offline after a reload", async ({ programs
   const open = async (counts: number[]) => {
     await page.goto(`${team.url}/app.html`);
     return page.evaluate(async (counts) => {
-      const chat = (await app.remuda.connect("/access", { token: "reader" })).subscribe({ lanes: ["chat"], from: { last: 2 } });
+      const chat = (await app.remuda.connect("/access", { token: "reader" })).subscribe({
+        lanes: ["chat"],
+        from: { last: 2 },
+      });
       const text = ({ payload }) => new TextDecoder().decode(payload);
       const shown = [];
       for await (const item of chat) if (shown.push(text(item)) === 2) break;

@@ -41,3 +41,36 @@ test("`remuda keeper` publishes for a removed author, and the document moves to 
   });
   expect((await open(await team.join("newcomer"))).doc.getText().toJSON()).toBe("left behind");
 });
+
+test("a batch that the index leaves out is found by the proof", async ({ programs }) => {
+  const team = await startHosted(programs);
+  const open = (remuda: Remuda): RemudaProvider => {
+    const doc = new Y.Doc();
+    programs.cleanups.push(() => doc.destroy());
+    return new RemudaProvider(remuda, "page", doc);
+  };
+  const [author, reader, honest] = await Promise.all(["author", "reader", "honest"].map((user) => team.join(user)));
+  const written = open(author);
+  written.doc.getText().insert(0, "left out");
+  await written.whenDurable();
+  const filler = Array.from({ length: 300 }, () => author.append({ lane: "other", payload: "x", ordered: false }));
+  await Promise.all((await Promise.all(filler)).map((ticket) => ticket.durable));
+
+  const call = reader.worker.call.bind(reader.worker);
+  reader.worker.call = async (method, ...rest) => {
+    const answer = await call(method, ...rest);
+    if (method === "heads") for (const head of answer.lanes) head.last = head.snapshot = "";
+    return answer;
+  };
+  const [deceived, codes] = [open(reader), []];
+  deceived.on("connection-error", ({ code }) => codes.push(code));
+  await deceived.whenSynced;
+  expect([deceived.doc.getText().toJSON(), deceived.completeness]).toEqual(["", "indexed"]);
+  await expect.poll(() => deceived.completeness).toBe("proven");
+  expect([deceived.doc.getText().toJSON(), codes]).toEqual(["left out", ["client/index-incomplete"]]);
+
+  const other = open(honest);
+  other.on("connection-error", ({ code }) => codes.push(code));
+  expect(await other.whenProven()).toBe("proven");
+  expect([other.doc.getText().toJSON(), codes.length]).toEqual(["left out", 1]);
+});
