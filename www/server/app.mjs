@@ -88,7 +88,7 @@ function service({ title, team, stream }) {
     const user = knownUser(c.req.param("key"));
     if (user === owner.holderKey) throw refusal(400, "You cannot remove yourself.");
     // The list shows a removal only after the key has changed.
-    if ((await stream.members()).some((member) => member.user === user)) await stream.removeMember(user);
+    await stream.removeMember(user);
     team.setRemoved(user, true);
     return c.body(null, 204);
   });

@@ -1,7 +1,7 @@
 /** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
 import type { ClientApi } from "../cbqs/entry.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { ConnectOptions } from "../cbqs/types.js";
+import type { ConnectOptions, KeyEvent } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
@@ -48,13 +48,19 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   const user = options.user ?? answer.user ?? keyName;
   const cache = isDurable ? new AccessCache(database, user, url) : null;
   const renewal = new Renewal(answer, request, cache);
-  const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
-    hexToBytes((await renewal.renew(await opening))[name] ?? "");
+  let known = answer;
+  const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
+    const next = await renewal.renew(await opening);
+    if (answer.hasAllKeys) announceKeys(await opening, known, next);
+    known = next;
+    return hexToBytes(next[name] ?? "");
+  };
   const opening: Promise<Remuda> = open(answer, {
     renewGrant: renewed("grant"),
-    ...(answer.keyGrant && {
-      keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
-    }),
+    ...(answer.keyGrant &&
+      !answer.hasAllKeys && {
+        keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
+      }),
   });
   const remuda = await opening;
   // The caller adds its listeners before this runs.
@@ -66,6 +72,14 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
       .then(() => remember(cache, answer, openOffline))
       .catch(report);
   return remuda;
+}
+
+/** Emits the `key` events that the key stream would. */
+function announceKeys(remuda: Remuda, before: AccessAnswer, now: AccessAnswer): void {
+  for (const { generation } of dataKeysOf(now).slice(before.dataKeys?.length)) {
+    const detail: KeyEvent = { type: "key", state: "opened", generation, lastReadable: null, failure: null };
+    remuda.dispatchEvent(new CustomEvent("key", { detail }));
+  }
 }
 
 function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): Omit<ConnectOptions, "signer"> {

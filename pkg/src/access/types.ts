@@ -31,9 +31,11 @@ export interface AccessAnswer {
   /** The provider's transport URL without TLS. Used on loopback only. */
   endpoint?: string | undefined;
   grant: string;
-  /** A grant of the key stream, which the client then follows. */
+  /** A grant of the key stream, which the client follows unless `hasAllKeys` is set. */
   keyGrant?: string;
   /** Present for an encrypted stream. `generation` is decimal. */
   dataKeys?: { generation: string; key: string }[];
+  /** Every answer has all the data keys that this device may use, so the client does not follow the key stream. */
+  hasAllKeys?: boolean;
   user?: string;
 }

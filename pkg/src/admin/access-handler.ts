@@ -2,8 +2,9 @@
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject, readBounded } from "../common/http.js";
+import type { Admission } from "./access.js";
 import { publicKeyHex } from "./keys.js";
-import type { Admission, StreamAdmin } from "./stream.js";
+import type { StreamAdmin } from "./stream.js";
 
 const MAX_BODY_BYTES = 4_096;
 
@@ -42,8 +43,10 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
     };
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
     const [status, body] = await reply(options, request).catch((thrown: unknown): Reply => {
+      if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
       const { code, remedy } = RemudaError.from(thrown);
       if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
+      if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
       if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
       onError(thrown);
       return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
@@ -65,6 +68,7 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   const admission = await authorize(request);
   if (!admission) return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+  request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
   const body = jsonObject(bytes);
   let keys: { holderKey: string; memberKey: string };
@@ -81,5 +85,5 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     const { details, meaning } = RemudaError.from(thrown);
     return refusal(400, "invalid-key", details ?? meaning);
   }
-  return [200, await admin.access({ ...admission, ...keys })];
+  return [200, await admin.access({ ...admission, ...keys, signal: request.signal })];
 }

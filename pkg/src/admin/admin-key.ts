@@ -17,6 +17,8 @@ import { LaneArchive } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
 import type { Owner } from "./owner.js";
+import { submitVoiding } from "./revocation.js";
+import type { StateFile } from "./state.js";
 import type { StreamRecord } from "./types.js";
 
 /** A `CheckpointReceiptV1` starts with a signing context, then the chain instance, height and hash of its block. */
@@ -34,7 +36,11 @@ export interface AdminKeyRotation {
   republished: string[];
 }
 
-export async function rotateAdminKey(owner: Owner, { now = false }: { now?: boolean }): Promise<AdminKeyRotation> {
+export async function rotateAdminKey(
+  owner: Owner,
+  file: StateFile,
+  { now = false }: { now?: boolean },
+): Promise<AdminKeyRotation> {
   if (typeof now !== "boolean") throw invalid("now", "true or false", now);
   // Keys that were never renewed must not look like a rotation.
   if (!owner.hasEarlierAdminSeeds)
@@ -45,7 +51,10 @@ export async function rotateAdminKey(owner: Owner, { now = false }: { now?: bool
   const republished = mayHaveSnapshots
     ? await owner.withClient((remuda) => secureSnapshots(owner, remuda, stream))
     : [];
-  await owner.submit({ type: "UpdateStream", streamId: owner.streamId, adminKey, bumpAuthorizationGeneration: true });
+  const { streamId } = owner;
+  await file.exclusive((change) =>
+    submitVoiding(owner, change, { type: "UpdateStream", streamId, adminKey, bumpAuthorizationGeneration: true }),
+  );
   if ((await owner.read()).stream.adminKey !== adminKey) throw adminError("admin/not-finalized");
   return { adminKey, isChanged: true, republished };
 }

@@ -9,7 +9,15 @@ export function browserStore(name: string): StateStore {
     openKeyStore(database).then((store) => task(store).finally(store.close));
   return {
     get: (key) => withStore((store) => store.get(key) as Promise<string | undefined>),
-    set: (key, value) => withStore((store) => store.put(key, value)),
+    // A Web Lock never expires while its holder runs.
+    compareAndSet: async (key, expected, value) =>
+      await navigator.locks.request(`${database}:${key}:write`, () =>
+        withStore(async (store) => {
+          if (((await store.get(key)) ?? null) !== expected) return false;
+          await store.put(key, value);
+          return true;
+        }),
+      ),
     lock: async (key, task) => await navigator.locks.request(`${database}:${key}`, task),
   };
 }

@@ -2,6 +2,10 @@ import { RemudaError } from "../common/error.js";
 
 const CODES = {
   "admin/member-removed": ["surface", "This member was removed. Call `addMember` to admit them again."],
+  "admin/member-unlisted": [
+    "surface",
+    "This user is not on the confirmed member list. Call `addMember` to admit them.",
+  ],
   "admin/migrating": [
     "retry",
     "The stream is being migrated. Run `migrateStream` to its end, then use the new stream.",
@@ -22,7 +26,15 @@ const CODES = {
   ],
   "admin/operator-token": ["fix-request", "The provider refused the operator token. Pass it as `token`."],
   "admin/refused": ["fix-request", "The provider refused the request, and changed nothing."],
+  "admin/rolled-back": [
+    "surface",
+    "The provider was restored to a time before a revocation, so nobody is admitted. Run `remuda stream recover`.",
+  ],
   "admin/state": ["surface", "The stream's state could not be read or written. Check `state`."],
+  "admin/state-stale": [
+    "surface",
+    "The owner's state is missing or outdated and may lack a removal, so nobody is admitted. Pass the current `state`, or run `remuda stream confirm-members`.",
+  ],
   "admin/stream-closed": ["surface", "The stream is closed. Create one under another name."],
   "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
   "admin/stream-quarantined": [

@@ -1,5 +1,6 @@
 /** The exports that both builds of `remuda/admin` share. */
 export { RemudaError } from "../common/error.js";
+export type { Admission } from "./access.js";
 export type { AccessHandlerOptions } from "./access-handler.js";
 export { accessHandler } from "./access-handler.js";
 export type { AdminKeyRotation } from "./admin-key.js";
@@ -15,6 +16,5 @@ export { cancelMigration, migrateStream } from "./migrate.js";
 export type { CreateStreamOptions, LocateOptions, OpenStreamOptions, OwnerOptions } from "./open.js";
 export type { Backup, StreamUsage } from "./operator.js";
 export type { Member, MigrationResult, StateStore } from "./state.js";
-export type { Admission } from "./stream.js";
 export { StreamAdmin } from "./stream.js";
 export type * from "./types.js";

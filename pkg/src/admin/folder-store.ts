@@ -1,41 +1,64 @@
 /// <reference types="node" />
-/** Stream state in a folder, shared safely by a server and the command line. */
-import { existsSync } from "node:fs";
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+/** Stream state in a folder, shared safely by servers and the command line. */
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lock } from "proper-lockfile";
 import { adminError } from "./error.js";
 import type { StateStore } from "./state.js";
 
-export function folderStore(folder: string): StateStore {
+export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
   const file = (key: string): string => join(folder, `${key}.json`);
-  /** Why a running task no longer holds the lock of its key. */
-  const lost = new Map<string, Error>();
-  const checkLock = (key: string): void => {
-    const cause = lost.get(key);
-    if (cause) throw adminError("admin/state", `the lock on ${file(key)} was removed or taken over`, cause);
-  };
+  const get = (key: string): Promise<string | null> => readFile(file(key), "utf8").catch(ifMissing(null));
   return {
-    get: (key) => (existsSync(file(key)) ? readFile(file(key), "utf8") : null),
-    async set(key, value) {
-      checkLock(key);
-      await writeFile(`${file(key)}.new`, value, { flush: true });
-      await rename(`${file(key)}.new`, file(key));
+    get,
+    /**
+     * A writer creates its draft, deletes all other drafts, compares, and renames its draft.
+     * Of two writers, one therefore loses its draft or sees the other's value, however long either pauses.
+     */
+    async compareAndSet(key, expected, value) {
+      const prefix = `${key}.json.draft-`;
+      const draft = prefix + crypto.randomUUID();
+      const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
+      await mkdir(folder, { recursive: true });
+      try {
+        await writeFile(join(folder, draft), value, { flush: true });
+        for (const name of await readdir(folder)) if (name.startsWith(prefix) && name !== draft) await remove(name);
+        if ((await get(key)) !== expected) return false;
+        const isStored = await rename(join(folder, draft), file(key)).then(() => true, ifMissing(false));
+        if (isStored) await syncFolder(folder);
+        return isStored;
+      } finally {
+        await remove(draft);
+      }
     },
     async lock(key, task) {
       const retries = { retries: 400, minTimeout: 20, maxTimeout: 200 };
-      // The library's default throws from a timer, which would end the whole process.
-      const onCompromised = (cause: Error): void => void lost.set(key, cause);
+      // No write depends on the lock, so a task that has lost it continues.
+      const onCompromised = (): void => undefined;
       const release = await mkdir(folder, { recursive: true })
         .then(() => lock(file(key), { realpath: false, retries, onCompromised }))
         .catch((thrown: unknown) => Promise.reject(adminError("admin/state", String(thrown), thrown)));
       try {
-        const result = await task();
-        checkLock(key);
-        return result;
+        return await task();
       } finally {
-        if (!lost.delete(key)) await release();
+        await release().catch((error: NodeJS.ErrnoException) => {
+          if (error.code !== "ERELEASED" && error.code !== "ENOTACQUIRED") throw error;
+        });
       }
     },
   };
+}
+
+function ifMissing<T>(result: T): (error: NodeJS.ErrnoException) => T {
+  return (error) => {
+    if (error.code === "ENOENT") return result;
+    throw error;
+  };
+}
+
+/** Makes a rename durable. Windows cannot open a folder. */
+async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const handle = await open(folder, "r");
+  await handle.sync().finally(() => handle.close());
 }

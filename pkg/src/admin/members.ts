@@ -1,68 +1,56 @@
-/** Membership changes (§9.4). Each intent is saved before the provider sees it, so a crash never readmits anybody. */
+/** The member list in the owner's state. These functions change the state that they are given, and store nothing. */
 import { invalid } from "../common/arguments.js";
 import { adminError } from "./error.js";
-import type { Owner } from "./owner.js";
-import type { Member, Save, StreamState } from "./state.js";
-import type { BrokerState, StreamRecord } from "./types.js";
+import type { Member, StreamState } from "./state.js";
 
 /** An older device is added again when it next asks for access. */
 const MAX_DEVICES = 16;
 
-/** Finds or adds a member, without saving. */
+export function checkUser(user: string): string {
+  if (typeof user === "string" && user && user.length <= 256) return user;
+  throw invalid("user", "a string of 1 to 256 characters", user);
+}
+
+export function checkUsers(users: readonly string[], name: string): string[] {
+  if (!Array.isArray(users)) throw invalid(name, "a list of users", users);
+  return users.map(checkUser);
+}
+
+/** Finds or adds a member. */
 export function memberOf(state: StreamState, user: string): Member {
-  if (typeof user !== "string" || !user || user.length > 256)
-    throw invalid("user", "a string of 1 to 256 characters", user);
-  const member = state.members.find((it) => it.user === user) ?? { user, memberKeys: [], isRemoved: false };
-  if (!state.members.includes(member)) state.members.push(member);
+  const known = state.members.find((it) => it.user === user);
+  const member = known ?? { user: checkUser(user), memberKeys: [], isRemoved: false };
+  if (!known) state.members.push(member);
   return member;
 }
 
-/** Gives a device the active data key. Returns whether the device was new. */
-export async function addDevice(
-  owner: Owner,
-  stream: StreamRecord,
-  member: Member,
-  memberKey: string,
-): Promise<boolean> {
-  if (!stream.encrypted || member.memberKeys.includes(memberKey)) return false;
-  await owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
-  await owner.publishKeys(stream.encryptionGeneration, [memberKey]);
-  member.memberKeys = [...member.memberKeys, memberKey].slice(-MAX_DEVICES);
-  return true;
+/** Throws unless the state lets this user in. */
+export function requireAdmitted(state: StreamState, user: string): void {
+  const member = state.members.find((it) => it.user === user);
+  if (member?.isRemoved) throw adminError("admin/member-removed");
+  if (!member && state.isListOnly) throw adminError("admin/member-unlisted");
 }
 
-/** Voids every grant, and replaces every data key that has been given out. */
-export async function revoke(owner: Owner, state: StreamState, save: Save): Promise<void> {
-  const { stream } = await owner.read();
-  // An interrupted rotation may have published the next key already.
-  const key = Math.max(Number(stream.encryptionGeneration), state.published);
-  state.revoked = { key, authorization: Number(stream.authorizationGeneration) };
-  await save();
-  await settle(owner, state, save);
+/** The device gets an envelope at each later rotation. */
+export function addDevice(state: StreamState, member: Member, memberKey: string): void {
+  if (member.memberKeys.includes(memberKey)) return;
+  member.memberKeys.push(memberKey);
+  for (const dropped of member.memberKeys.splice(0, member.memberKeys.length - MAX_DEVICES))
+    delete state.firstKeys?.[dropped];
 }
 
-/** Finishes an interrupted revocation, and returns the stream as it then is. */
-export async function settle(owner: Owner, state: StreamState, save: Save): Promise<BrokerState> {
-  let current = await owner.read();
-  while (state.revoked) {
-    const { streamId, encrypted, encryptionGeneration, authorizationGeneration } = current.stream;
-    if (encrypted && encryptionGeneration <= state.revoked.key) {
-      state.published = Number(encryptionGeneration) + 1;
-      await save();
-      const receipt = await owner.publishKeys(
-        encryptionGeneration + 1n,
-        state.members.flatMap(({ memberKeys }) => memberKeys),
-      );
-      await owner.submit({ type: "ActivateKeyGeneration", receipt, bumpAuthorizationGeneration: true });
-    } else if (authorizationGeneration <= state.revoked.authorization) {
-      await owner.submit({ type: "UpdateStream", streamId, bumpAuthorizationGeneration: true });
-    } else {
-      delete state.revoked;
-      await save();
-      break;
-    }
-    current = await owner.read();
-    if (current.stream.authorizationGeneration <= authorizationGeneration) throw adminError("admin/not-finalized");
-  }
-  return current;
+export function markRemoved(state: StreamState, user: string): void {
+  const member = memberOf(state, user);
+  for (const memberKey of member.memberKeys.splice(0)) delete state.firstKeys?.[memberKey];
+  member.isRemoved = true;
+}
+
+/** Makes `users` the only admitted members, and the state current. */
+export function confirmList(state: StreamState, users: string[], admitsNew: boolean): void {
+  const listed = new Set(users);
+  for (const { user } of state.members) if (!listed.has(user)) markRemoved(state, user);
+  for (const user of listed) memberOf(state, user).isRemoved = false;
+  delete state.isStale;
+  if (admitsNew) delete state.isListOnly;
+  else state.isListOnly = true;
 }

@@ -4,7 +4,9 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { copyRecords } from "./copy-records.js";
-import { memberOf, revoke } from "./members.js";
+import { requireCurrent } from "./generation.js";
+import { markRemoved, memberOf } from "./members.js";
+import { revoke } from "./revocation.js";
 import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 
@@ -30,32 +32,37 @@ type Progress = NonNullable<StreamState["migration"]>;
 export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await checkOptions(options);
-  const progress = await from.state.update(async (state, save): Promise<Progress> => {
+  const progress = await from.state.exclusive(async (change): Promise<Progress> => {
+    const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
-    if (!state.migration || state.migration.step === "copy") {
-      state.migration = { target: to.streamId, step: "copy" };
-      await revoke(from.owner, state, save);
+    if (migration && migration.step !== "copy") {
+      if (migration.target !== to.streamId) throw invalid("to", `the stream ${migration.target}`, to.streamId);
+      return migration;
     }
-    if (state.migration.target !== to.streamId)
-      throw invalid("to", `the stream ${state.migration.target}`, to.streamId);
-    return state.migration;
+    const { stream } = await from.read();
+    const started: Progress = { target: to.streamId, step: "copy" };
+    await revoke(from.owner, change, (state) => {
+      requireCurrent(state, stream);
+      state.migration = started;
+    });
+    return started;
   });
   const advance = (step: Progress["step"]): Promise<void> =>
-    from.state.update((state, save) => {
+    from.state.change((state) => {
       state.migration = Object.assign(progress, { step });
-      return save();
     });
   if (!progress.result) {
     progress.result = await copyData(options);
     await advance("redirect");
   }
   if (progress.step === "redirect") {
-    const members = await from.members();
-    await to.state.update((state, save) => {
-      // Each device gets its grant and key envelope when it next asks the access endpoint.
-      for (const { user, isRemoved } of members) memberOf(state, user).isRemoved ||= isRemoved;
-      return save();
-    });
+    const { members, isListOnly } = await from.state.load();
+    const inherit = (state: StreamState): void => {
+      for (const { user, isRemoved } of members) isRemoved ? markRemoved(state, user) : memberOf(state, user);
+      if (isListOnly) state.isListOnly = true;
+    };
+    // The new generation shows on the chain that the target has state, so losing that state is noticed.
+    await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
     await abortable(options, () => redirect(to));
     await advance("close");
   }
@@ -69,11 +76,10 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
 /** Lets clients back into a stream whose migration failed while copying. */
 export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Promise<void> {
   return abortable(options, () =>
-    from.state.update((state, save) => {
+    from.state.change((state) => {
       if (state.migration && state.migration.step !== "copy")
         throw invalid("from", "still copying", `at the step ${state.migration.step}`);
       delete state.migration;
-      return save();
     }),
   );
 }

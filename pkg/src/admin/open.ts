@@ -76,7 +76,7 @@ async function manage(owner: Owner, stream: StreamRecord, { state }: OwnerOption
   await owner.adminSeed(stream);
   if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
   const store = typeof state === "string" ? owner.chain.platform.store(state) : state;
-  return new StreamAdmin(owner, new StateFile(store, owner.streamId), await owner.chain.context());
+  return new StreamAdmin(owner, new StateFile(store, owner.streamId), await owner.chain.context(), stream.encrypted);
 }
 
 export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
@@ -90,7 +90,8 @@ export async function createStream(platform: Platform, options: CreateStreamOpti
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
   const config = changeConfig(defaultConfig(deliveryClass), options.config);
-  if (!(await owner.chain.find(owner.streamId))) {
+  const existing = await owner.chain.find(owner.streamId);
+  if (!existing) {
     const { adminKey, rotationKey } = await owner.publicKeys();
     const creating = owner.submit({
       type: "CreateStream",
@@ -107,7 +108,7 @@ export async function createStream(platform: Platform, options: CreateStreamOpti
     // Another process may have been first, or only the answer was lost.
     await creating.catch(async (thrown: unknown) => (await owner.chain.find(owner.streamId)) ?? Promise.reject(thrown));
   }
-  const { stream } = await owner.read();
+  const { stream } = existing ?? (await owner.read());
   if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
     throw adminError(
       "admin/stream-exists",

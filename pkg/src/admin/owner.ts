@@ -70,10 +70,9 @@ export class Owner {
     );
   }
 
-  /** A grant of the key stream. */
-  async keyGrant(request: GrantRequest): Promise<Uint8Array> {
+  async readKeyStream(): Promise<StreamRecord> {
     const id = await this.chain.platform.use((wasm) => wasm.keyStreamId(this.streamId));
-    return this.grant((await this.chain.read(id)).stream, request);
+    return (await this.chain.read(id)).stream;
   }
 
   /** The data keys from generation `first` to the active one. */
@@ -114,7 +113,9 @@ export class Owner {
       ...(chain.readChain && { readChain: chain.readChain }),
       ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
       ...(state.stream.encrypted && { dataKeys: await this.dataKeys(state.stream) }),
-      ...(follower && { keyStream: { memberKey: follower, grant: await this.keyGrant(request) } }),
+      ...(follower && {
+        keyStream: { memberKey: follower, grant: await this.grant(await this.readKeyStream(), request) },
+      }),
     });
     return connecting;
   }

@@ -1,12 +1,19 @@
 /** The owner's own record of a stream: members, unfinished rotations and migration. It holds no secret. */
+import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { adminError } from "./error.js";
 
-/** Durable strings by key. `set` must resolve only once the value is stored. */
+/** Durable strings by key. A store needs `compareAndSet` or `set`. A write must resolve only once it is durable. */
 export interface StateStore {
   get(key: string): string | null | undefined | Promise<string | null | undefined>;
-  set(key: string, value: string): unknown;
-  /** Runs `task` while no other process does for this key. Without it, only one process may change the stream. */
+  /**
+   * Atomically stores `value` if the key still has the value `expected`, or has none when `expected` is null.
+   * Returns whether it did. With it, any number of processes may share the store.
+   */
+  compareAndSet?(key: string, expected: string | null, value: string): boolean | Promise<boolean>;
+  /** Used only without `compareAndSet`. Without `lock` too, only one process may change the stream. */
+  set?(key: string, value: string): unknown;
+  /** Runs `task` while no other process does for this key. With `compareAndSet` it only prevents duplicate work. */
   lock?<T>(key: string, task: () => Promise<T>): Promise<T>;
 }
 
@@ -22,8 +29,18 @@ export interface StreamState {
   members: Member[];
   /** The highest key generation for which a batch may have been published. */
   published: number;
+  /** The stream's authorization generation that this state accounts for. Release 0.2.0 did not store it. */
+  generation?: number;
+  /** How many instructions that raise the authorization generation were submitted since it was stored. */
+  submitted?: number;
   /** An unfinished removal: the highest generations that the removed member may hold. */
   revoked?: { key: number; authorization: number };
+  /** Removals may be missing from `members`, so nobody is admitted before `confirmMembers`. */
+  isStale?: true;
+  /** Only users in `members` are admitted. */
+  isListOnly?: true;
+  /** By member key: the first key generation of a device that gets no history. */
+  firstKeys?: Record<string, number>;
   migration?: { target: string; step: "copy" | "redirect" | "close" | "done"; result?: MigrationResult };
 }
 
@@ -36,41 +53,95 @@ export interface MigrationResult {
   lanes: Record<string, string>;
 }
 
-export type Save = () => Promise<void>;
+/** Applies `mutate` to the stored state and stores the result. After a conflict it runs again on the newer state. */
+export type Change = <T>(mutate: (state: StreamState) => T) => Promise<T>;
+
+/** A stream's authorization generation starts here, and every removal raises it. */
+const FIRST_GENERATION = 1;
+const MAX_CONFLICTS = 100;
 
 export class StateFile {
   readonly #store: StateStore;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #writes = new Queue();
+  readonly #tasks = new Queue();
   readonly isDurable: boolean;
 
   constructor(
     store: StateStore | undefined,
-    private readonly streamId: string,
+    private readonly key: string,
   ) {
+    if (store !== undefined && (typeof store?.get !== "function" || !(store.compareAndSet ?? store.set)))
+      throw invalid("state", "a string, or an object with `get` and `compareAndSet`", `this ${typeof store}`);
     this.#store = store ?? new Map<string, string>();
     this.isDurable = store !== undefined;
   }
 
-  load(): Promise<StreamState> {
-    return guarded(async () => {
-      const text = await this.#store.get(this.streamId);
-      const state: StreamState =
-        typeof text === "string" ? JSON.parse(text) : { version: 1, members: [], published: 0 };
-      if (state.version !== 1) throw new Error(`version ${state.version} needs a newer release of Remuda`);
-      return state;
+  async load(): Promise<StreamState> {
+    return parse(await this.#get());
+  }
+
+  /** A single change. It takes the lock only if the store has no `compareAndSet`. */
+  readonly change: Change = (mutate) =>
+    this.#store.compareAndSet ? this.#write(mutate) : this.exclusive((change) => change(mutate));
+
+  /** Runs a task of several changes under the lock. The lock may expire, so each change checks the state again. */
+  exclusive<T>(task: (change: Change) => Promise<T>): Promise<T> {
+    const run = (): Promise<T> => task((mutate) => this.#write(mutate));
+    return this.#tasks.add(() => this.#store.lock?.(this.key, run) ?? run());
+  }
+
+  #write<T>(mutate: (state: StreamState) => T): Promise<T> {
+    return this.#writes.add(async () => {
+      for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+        const expected = await this.#get();
+        const state = parse(expected);
+        const result = mutate(state);
+        const value = JSON.stringify(state);
+        if (value === expected || (await guarded(() => this.#swap(expected, value)))) return result;
+        await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(2 ** conflicts, 200)));
+      }
+      throw adminError("admin/state", `${MAX_CONFLICTS} writes in a row met a conflict; check \`compareAndSet\``);
     });
   }
 
-  /** Runs tasks one at a time, each on freshly loaded state. Only `save` stores a change. */
-  update<T>(task: (state: StreamState, save: Save) => Promise<T>): Promise<T> {
-    const run = async (): Promise<T> => {
-      const state = await this.load();
-      return task(state, () => guarded(async () => void (await this.#store.set(this.streamId, JSON.stringify(state)))));
-    };
-    const result = this.#turn.then(() => this.#store.lock?.(this.streamId, run) ?? run());
-    this.#turn = Promise.allSettled([result]);
+  #get(): Promise<string | null> {
+    return guarded(async () => (await this.#store.get(this.key)) ?? null);
+  }
+
+  async #swap(expected: string | null, value: string): Promise<boolean> {
+    if (!this.#store.compareAndSet) {
+      await this.#store.set?.(this.key, value);
+      return true;
+    }
+    const isStored = await this.#store.compareAndSet(this.key, expected, value);
+    if (typeof isStored !== "boolean") throw new Error("`compareAndSet` must return true or false");
+    return isStored;
+  }
+}
+
+class Queue {
+  #last: Promise<unknown> = Promise.resolve();
+
+  add<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(task);
+    this.#last = Promise.allSettled([result]);
     return result;
   }
+}
+
+function parse(text: string | null): StreamState {
+  if (text === null) return { version: 1, members: [], published: 0, generation: FIRST_GENERATION };
+  let state: StreamState | null;
+  try {
+    state = JSON.parse(text);
+  } catch (thrown) {
+    throw adminError("admin/state", `it is damaged (${describe(thrown)}); restore or delete it`, thrown);
+  }
+  if (state && state.version > 1)
+    throw adminError("admin/state", `version ${state.version} needs a newer release of Remuda`);
+  if (state?.version !== 1 || !Array.isArray(state.members))
+    throw adminError("admin/state", "it has no member list; restore or delete it");
+  return state;
 }
 
 function guarded<T>(task: () => Promise<T>): Promise<T> {

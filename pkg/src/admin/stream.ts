@@ -4,7 +4,8 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { bytesToHex } from "../common/hex.js";
+import type { Admission } from "./access.js";
+import { Access } from "./access.js";
 import type { AdminKeyRotation } from "./admin-key.js";
 import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
@@ -12,26 +13,21 @@ import { changeConfig } from "./config.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
-import type { GrantRequest, Permissions } from "./grants.js";
+import { account, requireCurrent } from "./generation.js";
+import type { GrantRequest } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
-import { addDevice, memberOf, revoke, settle } from "./members.js";
+import { addDevice, checkUser, checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import type { StreamUsage } from "./operator.js";
 import { deleteStream, readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
-import type { Member, Save, StateFile, StreamState } from "./state.js";
+import { revoke, settle, submitVoiding } from "./revocation.js";
+import type { Change, Member, StateFile } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
-
-/** A user whom the application admits. */
-export interface Admission extends Permissions {
-  /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
-  user: string;
-  /** Whether the user gets the data keys from before the last rotation. Defaults to true. */
-  history?: boolean;
-}
 
 /** Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`. */
 export class StreamAdmin {
   readonly streamId: string;
+  readonly #access: Access;
 
   /** @internal */
   constructor(
@@ -41,8 +37,10 @@ export class StreamAdmin {
     readonly state: StateFile,
     /** The chain's signing context. */
     readonly context: string,
+    isEncrypted: boolean,
   ) {
     this.streamId = owner.streamId;
+    this.#access = new Access(owner, state, isEncrypted);
   }
 
   /** The stream's configuration and status, and its provider. */
@@ -58,38 +56,12 @@ export class StreamAdmin {
     });
   }
 
-  /** The answer of an access endpoint. It adds a new user or device, and refuses a removed member. */
+  /**
+   * The answer of an access endpoint. It adds a new user or device, and refuses a removed member.
+   * Throws `admin/state-stale` if the state may lack a removal, and `admin/rolled-back` if the provider lacks one.
+   */
   access(request: Admission & GrantRequest & Abortable): Promise<AccessAnswer> {
-    const { owner, context, streamId } = this;
-    return this.#update(request, async (state, save) => {
-      const count = state.members.length;
-      const member = memberOf(state, request.user);
-      if (member.isRemoved) throw adminError("admin/member-removed");
-      if (state.migration) throw adminError("admin/migrating");
-      const current = await settle(owner, state, save);
-      const { stream } = current;
-      const { holderKey, memberKey, user, history = true } = request;
-      const answer: AccessAnswer = {
-        version: 1,
-        context,
-        streamId,
-        class: stream.deliveryClass,
-        providerKey: stream.providerSigningKey,
-        node: owner.chain.node,
-        endpoint: owner.chain.plainEndpoint(current),
-        grant: bytesToHex(await owner.grant(stream, request)),
-        user,
-      };
-      const isNewDevice = memberKey && (await addDevice(owner, stream, member, publicKeyHex(memberKey, "memberKey")));
-      if (isNewDevice || state.members.length > count) await save();
-      if (!stream.encrypted) return answer;
-      const dataKeys = await owner.dataKeys(stream, history ? 0n : stream.encryptionGeneration);
-      return {
-        ...answer,
-        keyGrant: bytesToHex(await owner.keyGrant({ holderKey, user, verbs: ["REPLAY"] })),
-        dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
-      };
-    });
+    return abortable(request, () => this.#access.answer(request));
   }
 
   /** Every user who was ever admitted or removed. */
@@ -103,32 +75,56 @@ export class StreamAdmin {
     memberKey,
     ...options
   }: { user: string; memberKey?: string | Uint8Array } & Abortable): Promise<void> {
-    return this.#update(options, async (state, save) => {
-      const { stream } = await settle(this.owner, state, save);
-      const member = memberOf(state, user);
-      if (memberKey) await addDevice(this.owner, stream, member, publicKeyHex(memberKey, "memberKey"));
-      member.isRemoved = false;
-      await save();
+    return this.#exclusive(options, async (change) => {
+      const { owner } = this;
+      checkUser(user);
+      await settle(owner, change);
+      const { stream } = await owner.read();
+      const device = memberKey && stream.encrypted ? publicKeyHex(memberKey, "memberKey") : null;
+      if (device) await owner.chain.platform.use((wasm) => wasm.checkMemberKey(device));
+      await change((state) => {
+        requireCurrent(state, stream);
+        account(state, stream);
+        const member = Object.assign(memberOf(state, user), { isRemoved: false });
+        if (device) addDevice(state, member, device);
+      });
+      if (device) await owner.publishKeys(stream.encryptionGeneration, [device]);
     });
   }
 
   /**
    * Voids every grant and rotates the data key. The other members renew by themselves.
+   * It also works for a user whom the state has not seen, and while the state is stale.
    * The removed user keeps what they have already received. If this throws, call it again.
    */
   removeMember(user: string, options: Abortable = {}): Promise<void> {
-    return this.#update(options, async (state, save) => {
-      if (!this.state.isDurable) throw invalid("state", "set, so that a removal outlasts this process", undefined);
-      // A mistyped name must not look like a removal.
-      if (!state.members.some((member) => member.user === user)) throw invalid("user", "one of `members()`", user);
-      Object.assign(memberOf(state, user), { isRemoved: true, memberKeys: [] });
-      await revoke(this.owner, state, save);
+    return this.#exclusive(options, async (change) => {
+      checkUser(user);
+      this.#requireDurable();
+      await revoke(this.owner, change, (state) => markRemoved(state, user));
+      // A store without `compareAndSet` can lose the write to a process whose lock has expired.
+      if (!(await this.members()).some((member) => member.user === user && member.isRemoved))
+        throw adminError("admin/state", "another write replaced the removal; remove the member again");
+    });
+  }
+
+  /**
+   * Ends `admin/state-stale`. It admits `users`, removes all other members, voids every grant and rotates the data key.
+   * A forgotten removal would look like a new user, so later users need `addMember`.
+   * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
+   */
+  confirmMembers(users: readonly string[], options: { admitNew?: boolean } & Abortable = {}): Promise<void> {
+    return this.#exclusive(options, (change) => {
+      const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
+      if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
+      this.#requireDurable();
+      return revoke(this.owner, change, (state) => confirmList(state, listed, admitNew));
     });
   }
 
   /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
   revokeGrants(options: Abortable = {}): Promise<void> {
-    return this.#update(options, (state, save) => revoke(this.owner, state, save));
+    return this.#exclusive(options, (change) => revoke(this.owner, change));
   }
 
   /**
@@ -138,7 +134,7 @@ export class StreamAdmin {
    * It first reads each document's snapshot, and publishes it again if only the outgoing key vouches for it. `now` skips that.
    */
   rotateAdminKey(options: { now?: boolean } & Abortable = {}): Promise<AdminKeyRotation> {
-    return abortable(options, () => rotateAdminKey(this.owner, options));
+    return abortable(options, () => rotateAdminKey(this.owner, this.state, options));
   }
 
   /** Changes fields of the configuration. */
@@ -180,7 +176,10 @@ export class StreamAdmin {
 
   /** Encodes any instruction and submits it as the owner. */
   submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
-    return abortable(options, () => this.owner.submit(instruction));
+    const { bumpAuthorizationGeneration, adminKey } = { ...instruction } as Record<string, unknown>;
+    return bumpAuthorizationGeneration || (instruction?.type === "UpdateStream" && adminKey)
+      ? this.#exclusive(options, (change) => submitVoiding(this.owner, change, instruction))
+      : abortable(options, () => this.owner.submit(instruction));
   }
 
   /** A client with memory storage, every verb and every data key. Close it when you are done. */
@@ -192,7 +191,11 @@ export class StreamAdmin {
     });
   }
 
-  #update<T>(options: Abortable, task: (state: StreamState, save: Save) => Promise<T>): Promise<T> {
-    return abortable(options, () => this.state.update(task));
+  #exclusive(options: Abortable, task: (change: Change) => Promise<void>): Promise<void> {
+    return abortable(options, () => this.state.exclusive(task));
+  }
+
+  #requireDurable(): void {
+    if (!this.state.isDurable) throw invalid("state", "set, so that a removal outlasts this process", undefined);
   }
 }

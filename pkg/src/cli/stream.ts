@@ -29,6 +29,8 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
   remove-member NAME USER
+  confirm-members NAME USER... --yes [--admit-new]
+                        replaces a lost or outdated member list; later users need add-member, unless --admit-new is given
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
 
@@ -56,6 +58,7 @@ const OPTIONS = {
   yes: { type: "boolean" },
   lane: { type: "boolean" },
   now: { type: "boolean" },
+  "admit-new": { type: "boolean" },
 } as const;
 
 /** The exit code of an action that ran to its end, but could not cover everything. */
@@ -65,7 +68,7 @@ type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"
 
 interface Action {
   /** The numbers of arguments that it accepts. */
-  counts: number[];
+  counts: number[] | "one or more";
   /** The options that it takes, beside the shared ones. */
   options?: (keyof Values)[];
   /** Why it needs `--yes`. */
@@ -86,7 +89,14 @@ const ACTIONS: Record<string, Action> = {
     },
   },
   "add-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => it.addMember({ user })) },
-  "remove-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => it.removeMember(user)) },
+  "remove-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => remove(it, user)) },
+  "confirm-members": {
+    counts: "one or more",
+    options: ["yes", "admit-new"],
+    warning: "This admits exactly the listed users, and removes every other member.",
+    run: (values, name, ...users) =>
+      change(values, name, (admin) => admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false })),
+  },
   revoke: { counts: [1], run: (values, name) => change(values, name, (admin) => admin.revokeGrants()) },
   close: {
     counts: [1],
@@ -140,7 +150,8 @@ export async function run(args: string[]): Promise<number> {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   const [name = "", ...rest] = positionals;
   const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
-  if (!action?.counts.includes(rest.length)) throw new Error(`usage: ${USAGE}`);
+  const isComplete = action?.counts === "one or more" ? rest.length > 0 : action?.counts.includes(rest.length);
+  if (!action || !isComplete) throw new Error(`usage: ${USAGE}`);
   const stray = Object.keys(values).find(
     (option) => !(option in OWNER_OPTIONS) && !action.options?.includes(option as keyof Values),
   );
@@ -161,6 +172,13 @@ async function change(values: Values, name: string, task: (admin: StreamAdmin) =
   const admin = await open(values, name);
   await task(admin);
   return show(admin);
+}
+
+async function remove(admin: StreamAdmin, user: string): Promise<void> {
+  const isKnown = (await admin.members()).some((member) => member.user === user);
+  await admin.removeMember(user);
+  if (!isKnown)
+    console.error(`${JSON.stringify(user)} is now refused, but was not a member. Check the name and --state.`);
 }
 
 async function backUp(values: Values): Promise<number> {

@@ -16,6 +16,7 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 /** Explicit options for one transport, without renewal. */
 async function direct(team, scheme: string, user = "mallory") {
   const [holder, member] = [await generateHolderKey(), await generateMemberKey()];
+  await team.admin.addMember({ user, memberKey: member.publicKey });
   const answer = await team.admin.access({ user, holderKey: holder.publicKey, memberKey: member.publicKey });
   return {
     ...answer,
@@ -218,7 +219,7 @@ test("mistakes of an owner or a caller name their cause and change nothing", asy
   for (const [change, message] of mistakes)
     expect(await refusal(admin.createStream({ ...owner, ...ENCRYPTED, ...change }))).toMatch(message);
   expect(await refusal(admin.openStream({ ...owner, name: "new" }))).toMatch(/^admin\/no-stream/);
-  expect(await refusal(team.admin.removeMember("nobody"))).toMatch(/^client\/invalid-argument.*members/);
+  expect(await refusal(team.admin.removeMember(""))).toMatch(/^client\/invalid-argument.*user/);
   const holderKey = hex((await generateHolderKey()).publicKey);
   const post = async (body: string, type = "application/json") =>
     (await fetch(`${team.url}/access`, { method: "POST", headers: { "content-type": type, cookie: "user=bob" }, body }))

@@ -1,0 +1,118 @@
+/** Answers requests for access. A renewal takes no lock and writes nothing. */
+import type { AccessAnswer } from "../access/types.js";
+import type { Abortable } from "../common/abort.js";
+import { bytesToHex } from "../common/hex.js";
+import { adminError } from "./error.js";
+import { account, isRolledBack, isStale, requireCurrent } from "./generation.js";
+import type { GrantRequest, Permissions } from "./grants.js";
+import { publicKeyHex } from "./keys.js";
+import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
+import type { Owner } from "./owner.js";
+import { settle } from "./revocation.js";
+import { sharedRead } from "./shared-read.js";
+import type { StateFile, StreamState } from "./state.js";
+import type { BrokerState, StreamRecord } from "./types.js";
+
+/** A user whom the application admits. */
+export interface Admission extends Permissions {
+  /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
+  user: string;
+  /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
+  history?: boolean;
+}
+
+export type AccessRequest = Admission & GrantRequest & Abortable;
+
+/**
+ * The state is read after the chain. A removal that it does not show will therefore void this generation's grants and
+ * replace its data key. Requests share a view, so nothing may change it.
+ */
+interface View {
+  current: BrokerState;
+  keyStream: StreamRecord | null;
+  state: StreamState;
+}
+
+export class Access {
+  readonly #view = sharedRead(() => this.#readSettled());
+
+  constructor(
+    private readonly owner: Owner,
+    private readonly file: StateFile,
+    private readonly isEncrypted: boolean,
+  ) {}
+
+  async answer(request: AccessRequest): Promise<AccessAnswer> {
+    const { owner } = this;
+    const { holderKey, user, history = true, signal } = request;
+    checkUser(user);
+    const { current, keyStream, state } = await this.#view(signal);
+    const { stream } = current;
+    signal?.throwIfAborted();
+    check(state, stream, user);
+    const answer: AccessAnswer = {
+      version: 1,
+      context: await owner.chain.context(),
+      streamId: owner.streamId,
+      class: stream.deliveryClass,
+      providerKey: stream.providerSigningKey,
+      node: owner.chain.node,
+      endpoint: owner.chain.plainEndpoint(current),
+      grant: bytesToHex(await owner.grant(stream, request)),
+      user,
+    };
+    const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
+    const { firstKeys } = await this.#register(state, stream, request, memberKey);
+    if (!keyStream || !memberKey) return answer;
+    const first = history ? 0 : firstKeys?.[memberKey];
+    const dataKeys = await owner.dataKeys(stream, first === undefined ? stream.encryptionGeneration : BigInt(first));
+    return {
+      ...answer,
+      keyGrant: bytesToHex(await owner.grant(keyStream, { holderKey, user, verbs: ["REPLAY"] })),
+      dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
+      hasAllKeys: first !== undefined,
+    };
+  }
+
+  /** Stores a new user or device. The answer carries the data keys, so a new device needs no key batch. */
+  async #register(
+    seen: StreamState,
+    stream: StreamRecord,
+    { user, history = true, signal }: AccessRequest,
+    memberKey: string | null,
+  ): Promise<StreamState> {
+    const known = seen.members.find((member) => member.user === user);
+    if (known && (!memberKey || known.memberKeys.includes(memberKey)) && seen.generation !== undefined) return seen;
+    if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
+    return this.file.change((state) => {
+      signal?.throwIfAborted();
+      check(state, stream, user);
+      account(state, stream);
+      const member = memberOf(state, user);
+      if (!memberKey || member.memberKeys.includes(memberKey)) return state;
+      addDevice(state, member, memberKey);
+      if (!history) state.firstKeys = { ...state.firstKeys, [memberKey]: Number(stream.encryptionGeneration) };
+      return state;
+    });
+  }
+
+  async #readSettled(): Promise<View> {
+    const { owner, file } = this;
+    for (;;) {
+      const [current, keyStream] = await Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
+      const state = await file.load();
+      if (state.migration || isStale(state, current.stream)) return { current, keyStream, state };
+      if (state.revoked) await file.exclusive((change) => settle(owner, change));
+      else if (!isRolledBack(state, current.stream)) return { current, keyStream, state };
+      // A revocation may also have finished between the two reads.
+      else if (isRolledBack(state, (await owner.read()).stream)) throw adminError("admin/rolled-back", owner.streamId);
+    }
+  }
+}
+
+function check(state: StreamState, stream: StreamRecord, user: string): void {
+  // Stale state may also lack a readmission, so it must not tell a client that access has ended.
+  if (!state.migration) requireCurrent(state, stream);
+  requireAdmitted(state, user);
+  if (state.migration) throw adminError("admin/migrating");
+}
