@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
+import { bundledServer, standaloneServer } from "./bundled-server.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
@@ -95,6 +96,8 @@ const projects = {
     // Its pages begin with scripts inline.
     await inPage(join(folder, "next/out"), { policy: "script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; worker-src 'self'" });
   },
+  "bundled-server": () => bundledServer(folder, tool),
+  "next-standalone": () => standaloneServer(folder, tool),
   "service-worker": async () => {
     for (const name of ["index.html", "main.js", "worker.js"]) cpSync(join(folder, "service-worker", name), join(folder, name));
     cpSync(SAMPLE, join(folder, "sample.audit"));
