@@ -19,6 +19,7 @@ const use = lazily(async () => {
 export const {
   createStream,
   openStream,
+  recoverStream,
   readStream,
   readUsage,
   deleteStream,

@@ -10,11 +10,12 @@ import { generateHolderKey, holderKey } from "../keys/holder-key.js";
 import { AccessCache, lastUser, setLastUser } from "./cache.js";
 import { requestAccess } from "./endpoint.js";
 import { dataKeysOf, Renewal } from "./renewal.js";
-import type { AccessAnswer, AccessOptions } from "./types.js";
+import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
 
 const TIMEOUT_MS = 30_000;
 /** How long a start waits for the endpoint before it uses the cached answer. */
 const CACHED_TIMEOUT_MS = 3_000;
+const OUTAGE_MS = 20_000;
 
 export async function connectThrough(api: ClientApi, given: string | URL, options: AccessOptions): Promise<Remuda> {
   const url = secureUrl(given, "url");
@@ -31,10 +32,21 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   const openOffline = (answer: AccessAnswer): Promise<Remuda> =>
     open(answer, { readChain: () => Promise.reject(new Error("This client was opened with `offline`.")) });
 
+  const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
+    try {
+      if (answer.redirection || (await cache?.get("previous").catch(reporter(remuda))))
+        await (await import("./follow.js")).follow({ remuda, answer, cache, openOffline, report: reporter(remuda) });
+      return remuda;
+    } catch (thrown) {
+      await remuda.close();
+      throw RemudaError.from(thrown);
+    }
+  };
+
   const lastCache = isDurable ? new AccessCache(database, await lastUser(database, keyName), url) : null;
   if (options.offline) {
     const stored = await lastCache?.get(options.offline === "previous" ? "previous" : "current");
-    if (stored) return openOffline(stored);
+    if (stored) return follow(await openOffline(stored), stored, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
   const cached = await lastCache?.get("current");
@@ -63,15 +75,35 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
       }),
   });
   const remuda = await opening;
-  // The caller adds its listeners before this runs.
-  const report = (thrown: unknown): void =>
-    void setTimeout(() => remuda.status.connection === "closed" || remuda.report(thrown));
+  const report = reporter(remuda);
+  watchForMove(remuda, answer, request);
   if (answer === cached) renewal.renew(remuda).catch(report);
   else if (cache)
     await setLastUser(database, keyName, user)
-      .then(() => remember(cache, answer, openOffline))
+      .then(() => remember(cache, answer))
       .catch(report);
-  return remuda;
+  return follow(remuda, answer, cache);
+}
+
+/** A lost provider never refuses a grant, so a client that cannot connect asks the endpoint from time to time. */
+function watchForMove(remuda: Remuda, { streamId }: AccessAnswer, request: () => Promise<AccessAnswer>): void {
+  let dueMs = 0;
+  remuda.addEventListener("status", ({ detail: { connection } }) => {
+    if (connection === "open") dueMs = 0;
+    if (connection !== "waiting") return;
+    dueMs ||= Date.now() + OUTAGE_MS;
+    if (Date.now() < dueMs) return;
+    dueMs = Date.now() + 2 * OUTAGE_MS;
+    // The outage is reported already, and the endpoint usually fails with it.
+    void Promise.allSettled([
+      request().then((now) => now.streamId === streamId || remuda.halt(RemudaError.client("client/stream-changed"))),
+    ]);
+  });
+}
+
+/** A failure is emitted only after `connect` has resolved, so that the caller has added its listeners. */
+function reporter(remuda: Remuda): (thrown: unknown) => void {
+  return (thrown) => void setTimeout(() => remuda.status.connection === "closed" || remuda.report(thrown));
 }
 
 /** Emits the `key` events that the key stream would. */
@@ -102,23 +134,12 @@ function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): 
   };
 }
 
-/** Caches an answer. Throws `client/stream-changed` while the stream before it has unsent appends. */
-async function remember(
-  cache: AccessCache,
-  answer: AccessAnswer,
-  open: (answer: AccessAnswer) => Promise<Remuda>,
-): Promise<void> {
+/** Caches an answer, and keeps the last answer for each earlier stream. */
+async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
   const current = await cache.get("current");
-  if (current && current.streamId !== answer.streamId) await cache.put("previous", current);
-  await cache.put("current", answer);
-  const previous = await cache.get("previous");
-  if (!previous) return;
-  const remuda = await open(previous);
-  try {
-    for await (const { state } of remuda.outbox())
-      if (state !== "durable") throw RemudaError.client("client/stream-changed");
-  } finally {
-    await remuda.close();
+  if (current && current.streamId !== answer.streamId) {
+    const former: FormerAnswer = { ...current, leftAtMs: Date.now(), before: await cache.get("previous") };
+    await cache.put("previous", former);
   }
-  await cache.delete("previous");
+  await cache.put("current", answer);
 }

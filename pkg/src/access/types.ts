@@ -38,4 +38,30 @@ export interface AccessAnswer {
   /** Every answer has all the data keys that this device may use, so the client does not follow the key stream. */
   hasAllKeys?: boolean;
   user?: string;
+  /** Present if the stream has replaced another. */
+  redirection?: Redirection;
+}
+
+/** The owner's statement that a stream succeeds others. Clients move their stored data only if it verifies. */
+export interface Redirection {
+  /** Oldest first. */
+  predecessors: Predecessor[];
+  issuedAtMs: number;
+  /** Ed25519, by the current and earlier admin keys of the last predecessor. */
+  signatures: { adminKey: string; signature: string }[];
+}
+
+export interface Predecessor {
+  streamId: string;
+  /** Whether each of its lanes without a name was copied to the lane whose nonce is the old id. */
+  isCopiedById: boolean;
+}
+
+/** @internal The stored answer for a stream that the endpoint has left. */
+export interface FormerAnswer extends AccessAnswer {
+  leftAtMs?: number;
+  /** Its outbox is empty for good. */
+  isDrained?: boolean;
+  /** The answer for the stream before it. */
+  before?: FormerAnswer | null;
 }

@@ -60,6 +60,7 @@ export class Access {
       endpoint: owner.chain.plainEndpoint(current),
       grant: bytesToHex(await owner.grant(stream, request)),
       user,
+      ...(state.redirection && { redirection: state.redirection }),
     };
     const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
     const { firstKeys } = await this.#register(state, stream, request, memberKey);

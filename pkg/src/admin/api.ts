@@ -11,6 +11,8 @@ import { createStream, locateStream, openStream, ownerNonce } from "./open.js";
 import type { Backup, StreamUsage } from "./operator.js";
 import { backUp, deleteStream, listStreams, readUsage } from "./operator.js";
 import type { Platform } from "./platform.js";
+import type { RecoverOptions, Recovery } from "./recover.js";
+import { recoverStream } from "./recover.js";
 import type { StreamAdmin } from "./stream.js";
 import type * as T from "./types.js";
 
@@ -18,6 +20,12 @@ export interface AdminApi {
   /** Creates the stream of this name, or opens it if it exists. */
   createStream(options: CreateStreamOptions & Abortable): Promise<StreamAdmin>;
   openStream(options: OpenStreamOptions & Abortable): Promise<StreamAdmin>;
+  /**
+   * Moves a team to a successor stream with new keys, after a restore or the loss of its provider. It copies every
+   * document and retained record, redirects clients, and closes the old stream. After any failure, call it again.
+   * Throws `admin/not-confirmed`, and `admin/stream-lost` if the provider lacks the stream and `lost` is not set.
+   */
+  recoverStream(options: RecoverOptions): Promise<Recovery>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
   /** As `StreamAdmin.usage`, also for a stream that cannot be opened because it is quarantined. */
@@ -77,6 +85,7 @@ export function adminApi(platform: Platform): AdminApi {
   return {
     createStream: (options) => abortable({ ...options }, () => createStream(platform, options)),
     openStream: (options) => abortable({ ...options }, () => openStream(platform, options)),
+    recoverStream: (options) => abortable({ ...options }, () => recoverStream(platform, { ...options })),
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
     readUsage: (options) => abortable({ ...options }, async () => readUsage(await locateStream(platform, options))),

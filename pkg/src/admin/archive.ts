@@ -27,24 +27,16 @@ export interface LaneRecords {
   end: Checkpoint | null;
 }
 
-export class LaneArchive {
+/** The current snapshot and the kept records, through any client. */
+export class LaneReader {
   constructor(
-    private readonly owner: Owner,
-    private readonly remuda: Remuda,
+    readonly remuda: Remuda,
     readonly lane: string,
   ) {}
 
-  /** Oldest first. The last is the current one. */
-  async versions(): Promise<SnapshotVersion[]> {
-    const versions = jsonObject(await this.#request("versions", ""))?.versions;
-    if (!Array.isArray(versions)) throw RemudaError.client("client/snapshot-store", "its answer lists no versions");
-    return versions;
-  }
-
-  /** The file of a version, by default the current one. Null if there is none. */
-  async file(version?: number): Promise<Uint8Array | null> {
-    const file = await this.#request("get", String(version ?? ""));
-    return file.length > 0 ? file : null;
+  /** The file of the current snapshot, or null. */
+  current(): Promise<Uint8Array | null> {
+    return this.remuda.worker.call("getSnapshot", [this.lane]);
   }
 
   /** Verifies and decrypts a file. Returns the error of a snapshot that no member can use. */
@@ -94,6 +86,30 @@ export class LaneArchive {
     const { generation } = await worker.call("heads", [{ lanes: [] }]);
     const file = await worker.call("sealSnapshot", [this.lane, end.receipt, content, generation]);
     await worker.call("putSnapshot", [this.lane, file]);
+  }
+}
+
+/** Adds the earlier snapshots, for which the owner signs its own requests. */
+export class LaneArchive extends LaneReader {
+  constructor(
+    private readonly owner: Owner,
+    remuda: Remuda,
+    lane: string,
+  ) {
+    super(remuda, lane);
+  }
+
+  /** Oldest first. The last is the current one. */
+  async versions(): Promise<SnapshotVersion[]> {
+    const versions = jsonObject(await this.#request("versions", ""))?.versions;
+    if (!Array.isArray(versions)) throw RemudaError.client("client/snapshot-store", "its answer lists no versions");
+    return versions;
+  }
+
+  /** The file of a version, by default the current one. Null if there is none. */
+  async file(version?: number): Promise<Uint8Array | null> {
+    const file = await this.#request("get", String(version ?? ""));
+    return file.length > 0 ? file : null;
   }
 
   /** Members never ask for earlier versions, so these requests are made here and add nothing to the client. */

@@ -2,28 +2,17 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { StandardRecordItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { copyLanes, finishLanes, isEqual, withinRate } from "./copy-lanes.js";
 import { adminError } from "./error.js";
 import { randomHex } from "./keys.js";
 import type { MigrationResult } from "./state.js";
-
-const DEFAULT_LANE = "0".repeat(64);
 
 type Readable = StandardRecordItem & { payload: Uint8Array };
 
 /** The target may hold a prefix from an interrupted run. Nothing else may write to either stream. */
 export async function copyRecords(source: Remuda, target: Remuda): Promise<MigrationResult> {
-  const lanes: Record<string, string> = { [DEFAULT_LANE]: DEFAULT_LANE };
-  const closed: string[] = [];
-  const existing = new Set<string>();
-  for await (const { lane } of target.lanes()) existing.add(lane);
-  for await (const { lane, metadataHash, status } of source.lanes()) {
-    // A named lane carries its nonce as its metadata hash. The nonce of any other lane is unknown.
-    const laneNonce = (await source.laneId(metadataHash)) === lane ? metadataHash : lane;
-    const id = await target.laneId(laneNonce);
-    if (!existing.has(id)) await withinRate(target, () => target.createLane({ laneNonce, metadataHash }));
-    lanes[lane] = id;
-    if (status === "closed") closed.push(id);
-  }
+  const laneCopies = await copyLanes(source, target);
+  const lanes = Object.fromEntries(laneCopies.map(({ from, to }) => [from, to]));
   const { records, hasGap } = await readAll(source);
   const countCopies = async (): Promise<number> => {
     const copies = (await readAll(target)).records;
@@ -49,8 +38,7 @@ export async function copyRecords(source: Remuda, target: Remuda): Promise<Migra
   }
   const copied = await countCopies();
   if (copied !== records.length) throw adminError("admin/migration-mismatch", `${copied} of ${records.length} records`);
-  for (const lane of closed) await target.closeLane(lane);
-  return { records: copied, hasGap, lanes };
+  return { records: copied, hasGap, lanes: await finishLanes(target, laneCopies) };
 }
 
 /** The protocol has no end marker, so the signed receipt of a new lane serves as the anchor. */
@@ -75,19 +63,4 @@ async function readAll(remuda: Remuda): Promise<{ records: Readable[]; hasGap: b
       await subscription.acceptGap();
     }
   }
-}
-
-async function withinRate<T>(remuda: Remuda, request: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await request();
-    } catch (thrown) {
-      if (RemudaError.from(thrown).code !== "provider/rate-limited") throw thrown;
-      await remuda.wait(1_000);
-    }
-  }
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }

@@ -1,4 +1,5 @@
 /** Finding and deleting the lanes of a Yjs document. */
+import { derivedNonce, laneId } from "../access/lineage.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Lane } from "../cbqs/types.js";
 import { invalid, toHex } from "../common/arguments.js";
@@ -59,10 +60,11 @@ export async function deleteDocument(
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */
-async function lanesOf({ chain, streamId }: Owner, document: DocumentName): Promise<[string, ...string[]]> {
+async function lanesOf(owner: Owner, document: DocumentName): Promise<[string, ...string[]]> {
   if (typeof document === "string") {
-    const idOf = (which: "document" | "awareness"): Promise<string> =>
-      chain.platform.use(async (wasm) => wasm.laneId({ streamId, laneNonce: await laneNonce(document, which) }));
+    const predecessors = await owner.predecessors();
+    const idOf = async (which: "document" | "awareness"): Promise<string> =>
+      laneId(owner.streamId, derivedNonce(predecessors, (await laneNonce(document, which)) as string));
     return Promise.all([idOf("document"), idOf("awareness")]);
   }
   if (typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);

@@ -8,7 +8,7 @@ const CODES = {
   ],
   "admin/migrating": [
     "retry",
-    "The stream is being migrated. Run `migrateStream` to its end, then use the new stream.",
+    "The stream is being migrated. Run `migrateStream` or the recovery to its end, then use the new stream.",
   ],
   "admin/migration-mismatch": [
     "surface",
@@ -16,6 +16,10 @@ const CODES = {
   ],
   "admin/no-document": ["fix-request", "The stream has no such document. Check its name, which is case-sensitive."],
   "admin/no-stream": ["fix-request", "The provider has no such stream. Check the name, keys and URL, or create it."],
+  "admin/not-confirmed": [
+    "fix-request",
+    "The member list was not confirmed, so nothing was changed. Check it, then add --yes or return true from `confirm`.",
+  ],
   "admin/not-finalized": [
     "retry",
     "The instruction has not taken effect. `submit` must resolve only once it is finalized.",
@@ -37,6 +41,10 @@ const CODES = {
   ],
   "admin/stream-closed": ["surface", "The stream is closed. Create one under another name."],
   "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
+  "admin/stream-lost": [
+    "surface",
+    "The provider cannot serve this stream. Check the name and URL, restore a backup, or run `remuda stream recover` with --lost.",
+  ],
   "admin/stream-quarantined": [
     "surface",
     "The provider cannot read the stream's files. Restore them from a backup, or delete the stream.",

@@ -1,4 +1,6 @@
 /** Issuing grants (§7). */
+import { derivedNonce } from "../access/lineage.js";
+import type { Predecessor } from "../access/types.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 import { laneNonce } from "../yjs/lanes.js";
 import { grantNonce, memberTag } from "./grant-nonce.js";
@@ -59,6 +61,7 @@ export function issueGrant(
   { context, stream, adminSeed, root }: Issuer,
   request: GrantRequest,
   providerLagMs = 0,
+  predecessors: readonly Predecessor[] = [],
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
@@ -93,7 +96,7 @@ export function issueGrant(
           ? lanes
           : [
               ...lanes.map((lane) => (isName(lane) ? laneOf(digest(lane)) : toId(lane, "lanes"))),
-              ...nonces.map(laneOf),
+              ...nonces.map((nonce) => laneOf(nonce && derivedNonce(predecessors, nonce))),
             ],
       groupScope: isName(group) ? digest(group) : (group ?? "all"),
       notBeforeMs: nowMs,

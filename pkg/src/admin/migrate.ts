@@ -3,12 +3,13 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { copyFast } from "./copy-fast.js";
 import { copyRecords } from "./copy-records.js";
 import { requireCurrent } from "./generation.js";
-import { markRemoved, memberOf } from "./members.js";
 import { revoke } from "./revocation.js";
 import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
+import { succeed } from "./succession.js";
 
 export interface MigrateOptions extends Abortable {
   from: StreamAdmin;
@@ -18,7 +19,7 @@ export interface MigrateOptions extends Abortable {
   redirect(to: StreamAdmin): unknown;
   /**
    * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
-   * A fast stream cannot be replayed, so it needs this. Between standard streams the default copies every record.
+   * The default copies every document and retained record between streams of one class.
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
 }
@@ -56,13 +57,8 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
     await advance("redirect");
   }
   if (progress.step === "redirect") {
-    const { members, isListOnly } = await from.state.load();
-    const inherit = (state: StreamState): void => {
-      for (const { user, isRemoved } of members) isRemoved ? markRemoved(state, user) : memberOf(state, user);
-      if (isListOnly) state.isListOnly = true;
-    };
-    // The new generation shows on the chain that the target has state, so losing that state is noticed.
-    await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
+    // Only the default copy maps lanes.
+    await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
     await abortable(options, () => redirect(to));
     await advance("close");
   }
@@ -88,20 +84,29 @@ async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions
   signal?.throwIfAborted();
   if (typeof redirect !== "function") throw invalid("redirect", "a function", redirect);
   if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
-  for (const admin of [from, to]) {
-    if (!admin.state.isDurable)
-      throw invalid("state", "set for both streams, so that the migration can resume", undefined);
-    if (!copy && (await admin.read()).stream.deliveryClass === "fast")
-      throw invalid("copy", "a function for a fast stream", copy);
-  }
+  if (!from.state.isDurable || !to.state.isDurable)
+    throw invalid("state", "set for both streams, so that the migration can resume", undefined);
+  const [source, target] = await Promise.all([from.read(), to.read()]);
+  if (!copy && source.stream.deliveryClass !== target.stream.deliveryClass)
+    throw invalid("copy", "a function for streams of different classes", copy);
 }
 
 async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<MigrationResult> {
+  if (!copy) return copyStream(from, to, { signal });
   await using source = await from.connect();
   await using target = await to.connect();
-  return await abortable({ signal }, async () => {
-    if (!copy) return copyRecords(source, target);
-    await copy(source, target);
-    return { records: 0, hasGap: false, lanes: {} };
-  });
+  await abortable({ signal }, () => copy(source, target));
+  return { records: 0, hasGap: false, lanes: {} };
+}
+
+/** The default copy. Each lane without a name gets its old id as its nonce. */
+export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: Abortable): Promise<MigrationResult> {
+  const { deliveryClass, config } = (await to.read()).stream;
+  return from.owner.withClient((source) =>
+    to.owner.withClient((target) =>
+      abortable(options, () =>
+        deliveryClass === "fast" ? copyFast(source, target, config.maxMessageBytes) : copyRecords(source, target),
+      ),
+    ),
+  );
 }

@@ -7,23 +7,24 @@ import { changeConfig, defaultConfig } from "./config.js";
 import { adminError } from "./error.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkOwnerKeys } from "./keys.js";
+import { NameRecord } from "./names.js";
 import { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import type { StateStore } from "./state.js";
-import { StateFile } from "./state.js";
 import { StreamAdmin } from "./stream.js";
 import type { StreamClass, StreamRecord, Whole } from "./types.js";
 
 export interface OwnerOptions extends ChainOptions {
   keys: OwnerKeys;
-  /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal and migration need it. */
+  /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
   state?: StateStore | string;
 }
 
 export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
 
 /** A stream by its id, or by its owner's keys and its name. */
-export type LocateOptions = ChainOptions & ({ streamId: string } | { name: string; keys: OwnerKeys });
+export type LocateOptions = ChainOptions &
+  ({ streamId: string } | { name: string; keys: OwnerKeys; state?: StateStore | string });
 
 export interface CreateStreamOptions extends OwnerOptions {
   /** The owner nonce derives from it, so the same owner and name always give the same stream. */
@@ -45,16 +46,18 @@ export async function ownerNonce({ use }: Platform, name: string): Promise<bigin
   return use((wasm) => BigInt(`0x${wasm.nameDigest(name.normalize()).slice(0, 16)}`));
 }
 
-async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
+/** After a recovery, a name stands for the successor. */
+export async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
   const chain = new Chain(platform, options);
   const keys = checkOwnerKeys(options.keys);
-  if ("streamId" in options) return new Owner(chain, toId(options.streamId, "streamId"), keys);
+  if ("streamId" in options) return new Owner(chain, toId(options.streamId, "streamId"), keys, options.state);
   const of = {
     owner: keys.owner,
     ownerNonce: await ownerNonce(platform, options.name),
     context: await chain.context(),
   };
-  return new Owner(chain, await platform.use((wasm) => wasm.streamId(of)), keys);
+  const successor = await (await NameRecord.open(platform, options)).successor(of.context);
+  return new Owner(chain, successor ?? (await platform.use((wasm) => wasm.streamId(of))), keys, options.state);
 }
 
 /** Finds a stream without reading its record, which a quarantined stream does not serve. */
@@ -71,27 +74,45 @@ export async function locateStream(
   return { chain, streamId };
 }
 
-async function manage(owner: Owner, stream: StreamRecord, { state }: OwnerOptions): Promise<StreamAdmin> {
+export async function manage(owner: Owner, stream: StreamRecord): Promise<StreamAdmin> {
   const { rotationKey } = await owner.publicKeys();
   await owner.adminSeed(stream);
   if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
-  const store = typeof state === "string" ? owner.chain.platform.store(state) : state;
-  return new StreamAdmin(owner, new StateFile(store, owner.streamId), await owner.chain.context(), stream.encrypted);
+  return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+}
+
+/** Records the stream under its name, so that it can be recovered without its provider. */
+async function manageNamed(owner: Owner, stream: StreamRecord, options: OpenStreamOptions): Promise<StreamAdmin> {
+  const admin = await manage(owner, stream);
+  if (!("streamId" in options)) await (await NameRecord.open(owner.chain.platform, options)).add(admin.context, stream);
+  return admin;
 }
 
 export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
-  return manage(owner, (await owner.read()).stream, options);
+  return manageNamed(owner, (await owner.read()).stream, options);
 }
 
 export async function createStream(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
+  return manageNamed(owner, await create(owner, options), options);
+}
+
+/** Creates a successor, whose own name is recorded nowhere. */
+export async function createUnnamed(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
+  const owner = await findOwner(platform, options);
+  return manage(owner, await create(owner, options));
+}
+
+async function create(owner: Owner, options: CreateStreamOptions): Promise<StreamRecord> {
+  const { platform } = owner.chain;
   const { class: deliveryClass = "fast", encrypted = false } = options;
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
   const config = changeConfig(defaultConfig(deliveryClass), options.config);
   const existing = await owner.chain.find(owner.streamId);
   if (!existing) {
+    if ((await owner.state.load()).redirection) throw adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
     const creating = owner.submit({
       type: "CreateStream",
@@ -115,5 +136,5 @@ export async function createStream(platform: Platform, options: CreateStreamOpti
       `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
     );
   }
-  return manage(owner, stream, options);
+  return stream;
 }

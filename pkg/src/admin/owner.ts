@@ -1,8 +1,9 @@
 /** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
+import type { Predecessor, Redirection } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import { hexToBytes } from "../common/hex.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey } from "../keys/holder-key.js";
 import type { Chain } from "./chain.js";
@@ -12,6 +13,8 @@ import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
 import { signingKey } from "./keys.js";
+import { whenOpen } from "./session.js";
+import { openState, type StateFile, type StateStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
@@ -20,13 +23,37 @@ const BEHIND = ["encryption/membership-unknown", "provider/invalid-key-batch", "
 
 export class Owner {
   readonly #keys: OwnerKeys;
+  readonly state: StateFile;
 
   constructor(
     readonly chain: Chain,
     readonly streamId: string,
     keys: OwnerKeys,
+    private readonly store: StateStore | string | undefined,
   ) {
     this.#keys = keys;
+    this.state = openState(chain.platform, store, streamId);
+  }
+
+  /** The same owner, for another stream. */
+  of(streamId: string): Owner {
+    return new Owner(this.chain, streamId, this.#keys, this.store);
+  }
+
+  /** The streams that this one has replaced, oldest first. */
+  async predecessors(): Promise<Predecessor[]> {
+    return (await this.state.load()).redirection?.predecessors ?? [];
+  }
+
+  /** Signs with every admin seed, because a client's last grant may be from before a rotation. */
+  signAsAdmin(message: Uint8Array<ArrayBuffer>): Promise<Redirection["signatures"]> {
+    const { adminSeed, earlierAdminSeeds = [] } = this.#keys;
+    return Promise.all(
+      [adminSeed, ...earlierAdminSeeds].map(async (seed) => ({
+        adminKey: await this.chain.platform.use((wasm) => wasm.publicKey(seed)),
+        signature: bytesToHex(new Uint8Array(await crypto.subtle.sign("Ed25519", await signingKey(seed), message))),
+      })),
+    );
   }
 
   read(): Promise<BrokerState> {
@@ -67,6 +94,7 @@ export class Owner {
       { context: await this.chain.context(), stream, adminSeed: await this.adminSeed(stream), root: this.#keys.root },
       request,
       this.chain.providerLagMs,
+      request.documents && (await this.predecessors()),
     );
   }
 
@@ -123,15 +151,8 @@ export class Owner {
   /** Runs `task` with a client of `connect` that has a session, and closes that client afterwards. */
   async withClient<T>(task: (remuda: Remuda) => Promise<T>): Promise<T> {
     const remuda = await this.connect();
-    let obstacle = "no answer";
-    remuda.addEventListener("failure", ({ detail }) => {
-      obstacle = detail.failure.meaning;
-    });
     try {
-      for (const endMs = performance.now() + TIMEOUT_MS; remuda.status.connection !== "open"; await remuda.wait(20)) {
-        if (remuda.status.halted) throw RemudaError.fromFailure(remuda.status.halted);
-        if (performance.now() > endMs) throw adminError("admin/unreachable", `no session was opened: ${obstacle}`);
-      }
+      await whenOpen(remuda);
       return await task(remuda);
     } finally {
       await remuda.close();

@@ -1,7 +1,10 @@
 /** The owner's own record of a stream: members, unfinished rotations and migration. It holds no secret. */
+import type { Redirection } from "../access/types.js";
 import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { adminError } from "./error.js";
+import type { NameState } from "./names.js";
+import type { Platform } from "./platform.js";
 
 /** Durable strings by key. A store needs `compareAndSet` or `set`. A write must resolve only once it is durable. */
 export interface StateStore {
@@ -24,7 +27,7 @@ export interface Member {
   isRemoved: boolean;
 }
 
-export interface StreamState {
+export interface StreamState extends NameState {
   version: 1;
   members: Member[];
   /** The highest key generation for which a batch may have been published. */
@@ -42,6 +45,10 @@ export interface StreamState {
   /** By member key: the first key generation of a device that gets no history. */
   firstKeys?: Record<string, number>;
   migration?: { target: string; step: "copy" | "redirect" | "close" | "done"; result?: MigrationResult };
+  /** The stream that a recovery has put in this one's place. */
+  successor?: string;
+  /** Present if this stream has replaced another. */
+  redirection?: Redirection;
 }
 
 export interface MigrationResult {
@@ -51,6 +58,10 @@ export interface MigrationResult {
   hasGap: boolean;
   /** The new id of each lane, by its old id. Named lanes keep their names. */
   lanes: Record<string, string>;
+  /** How many documents of a fast stream were copied. */
+  documents?: number;
+  /** The new lanes of documents that had lost history. A member who has a copy adds the rest. */
+  incomplete?: string[];
 }
 
 /** Applies `mutate` to the stored state and stores the result. After a conflict it runs again on the newer state. */
@@ -59,6 +70,10 @@ export type Change = <T>(mutate: (state: StreamState) => T) => Promise<T>;
 /** A stream's authorization generation starts here, and every removal raises it. */
 const FIRST_GENERATION = 1;
 const MAX_CONFLICTS = 100;
+
+export function openState(platform: Platform, store: StateStore | string | undefined, key: string): StateFile {
+  return new StateFile(typeof store === "string" ? platform.store(store) : store, key);
+}
 
 export class StateFile {
   readonly #store: StateStore;

@@ -1,4 +1,5 @@
 /** One stream, as its owner manages it. */
+import { inheritLanes } from "../access/lineage.js";
 import type { AccessAnswer } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
@@ -21,26 +22,33 @@ import type { StreamUsage } from "./operator.js";
 import { deleteStream, readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
 import { revoke, settle, submitVoiding } from "./revocation.js";
+import { sharedRead } from "./shared-read.js";
 import type { Change, Member, StateFile } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
 
-/** Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`. */
+/**
+ * Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`.
+ * After a recovery, the methods for grants and members act on the successor, so a running server needs no restart.
+ */
 export class StreamAdmin {
   readonly streamId: string;
+  /** @internal */
+  readonly state: StateFile;
   readonly #access: Access;
+  #successor: StreamAdmin | undefined;
+  readonly #successorId = sharedRead(async () => (await this.state.load()).successor);
 
   /** @internal */
   constructor(
     /** @internal */
     readonly owner: Owner,
-    /** @internal */
-    readonly state: StateFile,
     /** The chain's signing context. */
     readonly context: string,
-    isEncrypted: boolean,
+    private readonly isEncrypted: boolean,
   ) {
     this.streamId = owner.streamId;
-    this.#access = new Access(owner, state, isEncrypted);
+    this.state = owner.state;
+    this.#access = new Access(owner, owner.state, isEncrypted);
   }
 
   /** The stream's configuration and status, and its provider. */
@@ -51,8 +59,9 @@ export class StreamAdmin {
   /** Signs a grant, without regard to the member list. */
   issueGrant(request: GrantRequest & Abortable): Promise<Uint8Array> {
     return abortable(request, async () => {
-      if ((await this.state.load()).migration) throw adminError("admin/migrating");
-      return this.owner.grant((await this.read()).stream, request);
+      const { owner } = await this.#latest();
+      if ((await owner.state.load()).migration) throw adminError("admin/migrating");
+      return owner.grant((await owner.read()).stream, request);
     });
   }
 
@@ -61,12 +70,12 @@ export class StreamAdmin {
    * Throws `admin/state-stale` if the state may lack a removal, and `admin/rolled-back` if the provider lacks one.
    */
   access(request: Admission & GrantRequest & Abortable): Promise<AccessAnswer> {
-    return abortable(request, () => this.#access.answer(request));
+    return abortable(request, async () => (await this.#latest()).#access.answer(request));
   }
 
   /** Every user who was ever admitted or removed. */
   members(options: Abortable = {}): Promise<Member[]> {
-    return abortable(options, async () => (await this.state.load()).members);
+    return abortable(options, async () => (await (await this.#latest()).state.load()).members);
   }
 
   /** Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream. */
@@ -75,8 +84,7 @@ export class StreamAdmin {
     memberKey,
     ...options
   }: { user: string; memberKey?: string | Uint8Array } & Abortable): Promise<void> {
-    return this.#exclusive(options, async (change) => {
-      const { owner } = this;
+    return this.#changeMembers(options, async (owner, change) => {
       checkUser(user);
       await settle(owner, change);
       const { stream } = await owner.read();
@@ -98,12 +106,12 @@ export class StreamAdmin {
    * The removed user keeps what they have already received. If this throws, call it again.
    */
   removeMember(user: string, options: Abortable = {}): Promise<void> {
-    return this.#exclusive(options, async (change) => {
+    return this.#changeMembers(options, async (owner, change) => {
       checkUser(user);
       this.#requireDurable();
-      await revoke(this.owner, change, (state) => markRemoved(state, user));
+      await revoke(owner, change, (state) => markRemoved(state, user));
       // A store without `compareAndSet` can lose the write to a process whose lock has expired.
-      if (!(await this.members()).some((member) => member.user === user && member.isRemoved))
+      if (!(await owner.state.load()).members.some((member) => member.user === user && member.isRemoved))
         throw adminError("admin/state", "another write replaced the removal; remove the member again");
     });
   }
@@ -114,17 +122,17 @@ export class StreamAdmin {
    * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
    */
   confirmMembers(users: readonly string[], options: { admitNew?: boolean } & Abortable = {}): Promise<void> {
-    return this.#exclusive(options, (change) => {
+    return this.#changeMembers(options, (owner, change) => {
       const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
       if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
       this.#requireDurable();
-      return revoke(this.owner, change, (state) => confirmList(state, listed, admitNew));
+      return revoke(owner, change, (state) => confirmList(state, listed, admitNew));
     });
   }
 
   /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
   revokeGrants(options: Abortable = {}): Promise<void> {
-    return this.#exclusive(options, (change) => revoke(this.owner, change));
+    return this.#changeMembers(options, revoke);
   }
 
   /**
@@ -185,7 +193,8 @@ export class StreamAdmin {
   /** A client with memory storage, every verb and every data key. Close it when you are done. */
   connect(options: Abortable = {}): Promise<Remuda> {
     return abortable(options, async () => {
-      const client = await this.owner.connect();
+      const predecessors = await this.owner.predecessors();
+      const client = inheritLanes(await this.owner.connect(), predecessors);
       if (options.signal?.aborted) await client.close();
       return client;
     });
@@ -193,6 +202,26 @@ export class StreamAdmin {
 
   #exclusive(options: Abortable, task: (change: Change) => Promise<void>): Promise<void> {
     return abortable(options, () => this.state.exclusive(task));
+  }
+
+  async #latest(): Promise<StreamAdmin> {
+    if (!this.#successor) {
+      const id = await this.#successorId();
+      if (!id) return this;
+      this.#successor ??= new StreamAdmin(this.owner.of(id), this.context, this.isEncrypted);
+    }
+    return this.#successor.#latest();
+  }
+
+  /** Repeats the task on the successor if a recovery has finished meanwhile. */
+  #changeMembers(options: Abortable, task: (owner: Owner, change: Change) => Promise<void>): Promise<void> {
+    return abortable(options, async () => {
+      for (let done: StreamAdmin | undefined, next = await this.#latest(); next !== done; next = await this.#latest()) {
+        const { owner } = next;
+        await owner.state.exclusive((change) => task(owner, change));
+        done = next;
+      }
+    });
   }
 
   #requireDurable(): void {

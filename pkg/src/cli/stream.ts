@@ -20,6 +20,7 @@ import {
 import { invalid, isName, toU64 } from "../common/arguments.js";
 import { changeKeyFile } from "./key-file.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js";
+import { recover } from "./recover.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
   Manages a stream. These actions print its record and members as JSON:
@@ -38,6 +39,9 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
 
   usage [NAME]          the stored bytes of one stream, or of all
   backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
+  recover NAME [--remove USER]... [--add USER]... [--lost] [--yes]
+                        after a restore, moves the team to a new stream with new keys; it first shows the members
+                        --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
   delete NAME --yes     deletes the stream's files; the name cannot be used again
   delete-document NAME DOCUMENT --yes [--lane] [--now]
                         --now also deletes its records within retention at once
@@ -59,6 +63,9 @@ const OPTIONS = {
   lane: { type: "boolean" },
   now: { type: "boolean" },
   "admit-new": { type: "boolean" },
+  lost: { type: "boolean" },
+  add: { type: "string", multiple: true },
+  remove: { type: "string", multiple: true },
 } as const;
 
 /** The exit code of an action that ran to its end, but could not cover everything. */
@@ -110,6 +117,11 @@ const ACTIONS: Record<string, Action> = {
       print(await (name === undefined ? listStreams(providerOf(values)) : readUsage(await locate(values, name)))),
   },
   backup: { counts: [0], run: backUp },
+  recover: {
+    counts: [1],
+    options: ["yes", "lost", "add", "remove"],
+    run: async (values, name) => recover(await ownerOptions(values, name), values),
+  },
   delete: {
     counts: [1],
     options: ["yes"],

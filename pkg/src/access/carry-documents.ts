@@ -1,0 +1,53 @@
+/** Moves a browser's stored documents to a successor stream, as edits. A document sends those that the stream lacks. */
+import { documentTable, ownerKey } from "../cbqs/document-database.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { rescued } from "../cbqs/rescued-edits.js";
+import { unpack } from "../yjs/content.js";
+import { Joiner } from "../yjs/message.js";
+import { type Row, RowStore, rowId } from "../yjs/row-store.js";
+import { DERIVED, laneId } from "./lineage.js";
+import type { AccessAnswer } from "./types.js";
+
+export class StoredDocuments {
+  readonly #old: RowStore;
+
+  constructor(
+    private readonly remuda: Remuda,
+    { context, streamId, dataKeys, keyGrant }: AccessAnswer,
+  ) {
+    const { database, user } = remuda.setup.options;
+    const owner = ownerKey(database, user, `${context}:${streamId}`);
+    this.#old = new RowStore(documentTable, owner, Boolean(dataKeys ?? keyGrant), remuda);
+  }
+
+  async lanes(): Promise<string[]> {
+    return [...new Set((await documentTable.keys([this.#old.owner])).map(([, , lane]) => lane as string))];
+  }
+
+  /** The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm. */
+  async carry(lane: string, nonce: string): Promise<void> {
+    const edits = await this.#old.read(lane, "edit");
+    const states = await this.#old.read(lane, "state");
+    const unloaded = rescued(this.#old.owner + lane);
+    if (edits.length + states.length + unloaded.length === 0) return;
+    const { canAppend } = await this.remuda.worker.call("permissions", []);
+    const edit = (bytes: Uint8Array, isPainted = false): Row => ({
+      id: rowId(),
+      kind: "edit",
+      bytes,
+      // A reader's copy is shown as unverified, and is never sent.
+      isPainted: isPainted || !canAppend,
+      laneNonce: DERIVED + nonce,
+    });
+    const joiner = new Joiner();
+    const verified = states.flatMap(({ bytes }) => unpack(bytes)).flatMap((entry) => joiner.take(...entry) ?? []);
+    const rows = [
+      ...verified.map((update) => edit(update)),
+      ...edits.map(({ bytes, isPainted }) => edit(bytes, isPainted)),
+      ...unloaded.map(({ bytes }) => edit(bytes)),
+    ];
+    await RowStore.of(this.remuda).write(laneId(this.remuda.setup.options.streamId, nonce), rows);
+    await this.#old.write(lane, [], [...edits, ...states]);
+    for (const { remove } of unloaded) remove();
+  }
+}

@@ -1,0 +1,88 @@
+/** What `connect(url)` does after its endpoint has changed streams. It is loaded only then. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import type { AccessCache } from "./cache.js";
+import { carryAppends, unsentAppends } from "./carry-appends.js";
+import { StoredDocuments } from "./carry-documents.js";
+import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
+import { isRedirected } from "./redirection.js";
+import type { AccessAnswer, FormerAnswer } from "./types.js";
+
+/** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
+const LONGEST_GRANT_MS = 86_400_000;
+
+export interface Following {
+  remuda: Remuda;
+  answer: AccessAnswer;
+  /** Null for a client that must not move stored data. */
+  cache: AccessCache | null;
+  openOffline(answer: AccessAnswer): Promise<Remuda>;
+  report(thrown: unknown): void;
+}
+
+/** Nothing moves without the owner's signature. Data that cannot be moved stays, and the next start tries again. */
+export async function follow(following: Following): Promise<void> {
+  const { remuda, answer, cache } = following;
+  // The caller can listen only after this function has returned.
+  const failures: unknown[] = [];
+  const report = (thrown: unknown): void => void failures.push(thrown);
+  const sources: { old: AccessAnswer; documents: StoredDocuments }[] = [];
+  // This covers documents whose new lane only their name can give.
+  inheritLanes(remuda, answer.redirection?.predecessors ?? [], async (nonce, derived) => {
+    for (const { old, documents } of sources) {
+      const lane = laneId(old.streamId, derivedNonce(old.redirection?.predecessors ?? [], nonce));
+      await documents.carry(lane, derived).catch(following.report);
+    }
+  });
+  if (!cache) return;
+  const carryFrom = async (old: FormerAnswer): Promise<void> => {
+    const isSigned = await isRedirected(old, answer);
+    if (isSigned) {
+      const documents = new StoredDocuments(remuda, old);
+      sources.push({ old, documents });
+      for (const lane of await documents.lanes()) {
+        const nonce = successorNonce(old, answer, lane);
+        if (nonce) await documents.carry(lane, nonce).catch(report);
+      }
+    }
+    if (old.isDrained) return;
+    await drain(following, old, isSigned);
+    old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
+  };
+  await navigator.locks
+    .request(`remuda/follow/${remuda.identity}`, async () => {
+      const previous: FormerAnswer | null = await cache.get("previous");
+      const stored = JSON.stringify(previous);
+      for (const old of oldestFirst(previous)) if (old.streamId !== answer.streamId) await carryFrom(old).catch(report);
+      if (previous && JSON.stringify(previous) !== stored) await cache.put("previous", previous);
+    })
+    .catch(report);
+  for (const failure of failures) following.report(failure);
+}
+
+/** Throws `client/stream-changed` while the old stream has unsent appends. */
+async function drain({ remuda, answer, openOffline }: Following, old: AccessAnswer, isSigned: boolean): Promise<void> {
+  const successorOf = (lane: string): string | undefined => {
+    const nonce = successorNonce(old, answer, lane);
+    return nonce && laneId(answer.streamId, nonce);
+  };
+  const source = await openOffline(old);
+  try {
+    const left = isSigned ? await carryAppends(source, remuda, successorOf) : (await unsentAppends(source)).length;
+    if (left > 0) throw RemudaError.client("client/stream-changed", `${left} appends were not moved`);
+  } finally {
+    await source.close();
+  }
+}
+
+/** The nonce of the copy of an old stream's lane. Undefined unless every move since has copied lanes by id. */
+function successorNonce(old: AccessAnswer, { redirection }: AccessAnswer, lane: string): string | undefined {
+  const all = redirection?.predecessors ?? [];
+  const index = all.findIndex(({ streamId }) => streamId === old.streamId);
+  if (index < 0 || !all.slice(index).every(({ isCopiedById }) => isCopiedById)) return undefined;
+  return derivedNonce(all.slice(index + 1), lane);
+}
+
+function oldestFirst(answer: FormerAnswer | null | undefined): FormerAnswer[] {
+  return answer ? [...oldestFirst(answer.before), answer] : [];
+}

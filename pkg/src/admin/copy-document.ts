@@ -1,0 +1,101 @@
+/** Copies the content of a lane of a fast stream, and reads it back verified. It needs no Yjs. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
+import type { Checkpoint } from "../snapshots/types.js";
+import { pack, unpack } from "../yjs/content.js";
+import { type Entry, encode, Joiner, split, UPDATE } from "../yjs/message.js";
+import type { LaneReader } from "./archive.js";
+import { TIMEOUT_MS } from "./chain.js";
+import { adminError } from "./error.js";
+
+/** Appends that await their receipt together. */
+const WINDOW = 32;
+
+export interface LaneContent {
+  /** The entries of the snapshot, and then the later records. */
+  entries: Entry[];
+  hasSnapshot: boolean;
+  /** Whether records are gone or unreadable, and no readable snapshot covers them. */
+  hasGap: boolean;
+  end: Checkpoint | null;
+}
+
+export async function readLane(reader: LaneReader): Promise<LaneContent> {
+  const file = await reader.current();
+  const opened = file && (await reader.open(file));
+  const snapshot = opened instanceof RemudaError ? null : opened;
+  const base = snapshot && entriesOf(snapshot.content);
+  const after = snapshot && base ? snapshot.end.place : "";
+  const { batches, expired, end } = await reader.records(after);
+  const content = {
+    entries: base ?? [],
+    hasSnapshot: file !== null,
+    hasGap: expired > after || Boolean(file && !base),
+    end,
+  };
+  for (const { records, committedAtMs } of batches) {
+    for (const { payload } of records) {
+      if (payload) content.entries.push([payload, Number(committedAtMs)]);
+      else content.hasGap = true;
+    }
+  }
+  return content;
+}
+
+/** Appends the updates that the target lacks, verifies them, and publishes a snapshot. Returns how many there are. */
+export async function copyDocument(entries: Entry[], target: LaneReader, partBytes?: number): Promise<number> {
+  const wanted = await updatesOf(entries);
+  const lacking = async ({ entries }: LaneContent): Promise<Uint8Array[]> => {
+    const present = await updatesOf(entries);
+    return [...wanted].flatMap(([digest, update]) => (present.has(digest) ? [] : [update]));
+  };
+  let copy = await readLane(target);
+  const parts = (await lacking(copy)).flatMap((update) => split(update, partBytes));
+  if (parts.length > 0) {
+    await appendAll(target.remuda, target.lane, parts, false);
+    copy = await readLane(target);
+    if ((await lacking(copy)).length > 0) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
+  }
+  if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${target.lane} has lost records`);
+  if (copy.end && wanted.size > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
+    // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
+    const marks = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
+    await target.publish(pack([...copy.entries, ...marks]), copy.end);
+  }
+  return wanted.size;
+}
+
+export function updateEntry(update: Uint8Array): Entry {
+  return [encode(UPDATE, [], update), 0];
+}
+
+export async function appendAll(remuda: Remuda, lane: string, payloads: Uint8Array[], ordered: boolean): Promise<void> {
+  for (let at = 0; at < payloads.length; at += WINDOW) {
+    const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
+    const append = async (payload: Uint8Array): Promise<unknown> =>
+      (await remuda.append({ lane, payload, ordered })).durable;
+    await abortable({ signal }, () => Promise.all(payloads.slice(at, at + WINDOW).map(append))).catch((thrown) => {
+      throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
+    });
+  }
+}
+
+/** Whole updates, by their digests. */
+async function updatesOf(entries: Entry[]): Promise<Map<string, Uint8Array>> {
+  const [joiner, updates] = [new Joiner(), new Map<string, Uint8Array>()];
+  for (const update of entries.flatMap((entry) => joiner.take(...entry) ?? []))
+    updates.set(bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(update)))), update);
+  return updates;
+}
+
+/** Null for bytes that are no document. */
+function entriesOf(content: Uint8Array): Entry[] | null {
+  try {
+    return unpack(content);
+  } catch (thrown) {
+    if (thrown instanceof RangeError) return null;
+    throw thrown;
+  }
+}

@@ -1,0 +1,52 @@
+/** Copies a fast stream: every document, and the retained records of its other lanes. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { pack } from "../yjs/content.js";
+import { ANSWERED, AWARENESS, decode, PART, PART_BYTES, REQUEST, UPDATE } from "../yjs/message.js";
+import { inParallel } from "../yjs/scheduling.js";
+import { LaneReader } from "./archive.js";
+import { appendAll, copyDocument, type LaneContent, readLane } from "./copy-document.js";
+import { copyLanes, finishLanes, isEqual } from "./copy-lanes.js";
+import { adminError } from "./error.js";
+import type { MigrationResult } from "./state.js";
+
+/** The header of a part, and the tag of an encrypted payload. */
+const PART_OVERHEAD_BYTES = 13 + 16;
+
+/** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
+export async function copyFast(source: Remuda, target: Remuda, maxMessageBytes: number): Promise<MigrationResult> {
+  const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
+  const lanes = await copyLanes(source, target);
+  const result = { records: 0, hasGap: false, documents: 0, incomplete: [] as string[] };
+  await inParallel(lanes, async ({ from, to, isNamed }) => {
+    const [content, copy] = [await readLane(new LaneReader(source, from)), new LaneReader(target, to)];
+    const hasOnly = (...kinds: number[]): boolean =>
+      !isNamed && content.entries.every(([payload]) => kinds.includes(decode(payload)?.kind ?? -1));
+    // Cursors are out of date by now.
+    if (!content.hasSnapshot && hasOnly(AWARENESS, REQUEST, ANSWERED)) return;
+    const isDocument = content.hasSnapshot || hasOnly(UPDATE, PART);
+    const count = await (content.hasSnapshot
+      ? copyDocument(content.entries, copy, partBytes)
+      : copyInOrder(content, copy, isDocument));
+    result.records += count;
+    result.hasGap ||= content.hasGap;
+    if (isDocument) result.documents += 1;
+    if (isDocument && content.hasGap) result.incomplete.push(to);
+  });
+  return { ...result, lanes: await finishLanes(target, lanes) };
+}
+
+/** A lane without a snapshot may only look like a document, so its records are copied exactly. */
+async function copyInOrder({ entries }: LaneContent, target: LaneReader, isDocument: boolean): Promise<number> {
+  const payloads = entries.map(([payload]) => payload);
+  const readCopy = async (): Promise<LaneContent> => {
+    const copy = await readLane(target);
+    if (!copy.entries.every(([payload], index) => isEqual(payload, payloads[index])))
+      throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
+    return copy;
+  };
+  await appendAll(target.remuda, target.lane, payloads.slice((await readCopy()).entries.length), true);
+  const copy = await readCopy();
+  if (copy.entries.length < payloads.length) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
+  if (isDocument && copy.end) await target.publish(pack(copy.entries), copy.end);
+  return payloads.length;
+}

@@ -1,0 +1,56 @@
+/** Creates the lanes of one stream in another. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+
+export const DEFAULT_LANE = "0".repeat(64);
+
+export interface LaneCopy {
+  from: string;
+  to: string;
+  isNamed: boolean;
+  isClosed: boolean;
+}
+
+/** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. */
+export async function copyLanes(source: Remuda, target: Remuda): Promise<LaneCopy[]> {
+  const copies: LaneCopy[] = [{ from: DEFAULT_LANE, to: DEFAULT_LANE, isNamed: true, isClosed: false }];
+  const existing = new Set<string>();
+  for await (const { lane } of target.lanes()) existing.add(lane);
+  for await (const { lane, metadataHash, status } of source.lanes()) {
+    if (lane === DEFAULT_LANE) continue;
+    // A named lane carries its nonce as its metadata hash. The nonce of any other lane is unknown.
+    const isNamed = (await source.laneId(metadataHash)) === lane;
+    const laneNonce = isNamed ? metadataHash : lane;
+    const to = await target.laneId(laneNonce);
+    if (!existing.has(to)) await withinRate(target, () => target.createLane({ laneNonce, metadataHash }));
+    copies.push({ from: lane, to, isNamed, isClosed: status === "closed" });
+  }
+  return copies;
+}
+
+/** Call it once the copies are verified. Returns the new id of each lane by its old id. */
+export async function finishLanes(target: Remuda, copies: LaneCopy[]): Promise<Record<string, string>> {
+  for (const { to, isClosed } of copies) if (isClosed) await closeOnce(target, to);
+  return Object.fromEntries(copies.map(({ from, to }) => [from, to]));
+}
+
+export async function closeOnce(remuda: Remuda, lane: string): Promise<void> {
+  await remuda.closeLane(lane).catch((thrown: unknown) => {
+    if (RemudaError.from(thrown).code !== "provider/lane-closed") throw thrown;
+  });
+}
+
+export async function withinRate<T>(remuda: Remuda, request: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (thrown) {
+      if (RemudaError.from(thrown).code !== "provider/rate-limited") throw thrown;
+      await remuda.wait(1_000);
+    }
+  }
+}
+
+export function isEqual(a: Uint8Array, b: Uint8Array | undefined): boolean {
+  return a.length === b?.length && a.every((byte, index) => byte === b[index]);
+}

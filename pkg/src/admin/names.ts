@@ -1,0 +1,87 @@
+/** The streams that have had one name. The record outlasts their provider, and leads from the name to a successor. */
+import { bytesToHex } from "../common/hex.js";
+import { checkOwnerKeys, type OwnerKeys } from "./keys.js";
+import type { Platform } from "./platform.js";
+import { openState, type StateFile, type StateStore } from "./state.js";
+import type { StreamClass, StreamRecord } from "./types.js";
+
+export interface NamedStream {
+  context: string;
+  streamId: string;
+  class: StreamClass;
+  encrypted: boolean;
+  config: Record<string, number>;
+  isSuccessor?: boolean;
+}
+
+export interface StartedRecovery {
+  source: NamedStream;
+  isLost: boolean;
+  /** Random, so that a second recovery from the same backup gets other keys. */
+  successorName: string;
+}
+
+export interface NameState {
+  /** Oldest first. */
+  streams?: NamedStream[];
+  recovery?: StartedRecovery;
+}
+
+export class NameRecord {
+  private constructor(private readonly file: StateFile) {}
+
+  static async open(
+    platform: Platform,
+    { keys, name, state }: { keys: OwnerKeys; name: string; state?: StateStore | string },
+  ): Promise<NameRecord> {
+    const text = `remuda/name-record/v1\n${checkOwnerKeys(keys).owner}\n${name.normalize()}`;
+    const key = bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
+    return new NameRecord(openState(platform, state, key));
+  }
+
+  static describe(context: string, { streamId, deliveryClass, encrypted, config }: StreamRecord): NamedStream {
+    const numbers = Object.fromEntries(Object.entries(config).map(([field, value]) => [field, Number(value)]));
+    return { context, streamId, class: deliveryClass, encrypted, config: numbers };
+  }
+
+  async streams(): Promise<NamedStream[]> {
+    return (await this.file.load()).streams ?? [];
+  }
+
+  /** The id of the latest successor on this chain, if there is one. */
+  async successor(context: string): Promise<string | undefined> {
+    return (await this.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1)?.streamId;
+  }
+
+  /** Writes only if the stream is new or its configuration has changed. */
+  async add(context: string, record: StreamRecord, more: Pick<NamedStream, "isSuccessor"> = {}): Promise<void> {
+    const entry = { ...NameRecord.describe(context, record), ...more };
+    const withEntry = (streams: NamedStream[] = []): NamedStream[] =>
+      streams.some(({ streamId }) => streamId === entry.streamId)
+        ? streams.map((it) => (it.streamId === entry.streamId ? { ...it, ...entry } : it))
+        : [...streams, entry];
+    const known = await this.streams();
+    if (JSON.stringify(withEntry(known)) === JSON.stringify(known)) return;
+    await this.file.change((state) => {
+      state.streams = withEntry(state.streams);
+    });
+  }
+
+  async recovery(): Promise<StartedRecovery | undefined> {
+    return (await this.file.load()).recovery;
+  }
+
+  /** Returns the recovery that was started first. */
+  begin(recovery: StartedRecovery): Promise<StartedRecovery> {
+    return this.file.change((state) => {
+      state.recovery ??= recovery;
+      return state.recovery;
+    });
+  }
+
+  finish(): Promise<void> {
+    return this.file.change((state) => {
+      delete state.recovery;
+    });
+  }
+}

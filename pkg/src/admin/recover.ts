@@ -1,0 +1,160 @@
+/** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
+import type { Abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { adminError } from "./error.js";
+import { isStale } from "./generation.js";
+import { randomHex } from "./keys.js";
+import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
+import { copyStream } from "./migrate.js";
+import { type NamedStream, NameRecord } from "./names.js";
+import { createUnnamed, findOwner, manage, type OwnerOptions } from "./open.js";
+import type { Owner } from "./owner.js";
+import type { Platform } from "./platform.js";
+import { revoke } from "./revocation.js";
+import type { MigrationResult, StateFile, StreamState } from "./state.js";
+import type { StreamAdmin } from "./stream.js";
+import { succeed } from "./succession.js";
+import type { StreamRecord } from "./types.js";
+
+export interface RecoverOptions extends OwnerOptions, Abortable {
+  name: string;
+  /** The stream is gone or quarantined, and `node` may be a new provider. Documents then return from browsers alone. */
+  lost?: boolean;
+  /** Users to remove, because the backup may predate their removal. The state need not know them. */
+  remove?: readonly string[];
+  /** Users to admit whom the state lacks or has as removed. */
+  add?: readonly string[];
+  /** Shows the member list to the owner. Nothing changes unless it returns true. */
+  confirm(plan: RecoveryPlan): boolean | Promise<boolean>;
+}
+
+export interface RecoveryPlan {
+  /** The users who get the new keys. */
+  members: string[];
+  removed: string[];
+  /** Whether the endpoint will add other users whom `authorize` admits. False after state was lost. */
+  admitsNew: boolean;
+}
+
+export interface Recovery extends MigrationResult, RecoveryPlan {
+  /** The successor. `openStream` and `createStream` now give it for the same name. */
+  stream: StreamAdmin;
+}
+
+/** A stream that has nothing to copy. */
+const NOTHING: MigrationResult = { records: 0, hasGap: true, lanes: {}, documents: 0, incomplete: [] };
+
+export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
+  const { add, remove } = checkOptions(options);
+  const named = await findOwner(platform, options);
+  const names = await NameRecord.open(platform, options);
+  const started = await names.recovery();
+  const isLost = options.lost === true || started?.isLost === true;
+  const source = started?.source ?? (await findSource(named, names, isLost));
+  const owner = named.of(source.streamId);
+  const file = owner.state;
+  const record = isLost ? null : (await owner.read()).stream;
+
+  const draft = await file.load();
+  const plan = planFor(draft, record, add, remove);
+  if ((await options.confirm(plan)) !== true) throw adminError("admin/not-confirmed");
+  options.signal?.throwIfAborted();
+
+  const { successorName } = await names.begin({ source, isLost, successorName: `successor ${randomHex(16)}` });
+  const to = await createUnnamed(platform, {
+    ...options,
+    class: source.class,
+    encrypted: source.encrypted,
+    config: source.config,
+    name: successorName,
+  });
+  const lock = (state: StreamState): void => {
+    // A member who has joined since the list was shown stays, unless the list replaces stale state.
+    if (state.isStale || !plan.admitsNew) confirmList(state, plan.members, false);
+    for (const user of add) memberOf(state, user).isRemoved = false;
+    for (const user of remove) markRemoved(state, user);
+    if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
+  };
+  const isOpen = record !== null && record.status !== "closed" && record.status !== "data-expired";
+  // The old key is never used again, so it is not rotated.
+  await file.exclusive((change) => (isOpen ? revoke(owner, change, lock, { keepsKey: true }) : change(lock)));
+
+  let result = (await file.load()).migration?.result;
+  if (!result) {
+    const copied = isOpen ? await copyStream(await manage(owner, record), to, options) : NOTHING;
+    result = await file.change((state) => {
+      state.migration = { target: to.streamId, step: "redirect", result: copied };
+      return copied;
+    });
+  }
+  await redirect(owner, file, to, remove);
+  // A server that started on the empty new provider has created a stream of this name there.
+  if (named.streamId !== source.streamId && named.streamId !== to.streamId)
+    await named.state.change((state) => {
+      state.successor = to.streamId;
+    });
+  await names.add(to.context, (await to.read()).stream, { isSuccessor: true });
+  if (isOpen) await owner.submit({ type: "CloseStream", streamId: owner.streamId });
+  await names.finish();
+  return { ...result, ...plan, stream: to };
+}
+
+function checkOptions({ name, state, lost = false, add = [], remove = [], confirm }: RecoverOptions) {
+  if (typeof name !== "string") throw invalid("name", "the stream's name", name);
+  if (state === undefined) throw invalid("state", "set, so that the recovery can resume", state);
+  if (typeof lost !== "boolean") throw invalid("lost", "true or false", lost);
+  if (typeof confirm !== "function") throw invalid("confirm", "a function that approves the member list", confirm);
+  const lists = { add: checkUsers(add, "add"), remove: checkUsers(remove, "remove") };
+  const both = add.find((user) => remove.includes(user));
+  if (both) throw invalid("add", "free of the users in `remove`", both);
+  return lists;
+}
+
+async function findSource(named: Owner, names: NameRecord, isLost: boolean): Promise<NamedStream> {
+  const [context, known] = await Promise.all([named.chain.context(), names.streams()]);
+  const record = await named.read().then(
+    ({ stream }) => stream,
+    (thrown: unknown) => {
+      if (!/^admin\/(no-stream|stream-quarantined)$/.test(RemudaError.from(thrown).code)) throw thrown;
+      if (!isLost) throw adminError("admin/stream-lost", RemudaError.from(thrown).code, thrown);
+      return null;
+    },
+  );
+  if (record && !isLost) return NameRecord.describe(context, record);
+  const source = known.filter(({ streamId }) => streamId !== record?.streamId).at(-1);
+  // A stream that has replaced another one by a recovery is not an accident.
+  const isInUse = known.some(({ streamId, isSuccessor }) => streamId === record?.streamId && isSuccessor);
+  if (source && !isInUse) return source;
+  if (record) throw invalid("lost", "unset, because the provider has the stream and its data can be copied", true);
+  throw adminError("admin/no-stream", "the state has no stream of this name either; check `state` and `keys`");
+}
+
+/** Changes `draft`. */
+function planFor(draft: StreamState, record: StreamRecord | null, add: string[], remove: string[]): RecoveryPlan {
+  const admitsNew = !draft.isListOnly && !(record ? isStale(draft, record) : draft.isStale);
+  for (const user of add) memberOf(draft, user).isRemoved = false;
+  for (const user of remove) markRemoved(draft, user);
+  const users = (isRemoved: boolean): string[] =>
+    draft.members.filter((member) => member.isRemoved === isRemoved).map(({ user }) => user);
+  return { members: users(false), removed: users(true), admitsNew };
+}
+
+/** From here on, every server that shares the state serves the successor. */
+async function redirect(owner: Owner, file: StateFile, to: StreamAdmin, remove: string[]): Promise<void> {
+  for (let isDone = false; !isDone; ) {
+    const old = await file.load();
+    if (old.successor) {
+      // Members may hold the successor's key already.
+      for (const user of remove) await to.removeMember(user);
+      return;
+    }
+    await succeed(owner, old, to, true);
+    isDone = await file.change((state) => {
+      // A removal that was stored meanwhile must reach the successor too.
+      if (JSON.stringify(state.members) !== JSON.stringify(old.members)) return false;
+      state.successor = to.streamId;
+      return true;
+    });
+  }
+}

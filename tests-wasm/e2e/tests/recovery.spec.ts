@@ -1,0 +1,172 @@
+/** Recovery after a restore or a lost provider, and moving one document. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { BrowserContext, Page } from "@playwright/test";
+import { createStream, moveDocument, openStream, recoverStream } from "remuda/admin";
+import { follow, put, refusal } from "../support/hosted.js";
+import { startOwned } from "../support/owner.js";
+import { expect, PRODUCTION, type Programs, REMUDA, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+
+type Team = Awaited<ReturnType<typeof startOwned>>;
+
+/** A member's tab, with `client`, its `failures`, and `openText(name)`. */
+async function tab(context: BrowserContext, { url }: Team): Promise<Page> {
+  await context.addCookies([{ name: "user", value: "alice", url }]);
+  const page = await context.newPage();
+  await page.goto(`${url}/team.html`);
+  await page.evaluate(async () => {
+    // This page has Yjs, and the script of the other one has `connect`.
+    await import(/src="(.*?)"/.exec(await (await fetch("app.html")).text())[1]);
+    window.client = await app.remuda.connect("/access");
+    window.failures = [];
+    client.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+    window.write = async (name, text, until = "whenDurable") => {
+      const provider = new team.RemudaProvider(client, name, new team.Y.Doc());
+      await provider.whenLoaded;
+      provider.doc.getText().insert(provider.doc.getText().length, text);
+      await provider[until]();
+    };
+  });
+  return page;
+}
+
+/** Runs the `console` block under a heading of the operations manual in a shell. Returns its output. */
+async function runManual(programs: Programs, team: Team, heading: string, env = {}): Promise<string> {
+  const [, section] = readFileSync(join(ROOT, "pkg/docs/operations.md"), "utf8").split(`# ${heading}\n`);
+  const script = /```console\n(.*?)```/s
+    .exec(section)[1]
+    .replaceAll("npx remuda", REMUDA.map((it) => `"${it}"`).join(" "));
+  const { code, stdout, stderr } = await programs.run(["sh", "-ec", script], { REMUDA_URL: team.host.url, ...env });
+  expect(code, stderr).toBe(0);
+  return stdout + stderr;
+}
+
+test("the manual's backup and restore lose nothing that a member holds", async ({ context, programs }) => {
+  const team = await startOwned(programs, { encrypted: true }, ["--backups", "backups"]);
+  const [before, bob] = [await tab(context, team), await team.join("bob")];
+  await before.evaluate(() => write("plan", "yesterday", "whenArchived"));
+  await (await team.open(bob, "bob's")).type("by bob").whenArchived();
+  await (await team.open(bob, "no snapshot")).type("only a record").whenDurable();
+  await put(bob, "hello");
+  await bob.close();
+  const backup = JSON.parse(await runManual(programs, team, "Back up")).folder;
+
+  await team.admin.removeMember("bob");
+  await before.evaluate(() => Promise.all([write("plan", " today", "whenArchived"), write("new", "after the backup")]));
+  await team.host.end();
+  await before.evaluate(() => write("plan", " offline", "whenStored"));
+  await before.evaluate(async () => void (await client.append({ lane: "later", payload: "unsent" })));
+  await before.close();
+  await runManual(programs, team, "Restore", { BACKUP: backup });
+  await team.host.start();
+
+  expect(await team.run("stream recover team")).toMatchObject({
+    code: 3,
+    stderr: expect.stringMatching(/new keys:\n {2}"alice"\n {2}"bob".*admin\/not-confirmed/s),
+  });
+  expect(await runManual(programs, team, "Recover")).toMatch(/"documents": 3.*Removed:\n {2}"bob"/s);
+  expect((await team.admin.read()).stream.status).toBe("closed");
+  expect(await refusal(team.join("bob"))).toMatch(/removed/);
+  team.rights.newcomer = { documents: ["plan", "bob's", "no snapshot", "new"] };
+  const texts = () => Promise.all(team.rights.newcomer["documents"].map((name) => team.newcomerText(name)));
+  expect(await texts()).toEqual(["yesterday", "by bob", "only a record", ""]);
+
+  const after = await tab(context, team);
+  await after.evaluate(() => write("unrelated", "opens no other document"));
+  await expect.poll(texts).toEqual(["yesterday today offline", "by bob", "only a record", "after the backup"]);
+  const carol = await team.join("carol");
+  await expect.poll(() => carol.status.connection).toBe("open");
+  // A new subscriber of a fast stream starts at its head, so the kept records are read from the provider's history.
+  const kept = async (lane: string): Promise<string[]> =>
+    (await carol.worker.call("history", [await carol.lane(lane), ""])).batches.flatMap(({ records }) =>
+      records.map(({ payload }) => new TextDecoder().decode(payload)),
+    );
+  await expect.poll(() => Promise.all(["chat", "later"].map(kept))).toEqual([["hello"], ["unsent"]]);
+  expect([await after.evaluate(() => failures), team.errors]).toEqual([[], []]);
+  expect((await createStream({ ...team.owner, encrypted: true })).streamId).not.toBe(team.admin.streamId);
+});
+
+test("a browser that missed two recoveries returns its text, but only for the owner's signature", async ({
+  context,
+  programs,
+}) => {
+  const team = await startOwned(programs);
+  const before = await tab(context, team);
+  await before.evaluate(() => write("plan", "only in this browser"));
+  await before.close();
+  await team.host.end();
+  const listen = new URL(team.host.url).host;
+  await programs.start([PRODUCTION, "--data", "empty", "--listen", listen, "--origin", team.url]);
+  const options = { ...team.owner, confirm: () => true };
+  expect(await refusal(recoverStream(options))).toMatch(/^admin\/stream-lost.*--lost/);
+  // A server that restarts on the empty provider creates the stream again.
+  team.admin = await createStream(team.owner);
+  expect(await recoverStream({ ...options, lost: true })).toMatchObject({ members: ["alice"], documents: 0 });
+  await recoverStream(options);
+
+  await context.route("**/access", async (route) => {
+    const json = await (await route.fetch()).json();
+    json.redirection.issuedAtMs += 1;
+    await route.fulfill({ json });
+  });
+  const misled = await tab(context, team);
+  await misled.evaluate(() => write("plan", "", "whenArchived"));
+  expect(await team.newcomerText()).toBe("");
+  await misled.close();
+  await context.unroute("**/access");
+  await (await tab(context, team)).evaluate(() => write("plan", ""));
+  await expect.poll(() => team.newcomerText()).toBe("only in this browser");
+});
+
+test("a provider that lost a removal admits nobody, and its recovery resumes after every failed write", async ({
+  programs,
+}) => {
+  const team = await startOwned(programs, { class: "standard" }, ["--backups", "backups"]);
+  const rows = new Map<string, string>();
+  const owner = { ...team.owner, state: rows };
+  team.admin = await openStream(owner);
+  const alice = await team.join("alice");
+  await put(alice, "kept");
+  await alice.close();
+  const { folder } = (await team.run("stream backup")).json;
+  await team.admin.removeMember("bob");
+  await team.host.end();
+  await programs.start([PRODUCTION, "--data", folder, "--listen", new URL(team.host.url).host]);
+  expect(await refusal(team.join("alice"))).toMatch(/admin\/rolled-back/);
+
+  let failures = 0;
+  for (; ; failures++) {
+    let writes = 0;
+    const set = (key: string, value: string) =>
+      writes++ < failures ? rows.set(key, value) : Promise.reject(new Error("no space"));
+    const outcome = await refusal(
+      recoverStream({ ...owner, state: { get: (key) => rows.get(key), set }, confirm: () => true }),
+    );
+    if (outcome === "accepted") break;
+    expect(outcome).toMatch(/^admin\/state.*no space/);
+  }
+  expect([failures > 3, (await team.run("stream usage")).json.length]).toEqual([true, 2]);
+  const { texts } = follow(await team.join("alice"));
+  await expect.poll(() => texts).toEqual(["kept"]);
+  expect(await refusal(team.join("bob"))).toMatch(/removed/);
+  await team.admin.removeMember("alice");
+  expect(await (await openStream(owner)).members()).toMatchObject([{ isRemoved: true }, { isRemoved: true }]);
+});
+
+test("one document moves with its last edit, and the move resumes", async ({ programs }) => {
+  const team = await startOwned(programs, { encrypted: true });
+  const other = await createStream({ ...team.owner, name: "private", encrypted: true });
+  const page = (await team.open(await team.join("author"))).type("x".repeat(70_000));
+  await page.whenArchived();
+  const [from, to] = await Promise.all([team.admin, other].map((stream) => programs.own(stream.connect())));
+  const move = { from, to, document: "plan", as: "secret" };
+  expect(await refusal(moveDocument({ ...move, document: "Plan" }))).toMatch(/^admin\/no-document/);
+  expect(await refusal(moveDocument({ ...move, redirect: () => Promise.reject(new Error("crash")) }))).toBe("crash");
+  await moveDocument({ ...move, redirect: () => page.type(" last").whenDurable() });
+  await moveDocument(move);
+  const moved = page.text;
+  expect(await refusal(page.type(" too late").whenDurable())).toMatch(/^provider\/lane-closed/);
+  team.admin = other;
+  expect([moved.endsWith(" last"), (await team.newcomerText("secret")) === moved]).toEqual([true, true]);
+});
