@@ -5,7 +5,7 @@ import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
 import { secureHeaders } from "hono/secure-headers";
-import { accessHandler } from "remuda/admin";
+import { accessHandler, RemudaError } from "remuda/admin";
 import { refusal } from "./team.mjs";
 
 /**
@@ -29,6 +29,13 @@ const tokenOf = (request) => request.headers.get("authorization")?.replace(/^Bea
 /** @type {(value: unknown) => boolean} */
 const isKey = (value) => typeof value === "string" && /^[0-9a-f]{64}$/.test(value);
 
+/** @type {(error: unknown) => void} */
+function logError(error) {
+  console.error(error);
+  if (RemudaError.is(error) && /^admin\/(state-stale|rolled-back)$/.test(error.code))
+    console.error("For the wiki, stop this server and run it with --recover.");
+}
+
 /** @type {(wiki: Wiki) => Hono} */
 function service({ title, team, stream }) {
   /** @type {(request: Request) => Member} */
@@ -50,15 +57,16 @@ function service({ title, team, stream }) {
   };
 
   const app = new Hono().use(bodyLimit({ maxSize: MAX_BODY_BYTES }));
-  // Changes run one at a time, so that a join or a renewal cannot undo a removal in progress.
+  // Changes run one at a time, so that a join cannot undo a removal in progress. Renewals need no turn.
   /** @type {Promise<unknown>} */
   let queue = Promise.resolve();
   app.on(["POST", "PUT", "DELETE"], "*", async (c, next) => {
+    if (c.req.path.endsWith("/access")) return next();
     // A slow upload must not hold up the queue.
     await c.req.raw.clone().arrayBuffer();
     const turn = queue.then(next);
     queue = Promise.allSettled([turn]);
-    await turn;
+    return turn;
   });
   app.get("/wiki", (c) => c.json({ kind: "team", title, lanes: [] }));
   app.post("/join", async (c) => {
@@ -77,7 +85,7 @@ function service({ title, team, stream }) {
   });
   app.post("/access", (c) => {
     const user = requireMember(c.req.raw).holderKey;
-    return accessHandler({ stream, authorize: () => ({ user, ...PERMISSIONS }) })(c.req.raw);
+    return accessHandler({ stream, authorize: () => ({ user, ...PERMISSIONS }), onError: logError })(c.req.raw);
   });
   app.get("/members", (c) => {
     requireMember(c.req.raw);
@@ -135,7 +143,7 @@ export function createApp(wiki) {
   app.get("*", serveStatic({ root: PAGES }));
   app.onError((error, c) => {
     if (error instanceof HTTPException) return error.res ?? c.text(error.message, error.status);
-    console.error(error);
+    logError(error);
     return c.text("The change did not complete. Check that the provider is running, then try again.", 503);
   });
   return app;

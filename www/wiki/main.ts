@@ -61,6 +61,7 @@ class Wiki {
     performance.mark("wiki-readable");
 
     this.#assurance.follow(await remuda);
+    this.workspace.whenMoved().then(() => location.reload(), showError);
     await tree.whenLoaded;
     this.workspace.importLegacyRecords().catch(showError);
     dataset["state"] = "connected";

@@ -1,5 +1,7 @@
-/** Moves a page to another wiki, which has its own members and keys (CIP-39 §16.1). */
+/** Moves a page to another wiki, which has its own members and keys (CIP-39 §16.2). */
+import { lanesOf } from "remuda/yjs";
 import * as Y from "yjs";
+import { randomHex } from "./bytes.js";
 import type { Page } from "./catalog.js";
 import { Membership } from "./membership.js";
 import { addressOf, linkTo } from "./route.js";
@@ -9,8 +11,8 @@ const TIMEOUT_MS = 60_000;
 
 export const STEPS = [
   "Open the other wiki",
-  "Copy the text, comments and history",
-  "Wait until the copy is saved and verified",
+  "Copy and verify the text, comments and history",
+  "Add the page to the other wiki",
   "Make this page read-only and link to the copy",
 ] as const;
 
@@ -26,36 +28,30 @@ export async function moveOut(
   }
   const source = workspace.page(page.lane);
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const until = async (isDone: () => boolean): Promise<void> => {
-    while (!isDone()) await (await workspace.remuda).wait(50, { signal });
-  };
   at(0);
+  const { moveDocument } = await import("remuda/admin");
   const parameters = { node, database: `remuda-wiki-${new URL(node).host}` };
   const membership = await Membership.open(parameters, { name: workspace.membership.me.name });
   const target = await Workspace.open(membership, { hasSamples: false });
   try {
-    await until(() => source.synced && target.tree.synced);
+    const [from, to] = await Promise.all([workspace.remuda, target.remuda]);
+    while (!source.synced || !target.tree.synced) await from.wait(50, { signal });
+    await source.whenDurable({ signal });
     at(1);
-    const lane = await target.addPage(page.title, null);
-    const copy = target.page(lane);
-    // Edits that arrive during the move are copied too.
-    const isCopied = (): boolean => {
-      const text = Y.encodeStateAsUpdate(source.doc);
-      Y.applyUpdate(copy.doc, text);
-      if (copy.saveError) throw copy.saveError;
-      return Y.snapshotContainsUpdate(Y.snapshot(copy.durableDoc), text);
-    };
-    at(2);
-    await Promise.all([until(isCopied), target.tree.whenDurable({ signal }), source.whenDurable({ signal })]);
-    at(3);
+    const room = randomHex();
+    const { document: lane } = await lanesOf(to, room);
     const address = linkTo(addressOf({ lane }), node);
-    workspace.catalog.move(page.lane, address);
-    await workspace.tree.whenDurable({ signal });
-    await (await workspace.remuda).closeLane(page.lane, { signal }).catch((error: { code?: string }) => {
-      // A page gets its lane at the first edit.
-      if (error.code !== "provider/lane-not-found") throw error;
-    });
-    await until(isCopied);
+    const redirect = async (): Promise<void> => {
+      at(2);
+      target.catalog.add(lane, page.title, null, room);
+      await target.tree.whenDurable({ signal });
+      at(3);
+      workspace.catalog.move(page.lane, address);
+      await workspace.tree.whenDurable({ signal });
+    };
+    // The starting text of a sample page is in no lane.
+    const include = Y.encodeStateAsUpdate(source.doc);
+    await moveDocument({ from, to, document: workspace.roomOf(page.lane), as: room, include, redirect, signal });
     return address;
   } catch (cause) {
     if (!signal.aborted) throw cause;

@@ -1,6 +1,6 @@
 /** One open wiki: its connection, its tree and its pages. */
 import type { Remuda } from "remuda";
-import { lanesOf, type RemudaProvider, UpdateReader } from "remuda/yjs";
+import { lanesOf, type RemudaProvider, type Room, UpdateReader } from "remuda/yjs";
 import * as Y from "yjs";
 import { randomHex } from "./bytes.js";
 import { Catalog } from "./catalog.js";
@@ -48,8 +48,11 @@ export class Workspace {
   }
 
   page(lane: string): RemudaProvider {
-    const awareness = this.membership.info.lanes[1] ?? lane;
-    return this.library.open(lane, this.catalog.page(lane)?.room ?? { document: lane, awareness });
+    return this.library.open(lane, this.roomOf(lane));
+  }
+
+  roomOf(lane: string): Room {
+    return this.catalog.page(lane)?.room ?? { document: lane, awareness: this.membership.info.lanes[1] ?? lane };
   }
 
   /** A page's document, for reading. From now on the page is synced, unless it is a sample that nobody has edited. */
@@ -109,6 +112,14 @@ export class Workspace {
         accepted();
       }
     });
+  }
+
+  /** Resolves when the server has named another stream, and every edit is stored for the next start to bring along. */
+  async whenMoved(): Promise<void> {
+    const remuda = await this.remuda;
+    while (remuda.status.halted?.code !== "client/stream-changed")
+      await new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
+    await Promise.all(this.library.providers.map((provider) => provider.whenStored()));
   }
 
   async close(): Promise<void> {

@@ -11,6 +11,9 @@ interface TeamWiki {
   /** Kills both programs. */
   stop(): Promise<unknown>;
   start(): Promise<unknown>;
+  startProvider(): Promise<unknown>;
+  startServer(): Promise<unknown>;
+  recover(...flags: string[]): Promise<{ code: number | string; stdout: string }>;
   join(name: string, link: string): Promise<Member>;
 }
 
@@ -20,15 +23,16 @@ export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWik
     const url = `http://127.0.0.1:${port}`;
     const host = await programs.host(["--origin", url]);
     const flags = ["--provider", host.url, "--data", "wiki", "--port", port];
-    const server = await programs.start(
-      [process.execPath, join(ROOT, "www/server/main.mjs"), ...flags],
-      /The wiki is at/,
-    );
+    const command = [process.execPath, join(ROOT, "www/server/main.mjs"), ...flags];
+    const server = await programs.start(command, /The wiki is at/);
     await use({
       url,
       ownerLink: /\S+#invite=\S+/.exec(server.output)?.[0] ?? "",
       stop: () => Promise.all([host.end(), server.end()]),
       start: () => host.start().then(() => server.start()),
+      startProvider: () => host.start(),
+      startServer: () => server.start(),
+      recover: (...more) => programs.run([...command, "--recover", ...more]),
       async join(name, link) {
         const member = await visit(link);
         await member.part("my-name").fill(name);

@@ -110,3 +110,36 @@ test("pages written offline stay apart, survive a reload, and open from their li
   await ada.page.goto(`${team.url}/wiki.html#/0123456789ab`);
   await expect(ada.part("blank")).toContainText("Page not found");
 });
+
+test("after a restore from before a removal, the recovered wiki has the newest text", async ({ team, programs }) => {
+  test.skip(!process.env.REMUDA_FULL, "three browsers and two restarts; recovery.spec.ts covers the flow");
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Handbook", "Before the backup.");
+  await ada.verified();
+  await (await team.join("Eve", await ada.invite())).context.close();
+  await team.stop();
+  const shell = async (script: string) => expect((await programs.run(["sh", "-ec", script])).code).toBe(0);
+  await shell("mkdir backup && cp -r data wiki backup");
+  await team.start();
+  await ada.remove("Eve");
+  await ada.write("After the backup.");
+  await ada.verified();
+  await team.stop();
+  await shell("rm -r data wiki && mv backup/* .");
+
+  await team.startProvider();
+  expect(await team.recover()).toMatchObject({ code: 1, stdout: expect.stringMatching(/member .*"Eve"/) });
+  expect(await team.recover("--remove", "Eva", "--yes")).toMatchObject({ code: 1 });
+  expect(await team.recover("--remove", "Eve", "--yes")).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/removed .*"Eve"/),
+  });
+  await team.startServer();
+  // The open tab reloads by itself.
+  await ada.page.waitForEvent("load", { timeout: 60_000 });
+  await ada.connected();
+  await ada.write("After the restore.");
+  await ada.verified();
+  const cy = await team.join("Cy", await ada.invite());
+  await expect(cy.editor.locator("p")).toHaveText(["Before the backup.", "After the backup.", "After the restore."]);
+});
