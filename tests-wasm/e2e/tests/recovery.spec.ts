@@ -68,8 +68,9 @@ test("the manual's backup and restore lose nothing that a member holds", async (
   expect(await runManual(programs, team, "Recover")).toMatch(/"documents": 3.*Removed:\n {2}"bob"/s);
   expect((await team.admin.read()).stream.status).toBe("closed");
   expect(await refusal(team.join("bob"))).toMatch(/removed/);
-  team.rights.newcomer = { documents: ["plan", "bob's", "no snapshot", "new"] };
-  const texts = () => Promise.all(team.rights.newcomer["documents"].map((name) => team.newcomerText(name)));
+  const documents = ["plan", "bob's", "no snapshot", "new"];
+  team.rights.newcomer = { documents };
+  const texts = () => Promise.all(documents.map((name) => team.newcomerText(name)));
   expect(await texts()).toEqual(["yesterday", "by bob", "only a record", ""]);
 
   const after = await tab(context, team);

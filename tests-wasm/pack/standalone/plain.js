@@ -1,10 +1,10 @@
 /** The same route on a bare Node server. */
 import { createServer } from "node:http";
-import * as route from "./app/access/route.js";
+import { DELETE, POST } from "./app/access/route.js";
 
 createServer(async (request, response) => {
   const { method, headers } = request;
-  const answer = await route[method](
+  const answer = await (method === "DELETE" ? DELETE : POST)(
     new Request("http://localhost", { method, headers, body: request, duplex: "half" }),
   );
   response.writeHead(answer.status).end(await answer.text());
