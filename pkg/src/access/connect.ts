@@ -96,7 +96,9 @@ function watchForMove(remuda: Remuda, { streamId }: AccessAnswer, request: () =>
     dueMs = Date.now() + 2 * OUTAGE_MS;
     // The outage is reported already, and the endpoint usually fails with it.
     void Promise.allSettled([
-      request().then((now) => now.streamId === streamId || remuda.halt(RemudaError.client("client/stream-changed"))),
+      request().then((now) =>
+        now.streamId === streamId ? undefined : remuda.halt(RemudaError.client("client/stream-changed")),
+      ),
     ]);
   });
 }

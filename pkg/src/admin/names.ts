@@ -17,8 +17,8 @@ export interface NamedStream {
 export interface StartedRecovery {
   source: NamedStream;
   isLost: boolean;
-  /** Random, so that a second recovery from the same backup gets other keys. */
-  successorName: string;
+  /** Sixteen hexadecimal digits. */
+  successorNonce: string;
 }
 
 export interface NameState {

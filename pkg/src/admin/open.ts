@@ -12,6 +12,7 @@ import { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import type { StateStore } from "./state.js";
 import { StreamAdmin } from "./stream.js";
+import { rediscover } from "./succession.js";
 import type { StreamClass, StreamRecord, Whole } from "./types.js";
 
 export interface OwnerOptions extends ChainOptions {
@@ -81,11 +82,23 @@ export async function manage(owner: Owner, stream: StreamRecord): Promise<Stream
   return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
 }
 
+export function isClosed({ status }: StreamRecord): boolean {
+  return status === "closed" || status === "data-expired";
+}
+
 /** Records the stream under its name, so that it can be recovered without its provider. */
-async function manageNamed(owner: Owner, stream: StreamRecord, options: OpenStreamOptions): Promise<StreamAdmin> {
+async function manageNamed(
+  owner: Owner,
+  stream: StreamRecord,
+  options: OpenStreamOptions,
+  isSuccessor = false,
+): Promise<StreamAdmin> {
   const admin = await manage(owner, stream);
-  if (!("streamId" in options)) await (await NameRecord.open(owner.chain.platform, options)).add(admin.context, stream);
-  return admin;
+  if ("streamId" in options) return admin;
+  const names = await NameRecord.open(owner.chain.platform, options);
+  await names.add(admin.context, stream, isSuccessor ? { isSuccessor } : {});
+  const successor = isClosed(stream) ? await rediscover(owner, stream) : null;
+  return successor ? manageNamed(successor, (await successor.read()).stream, options, true) : admin;
 }
 
 export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
@@ -95,17 +108,22 @@ export async function openStream(platform: Platform, options: OpenStreamOptions)
 
 export async function createStream(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
-  return manageNamed(owner, await create(owner, options), options);
+  return manageNamed(owner, await create(owner, await ownerNonce(platform, options.name), options), options);
 }
 
-/** Creates a successor, whose own name is recorded nowhere. */
-export async function createUnnamed(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
-  const owner = await findOwner(platform, options);
-  return manage(owner, await create(owner, options));
+/** Creates or opens the stream of an owner nonce. No name leads to it yet. */
+export async function createByNonce(
+  sibling: Owner,
+  nonce: bigint,
+  options: Omit<CreateStreamOptions, "name">,
+): Promise<StreamAdmin> {
+  const { chain } = sibling;
+  const of = { owner: checkOwnerKeys(options.keys).owner, ownerNonce: nonce, context: await chain.context() };
+  const owner = sibling.of(await chain.platform.use((wasm) => wasm.streamId(of)));
+  return manage(owner, await create(owner, nonce, options));
 }
 
-async function create(owner: Owner, options: CreateStreamOptions): Promise<StreamRecord> {
-  const { platform } = owner.chain;
+async function create(owner: Owner, nonce: bigint, options: Omit<CreateStreamOptions, "name">): Promise<StreamRecord> {
   const { class: deliveryClass = "fast", encrypted = false } = options;
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
@@ -116,7 +134,7 @@ async function create(owner: Owner, options: CreateStreamOptions): Promise<Strea
     const { adminKey, rotationKey } = await owner.publicKeys();
     const creating = owner.submit({
       type: "CreateStream",
-      ownerNonce: await ownerNonce(platform, options.name),
+      ownerNonce: nonce,
       initialEscrow: options.initialEscrow ?? 0,
       adminKey,
       rotationKey: encrypted ? rotationKey : null,

@@ -4,17 +4,16 @@ import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { adminError } from "./error.js";
 import { isStale } from "./generation.js";
-import { randomHex } from "./keys.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import { copyStream } from "./migrate.js";
 import { type NamedStream, NameRecord } from "./names.js";
-import { createUnnamed, findOwner, manage, type OwnerOptions } from "./open.js";
+import { createByNonce, findOwner, isClosed, manage, type OwnerOptions, openStream } from "./open.js";
 import type { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import { revoke } from "./revocation.js";
 import type { MigrationResult, StateFile, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
-import { succeed } from "./succession.js";
+import { succeed, successorNonce } from "./succession.js";
 import type { StreamRecord } from "./types.js";
 
 export interface RecoverOptions extends OwnerOptions, Abortable {
@@ -47,9 +46,11 @@ const NOTHING: MigrationResult = { records: 0, hasGap: true, lanes: {}, document
 
 export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
   const { add, remove } = checkOptions(options);
-  const named = await findOwner(platform, options);
   const names = await NameRecord.open(platform, options);
   const started = await names.recovery();
+  // Opening finds a successor that the state has forgotten.
+  if (!started) await openStream(platform, options).catch(skipLost);
+  const named = await findOwner(platform, options);
   const isLost = options.lost === true || started?.isLost === true;
   const source = started?.source ?? (await findSource(named, names, isLost));
   const owner = named.of(source.streamId);
@@ -61,14 +62,9 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   if ((await options.confirm(plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
 
-  const { successorName } = await names.begin({ source, isLost, successorName: `successor ${randomHex(16)}` });
-  const to = await createUnnamed(platform, {
-    ...options,
-    class: source.class,
-    encrypted: source.encrypted,
-    config: source.config,
-    name: successorName,
-  });
+  const recovery = await names.begin({ source, isLost, successorNonce: successorNonce(source.streamId) });
+  const kind = { class: source.class, encrypted: source.encrypted, config: source.config };
+  const to = await createByNonce(named, BigInt(`0x${recovery.successorNonce}`), { ...options, ...kind });
   const lock = (state: StreamState): void => {
     // A member who has joined since the list was shown stays, unless the list replaces stale state.
     if (state.isStale || !plan.admitsNew) confirmList(state, plan.members, false);
@@ -76,7 +72,7 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
     for (const user of remove) markRemoved(state, user);
     if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
   };
-  const isOpen = record !== null && record.status !== "closed" && record.status !== "data-expired";
+  const isOpen = record !== null && !isClosed(record);
   // The old key is never used again, so it is not rotated.
   await file.exclusive((change) => (isOpen ? revoke(owner, change, lock, { keepsKey: true }) : change(lock)));
 
@@ -101,7 +97,7 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
 }
 
 function checkOptions({ name, state, lost = false, add = [], remove = [], confirm }: RecoverOptions) {
-  if (typeof name !== "string") throw invalid("name", "the stream's name", name);
+  if (typeof name !== "string" || !name) throw invalid("name", "the stream's name", name);
   if (state === undefined) throw invalid("state", "set, so that the recovery can resume", state);
   if (typeof lost !== "boolean") throw invalid("lost", "true or false", lost);
   if (typeof confirm !== "function") throw invalid("confirm", "a function that approves the member list", confirm);
@@ -113,14 +109,10 @@ function checkOptions({ name, state, lost = false, add = [], remove = [], confir
 
 async function findSource(named: Owner, names: NameRecord, isLost: boolean): Promise<NamedStream> {
   const [context, known] = await Promise.all([named.chain.context(), names.streams()]);
-  const record = await named.read().then(
-    ({ stream }) => stream,
-    (thrown: unknown) => {
-      if (!/^admin\/(no-stream|stream-quarantined)$/.test(RemudaError.from(thrown).code)) throw thrown;
-      if (!isLost) throw adminError("admin/stream-lost", RemudaError.from(thrown).code, thrown);
-      return null;
-    },
-  );
+  const found = (await named.read().catch(skipLost))?.stream;
+  const record = found && !isClosed(found) ? found : null;
+  if (!record && !isLost)
+    throw adminError("admin/stream-lost", found ? "it is closed" : "it is missing or quarantined");
   if (record && !isLost) return NameRecord.describe(context, record);
   const source = known.filter(({ streamId }) => streamId !== record?.streamId).at(-1);
   // A stream that has replaced another one by a recovery is not an accident.
@@ -128,6 +120,11 @@ async function findSource(named: Owner, names: NameRecord, isLost: boolean): Pro
   if (source && !isInUse) return source;
   if (record) throw invalid("lost", "unset, because the provider has the stream and its data can be copied", true);
   throw adminError("admin/no-stream", "the state has no stream of this name either; check `state` and `keys`");
+}
+
+function skipLost(thrown: unknown): null {
+  if (/^admin\/(no-stream|stream-quarantined)$/.test(RemudaError.from(thrown).code)) return null;
+  throw thrown;
 }
 
 /** Changes `draft`. */

@@ -138,7 +138,7 @@ test("a removed member reads no later record, and the provider never holds a sec
   const files = readdirSync(programs.folder, { recursive: true }).filter((name) => /\.(redb|json)$/.test(name));
   const disk = Buffer.concat(files.map((name) => readFileSync(join(programs.folder, name))));
   expect([files.length, ...secrets.filter((secret) => disk.includes(secret, "hex") || disk.includes(secret))]).toEqual([
-    3,
+    4,
   ]);
   expect(team.errors).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /** Recovery after a restore or a lost provider, and moving one document. */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
 import { createStream, moveDocument, openStream, recoverStream } from "remuda/admin";
@@ -86,6 +86,11 @@ test("the manual's backup and restore lose nothing that a member holds", async (
   await expect.poll(() => Promise.all(["chat", "later"].map(kept))).toEqual([["hello"], ["unsent"]]);
   expect([await after.evaluate(() => failures), team.errors]).toEqual([[], []]);
   expect((await createStream({ ...team.owner, encrypted: true })).streamId).not.toBe(team.admin.streamId);
+
+  rmSync(team.owner.state, { recursive: true });
+  team.admin = await openStream(team.owner);
+  await team.admin.confirmMembers(["newcomer"]);
+  expect(await team.newcomerText(), "the successor is found without the state").toBe("yesterday today offline");
 });
 
 test("a browser that missed two recoveries returns its text, but only for the owner's signature", async ({
