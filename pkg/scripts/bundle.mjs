@@ -17,14 +17,24 @@ async function bundle(path) {
 /** Returns a WebAssembly file as gzipped base64. A server's compression cannot find the repeats in plain base64. */
 const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9 }).toString("base64");
 
+/** @type {(file: string, parts: Record<string, string>) => void} */
+function embed(file, parts) {
+  const lines = Object.entries(parts).map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};\n`);
+  writeFileSync(at(`generated/inline/${file}`), lines.join(""));
+}
+
 mkdirSync(at("generated/inline"), { recursive: true });
-writeFileSync(at("generated/inline/kernels.js"), `export const KERNELS = "${packed("simd/remuda_simd")}";\n`);
+embed("kernels.js", { KERNELS: packed("simd/remuda_simd") });
 
 for (const path of readdirSync(at("dist"), { recursive: true })) {
   if (basename(path) === "worker.js") await bundle(`dist/${path}`);
 }
 
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
-const parts = { WASM: packed("client/remuda_client"), WORKER: worker };
-const lines = Object.entries(parts).map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};\n`);
-writeFileSync(at("generated/inline/parts.js"), lines.join(""));
+embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });
+
+// A bundled server has none of the package's files, so it gets them as a module.
+const external = ["bufferutil", "utf-8-validate"];
+const thread = await rolldown({ input: at("dist/node/thread.js"), platform: "node", external, logLevel: "warn" });
+const { output } = await thread.generate({ format: "cjs", minify: true, codeSplitting: false });
+embed("node.js", { ADMIN_WASM: packed("admin/remuda_admin"), THREAD: output[0].code });

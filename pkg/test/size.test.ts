@@ -9,7 +9,8 @@ const gzipped = (content: string | Uint8Array) => gzipSync(content, { level: 9 }
 
 /** What a page downloads of an entry: its modules as one, minified. What is imported only where it is needed is not counted. */
 async function script(entry: string): Promise<number> {
-  const bundle = await rolldown({ input: at(`../src/${entry}.ts`), platform: "browser", logLevel: "silent" });
+  // Otherwise code that a lazy module shares would move to a chunk of its own, and go uncounted.
+  const bundle = await rolldown({ input: at(`../src/${entry}.ts`), platform: "browser", logLevel: "silent", preserveEntrySignatures: "allow-extension" });
   const { output } = await bundle.generate({ format: "esm", minify: true });
   return gzipped(output[0].code);
 }

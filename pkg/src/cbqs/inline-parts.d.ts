@@ -10,3 +10,10 @@ declare module "*/generated/inline/kernels.js" {
   /** The SIMD kernels' WebAssembly, gzipped, in base64. */
   export const KERNELS: string;
 }
+
+declare module "*/generated/inline/node.js" {
+  /** The WebAssembly of `remuda/admin`, gzipped, in base64. */
+  export const ADMIN_WASM: string;
+  /** The thread of Node clients as one CommonJS script. */
+  export const THREAD: string;
+}
