@@ -9,7 +9,7 @@ use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use remuda_client::{Append, Engine, Event, Failure, SubscriptionSpec, SubscriptionState};
 use remuda_position::outbox::{AppendOrder, DurableAppend, OutboxState};
-use remuda_position::{PositionKey, Store};
+use remuda_position::{PositionKey, Store, StoreError};
 use remuda_web::clock::now_ms;
 use remuda_web::driver::Command;
 use remuda_wire::chain::DeliveryClass;
@@ -39,6 +39,8 @@ impl Progress {
         self.clock_offset_ms = engine.clock().offset_ms();
         self.waiters.clear();
         match event {
+            // The connection to the database is dead, so no ticket could ever settle.
+            Event::Failure { failure, .. } if failure.code == StoreError::Evicted.code() => self.end(failure.clone()),
             Event::Failure { key: Some(key), failure }
                 if engine
                     .subscriptions()
@@ -91,6 +93,7 @@ impl Drop for Shared {
 /// A connection to one stream. It closes when its last clone, subscription and ticket are dropped.
 ///
 /// With durable storage, a second tab of the same user takes over, and the first ends with `store/fenced`.
+/// After a lost database connection it ends with `store/evicted`. Connect again to resume.
 #[derive(Clone)]
 pub struct Remuda(Rc<Shared>);
 

@@ -44,6 +44,11 @@ pub fn date_ms(at_ms: u64) -> u64 {
     at_ms.saturating_sub(CLOCK.with(Cell::get).set_back_ms)
 }
 
+/// How far the device's clock was set back since this thread began.
+pub(crate) fn set_back_ms() -> u64 {
+    CLOCK.with(Cell::get).set_back_ms
+}
+
 /// A date before 1970 or none at all counts as 1970.
 pub(crate) fn milliseconds(date: f64) -> u64 {
     // An integer for every date that a browser can give: dates end at 8.64e15.
@@ -61,13 +66,18 @@ pub(crate) fn milliseconds(date: f64) -> u64 {
 pub async fn sleep_until(ms: u64) {
     // Browsers round delays down: a timer can fire just before its time.
     while let Some(left) = ms.checked_sub(now_ms()).filter(|left| *left > 0) {
-        let fired = Slot::new();
-        let fire = fired.clone();
-        let _timer = Timer::after(left, move || {
-            let _ = fire.fill(());
-        });
-        fired.await;
+        sleep(left).await;
     }
+}
+
+/// Waits for one timer. Setting the device's clock does not affect it.
+pub(crate) async fn sleep(ms: u64) {
+    let fired = Slot::new();
+    let fire = fired.clone();
+    let _timer = Timer::after(ms, move || {
+        let _ = fire.fill(());
+    });
+    fired.await;
 }
 
 /// A call in the future. Dropping it before that takes it back.

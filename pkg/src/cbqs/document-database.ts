@@ -1,4 +1,5 @@
 /** The IndexedDB database of Yjs documents. The page writes it, so an edit is stored without waiting for a worker. */
+import { Database } from "../common/database.js";
 import { RemudaError } from "../common/error.js";
 import { rescued } from "./rescued-edits.js";
 
@@ -9,7 +10,7 @@ export type Change = [RowKey, unknown];
 
 export interface Table {
   /** Changes when the stored rows may have been deleted from outside. */
-  generation: number;
+  readonly generation: number;
   keys(prefix: RowKey): Promise<RowKey[]>;
   values<T>(prefix: RowKey): Promise<T[]>;
   /** Atomic and strictly durable. */
@@ -18,15 +19,16 @@ export interface Table {
 
 /** The owner of edits that were made before their connection said whose they are. */
 export const UNCLAIMED = "?";
-const STORE = "rows";
 
-let opening: Promise<IDBDatabase> | undefined;
+const documents = new Database("remuda-documents", "rows");
 /** The writes of one turn share a transaction. */
 let next: { changes: Change[]; written: Promise<void> } | undefined;
 const writing = new Set<Promise<void>>();
 
 export const documentTable: Table = {
-  generation: 0,
+  get generation(): number {
+    return documents.generation;
+  },
   keys: async (prefix) => (await transact("readonly", (store) => store.getAllKeys(range(prefix)))).result as RowKey[],
   values: async (prefix) => (await transact("readonly", (store) => store.getAll(range(prefix)))).result,
   write(changes) {
@@ -71,42 +73,9 @@ function range(prefix: RowKey): IDBKeyRange {
   return IDBKeyRange.bound(prefix, [...prefix, []]);
 }
 
-function open(): Promise<IDBDatabase> {
-  opening ??= new Promise<IDBDatabase>((resolve, reject) => {
-    const request = indexedDB.open("remuda-documents", 1);
-    request.onupgradeneeded = () => request.result.createObjectStore(STORE);
-    request.onerror = () => reject(request.error);
-    request.onsuccess = () => {
-      const database = request.result;
-      database.onclose = database.onversionchange = () => {
-        database.close();
-        opening = undefined;
-        documentTable.generation += 1;
-      };
-      resolve(database);
-    };
-  }).catch((thrown: unknown) => {
-    opening = undefined;
-    throw thrown;
-  });
-  return opening;
-}
-
 async function transact<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => T): Promise<T> {
   try {
-    const transaction = (await open()).transaction(STORE, mode, { durability: "strict" });
-    return await new Promise<T>((resolve, reject) => {
-      transaction.onabort = () => reject(transaction.error);
-      try {
-        const result = work(transaction.objectStore(STORE));
-        transaction.oncomplete = () => resolve(result);
-        // Without this the commit needs another turn of the page, which may be unloading.
-        if (mode === "readwrite") transaction.commit();
-      } catch (thrown) {
-        reject(thrown);
-        transaction.abort();
-      }
-    });
+    return await documents.transact(mode, work);
   } catch (thrown) {
     if ((thrown as Error | null)?.name !== "QuotaExceededError")
       throw RemudaError.client("client/document-store", String(thrown), thrown);

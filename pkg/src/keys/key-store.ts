@@ -1,4 +1,5 @@
 /** Where keys are kept by name, apart from what they protect: an IndexedDB of their own, which keeps what no script can read. */
+import { Database } from "../common/database.js";
 import { WorkerError } from "../common/worker-error.js";
 
 /** A table of structured clones. */
@@ -13,44 +14,32 @@ export interface KeyStore {
   close(): void;
 }
 
-const STORE = "keys";
-
 /**
- * Opens the store of that name.
+ * The store of that name. It connects at its first use.
  *
- * @throws {RemudaError} `client/key-store` when IndexedDB refuses, from each method too.
+ * @throws {RemudaError} `client/key-store` from each method, when IndexedDB refuses or does not answer.
  */
 export async function openKeyStore(databaseName: string): Promise<KeyStore> {
-  const database = await new Promise<IDBDatabase>((resolve, reject) => {
-    const request = indexedDB.open(databaseName, 1);
-    request.onupgradeneeded = () => request.result.createObjectStore(STORE);
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  }).catch((thrown: DOMException | null) => Promise.reject(refused(thrown)));
-  const write = (operation: (store: IDBObjectStore) => IDBRequest) =>
-    new Promise<void>((resolve, reject) => {
-      const transaction = database.transaction(STORE, "readwrite", { durability: "strict" });
-      transaction.oncomplete = () => resolve();
-      transaction.onabort = () => reject(refused(transaction.error));
-      const request = operation(transaction.objectStore(STORE));
-      request.onerror = (event) => {
-        // Another tab was first: its key is the one. The transaction is not aborted by it.
-        if (request.error?.name === "ConstraintError") event.preventDefault();
-      };
-    });
-  const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>) =>
-    new Promise<T>((resolve, reject) => {
-      const request = operation(database.transaction(STORE).objectStore(STORE));
-      request.onsuccess = () => resolve(request.result);
-      request.onerror = () => reject(refused(request.error));
-    });
+  const database = new Database(databaseName, "keys");
+  const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> =>
+    database.transact("readonly", operation).then(({ result }) => result, refuse);
+  const write = (operation: (store: IDBObjectStore) => unknown): Promise<void> =>
+    database.transact("readwrite", operation).then(
+      () => undefined,
+      // Only `add` meets a constraint: another tab was first, and its value stays.
+      (thrown: Error) => (thrown?.name === "ConstraintError" ? undefined : refuse(thrown)),
+    );
   return {
     get: (name) => read((store) => store.get(name)),
     names: async (prefix) => {
       const names = await read((store) => store.getAllKeys(IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
       return names.map((name) => String(name).slice(prefix.length));
     },
-    add: (name, value) => write((store) => store.add(value, name)),
+    add: (name, value) => 
+      write((store) => {
+        // Firefox would report the refusal to the page as an uncaught error.
+        store.add(value, name).onerror = (event) => event.stopPropagation();
+      }),
     put: (name, value) => write((store) => store.put(value, name)),
     delete: (names) => write((store) => store.delete(names)),
     close: () => database.close(),
@@ -63,6 +52,6 @@ export async function deleteKeys(databaseName: string, ...names: (string | IDBKe
   await Promise.all(names.map(store.delete)).finally(store.close);
 }
 
-function refused(error: DOMException | null): WorkerError {
-  return WorkerError.client("client/key-store", error?.message, error);
+function refuse(error: Error | null): never {
+  throw WorkerError.client("client/key-store", error?.message, error);
 }

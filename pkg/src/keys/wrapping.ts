@@ -12,8 +12,9 @@ export interface Wrapped {
  * has to open what the key that was made sealed.
  */
 export async function wrappingKey(store: KeyStore, name: string): Promise<CryptoKey | null> {
+  // A store that cannot be read says nothing about the key, so that error is the caller's.
+  let stored = (await store.get(name)) as CryptoKey | undefined;
   try {
-    let stored = (await store.get(name)) as CryptoKey | undefined;
     if (!stored) {
       await store.add(name, await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]));
       stored = (await store.get(name)) as CryptoKey | undefined;

@@ -1,5 +1,6 @@
 //! IndexedDB, through the `idb` crate. `pkg/docs/storage.md` describes the format.
 
+mod deadline;
 mod history;
 mod object_store;
 mod ordered;

@@ -1,5 +1,6 @@
 //! An object store with byte keys and values, confined to one user's key prefix.
 
+use std::cell::OnceCell;
 use std::future::{Future, IntoFuture};
 use std::rc::Rc;
 
@@ -10,6 +11,7 @@ use remuda_position::StoreError;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::IdbRequest;
 
+use super::deadline::{in_time, Deletion};
 use super::transaction::error;
 
 /// One value for each requested key.
@@ -23,6 +25,7 @@ const MAX_ROWS: usize = 1_024;
 pub struct ObjectStore {
     pub(super) inner: idb::ObjectStore,
     pub(super) prefix: Rc<[u8]>,
+    pub(super) deletion: Rc<OnceCell<Deletion>>,
 }
 
 impl ObjectStore {
@@ -79,6 +82,7 @@ impl ObjectStore {
     }
 
     pub fn delete_range(&self, first: &[u8], last: &[u8]) -> Result<(), StoreError> {
+        self.deletion.get_or_init(Deletion::begin);
         self.inner.delete(self.range(first, last)?).map(drop).map_err(error)
     }
 
@@ -141,7 +145,7 @@ fn view(value: JsValue) -> Result<Uint8Array, StoreError> {
     value.dyn_into().map_err(|_| StoreError::Corrupt)
 }
 
-/// Starts listening to a request. The future may be dropped at any time.
+/// Starts listening to a request. The future may be dropped at any time. No answer in time means a lost connection.
 fn answer<R, T>(request: Result<R, idb::Error>) -> Result<impl Future<Output = Result<T, StoreError>>, StoreError>
 where
     R: IntoFuture<Output = Result<T, idb::Error>> + Into<IdbRequest> + From<IdbRequest>,
@@ -150,7 +154,7 @@ where
     let future = R::from(detach.0.clone()).into_future();
     Ok(async move {
         let _detach = detach;
-        future.await.map_err(error)
+        in_time(future).await.ok_or(StoreError::Evicted)?.map_err(error)
     })
 }
 

@@ -8,6 +8,7 @@ use remuda_position::StoreError;
 use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
 
+use super::deadline::in_time;
 use super::transaction::error;
 use crate::event::Slot;
 
@@ -85,5 +86,9 @@ async fn finish<T: 'static>(
             discard(&unwanted);
         }
     });
-    outcome.await
+    in_time(outcome.clone()).await.unwrap_or_else(|| {
+        // A filled slot makes the task above discard a late connection.
+        drop(outcome.fill(Err(StoreError::Unavailable)));
+        Err(StoreError::Unavailable)
+    })
 }

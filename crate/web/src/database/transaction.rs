@@ -7,6 +7,7 @@
 //! ```
 //! The database commits a transaction as soon as it is idle, so nothing but its own requests may be awaited in one.
 
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 use js_sys::{Array, Function, Object, Reflect};
@@ -14,6 +15,7 @@ use remuda_position::StoreError;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{IdbDatabase, IdbTransaction};
 
+use super::deadline::{in_time, Deletion};
 use super::object_store::ObjectStore;
 use crate::event::{Listener, Slot};
 use crate::script::{fault_name, member};
@@ -33,6 +35,7 @@ pub struct Transaction {
     end: Slot<Result<(), StoreError>>,
     ended: bool,
     prefix: Rc<[u8]>,
+    deletion: Rc<OnceCell<Deletion>>,
     _listeners: [Listener; 3],
 }
 
@@ -77,7 +80,7 @@ impl Transaction {
                 let _ = aborted.fill(Err(cause));
             }),
         ];
-        Self { inner, end, ended: false, prefix, _listeners: listeners }
+        Self { inner, end, ended: false, prefix, deletion: Rc::default(), _listeners: listeners }
     }
 
     /// One of its object stores.
@@ -86,15 +89,15 @@ impl Transaction {
     /// [`StoreError::Corrupt`] when it is missing, [`StoreError::Evicted`] when the transaction ended with its connection.
     pub fn store(&self, name: &str) -> Result<ObjectStore, StoreError> {
         let inner = idb::Transaction::from(self.inner.clone()).object_store(name).map_err(error)?;
-        Ok(ObjectStore { inner, prefix: Rc::clone(&self.prefix) })
+        Ok(ObjectStore { inner, prefix: Rc::clone(&self.prefix), deletion: Rc::clone(&self.deletion) })
     }
 
     /// Waits until all that was written is durable.
     ///
     /// # Errors
-    /// The cause of the abort: nothing was written.
+    /// The cause of the abort: nothing was written. After [`StoreError::Evicted`] either all or nothing was written.
     pub async fn complete(mut self) -> Result<(), StoreError> {
-        let end = self.end.clone().await;
+        let end = in_time(self.end.clone()).await.ok_or(StoreError::Evicted)?;
         self.ended = true;
         end
     }
@@ -121,8 +124,8 @@ fn strict() -> JsValue {
 fn fault(thrown: &JsValue) -> StoreError {
     match fault_name(thrown).as_str() {
         "QuotaExceededError" => StoreError::Quota,
-        // A connection that is closed or closing opens no transaction.
-        "InvalidStateError" => StoreError::Evicted,
+        // A connection that is closed or closing opens no transaction. WebKit reports a lost one as an unknown error.
+        "InvalidStateError" | "UnknownError" => StoreError::Evicted,
         "VersionError" => StoreError::NewerVersion,
         "SecurityError" | "NotSupportedError" => StoreError::Unavailable,
         // A missing object store; a value whose file is gone or unreadable.
