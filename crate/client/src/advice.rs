@@ -31,6 +31,7 @@ fn fix(plane: &str, reason: &str, remedy: Remedy) -> &'static str {
         (_, "aead") => "Check that the reader and the writer have the same key.",
         ("admission", "authorization-generation" | "grant-expired") => "Get a new grant, or pass `renewGrant`.",
         ("admission", "grant-not-yet-valid") => "Check the clocks of this device and of the grant's issuer.",
+        ("protocol", "challenge-expired") => "Check this device's clock. It may be at most a day ahead of the provider's.",
         ("admission", "grant-bounds") => "Ask the owner for a grant within these bounds.",
         ("admission", "verb-denied" | "lane-scope-denied" | "group-scope-denied") => "Ask the owner for a wider grant.",
         ("admission", "verification-mode") => "On a fast stream use `scoped-proofs` with a list of lanes, or `full-stream` with all. On a standard stream use `receipts`.",

@@ -10,6 +10,8 @@ use crate::failure::Failure;
 /// Sealed under a key that is no longer the active one.
 pub(crate) const GENERATION_STALE: &str = "encryption/generation-stale";
 
+pub(crate) const CLOCK_WINDOW: &str = "client/clock-window";
+
 /// Checks a new message for a stream. Live clock skews are at most [`MAX_CLOCK_SKEW_MS`], so nothing is refused here that a
 /// broker with this clock would take. A message that was sent before is not asked about: it may have been taken.
 ///
@@ -26,14 +28,19 @@ pub(crate) fn check_append(append: &AppendRequest, stream: &StreamRecord, now_ms
             "The data key was rotated while the record waited. Append it again, or set `staleAppends: 'reseal'`.";
         return Err(refusal(GENERATION_STALE, "CIP-39 §9.4", meaning));
     }
-    let oldest = now_ms.saturating_sub(stream.config.idempotency_horizon_ms.saturating_add(MAX_CLOCK_SKEW_MS));
-    let latest = now_ms.saturating_add(MAX_CLOCK_SKEW_MS);
-    if stream.delivery_class == DeliveryClass::Standard && !(oldest..=latest).contains(&append.client_created_at_ms) {
+    if is_misdated(append, stream, now_ms, MAX_CLOCK_SKEW_MS) {
         let meaning =
             "The record's time is outside the stream's idempotency window. Check the clock, then append it again.";
-        return Err(refusal("client/clock-window", "CIP-39 §11.1", meaning));
+        return Err(refusal(CLOCK_WINDOW, "CIP-39 §11.1", meaning));
     }
     Ok(())
+}
+
+/// Whether a standard stream refuses the date of an append, if it tolerates `skew_ms`.
+pub(crate) fn is_misdated(append: &AppendRequest, stream: &StreamRecord, now_ms: u64, skew_ms: u64) -> bool {
+    let oldest = now_ms.saturating_sub(stream.config.idempotency_horizon_ms.saturating_add(skew_ms));
+    let latest = now_ms.saturating_add(skew_ms);
+    stream.delivery_class == DeliveryClass::Standard && !(oldest..=latest).contains(&append.client_created_at_ms)
 }
 
 fn refusal(code: &str, rule: &str, meaning: &str) -> Failure {

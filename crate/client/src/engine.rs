@@ -2,6 +2,7 @@
 
 mod apply;
 mod beginning;
+mod clock;
 mod commands;
 mod confirmation;
 mod dead_letters;
@@ -17,11 +18,13 @@ mod peer;
 mod range;
 mod read_ahead;
 mod recording;
+mod rights;
 mod snapshot_draft;
 mod stall;
 mod tail;
 
 pub(crate) use beginning::Beginning;
+pub use clock::TimeReading;
 pub use snapshot_draft::{SnapshotDraft, SnapshotPart};
 pub use tail::TailKey;
 
@@ -213,7 +216,9 @@ pub struct Engine {
     outbox: Outbox,
     watermarks: Option<Watermarks>,
     clock: ProviderClock,
+    readings: clock::Readings,
     renewal: GrantRenewal,
+    denials: rights::Denials,
     holder: Holder,
     recorder: Option<(PositionKey, Recorder)>,
     tails: BTreeMap<TailKey, Tail>,
@@ -270,7 +275,9 @@ impl Engine {
             outbox: Outbox::new(outbox),
             watermarks: None,
             clock: ProviderClock::default(),
+            readings: clock::Readings::default(),
             renewal: GrantRenewal::default(),
+            denials: rights::Denials::default(),
             holder: Holder::default(),
             recorder: None,
             tails: BTreeMap::new(),
@@ -341,6 +348,7 @@ impl Engine {
             self.outbox_wake_at(),
             self.renewal.wake_at(),
             self.subscriptions.values().filter_map(|it| it.catch_up.probe_at_ms).min(),
+            self.denials.wake_at(),
             self.stall_deadlines().map(|(_, at_ms)| at_ms).min(),
             self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.expires_at_ms).min(),
         ];

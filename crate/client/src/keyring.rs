@@ -109,7 +109,20 @@ impl Keyring {
     /// # Errors
     /// Those of [`Keyring::seal`]; `encryption/no-key` without the key that it is sealed under; `verify/aead` where it does not open.
     pub fn reseal(&self, request: &AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
-        if self.active == Some(request.encryption_generation) {
+        self.reseal_dated(request, request.client_created_at_ms, nonce)
+    }
+
+    /// As [`Keyring::reseal`], with another date.
+    ///
+    /// # Errors
+    /// Those of [`Keyring::reseal`].
+    pub fn reseal_dated(
+        &self,
+        request: &AppendRequest,
+        client_created_at_ms: u64,
+        nonce: Bytes24,
+    ) -> Result<AppendRequest, Failure> {
+        if self.active == Some(request.encryption_generation) && client_created_at_ms == request.client_created_at_ms {
             return Ok(request.clone());
         }
         let payload = match self.open(&request.header(), &request.payload) {
@@ -117,7 +130,7 @@ impl Keyring {
             OpenedPayload::Unreadable(error) => return Err(Refusal::from(error).into()),
             OpenedPayload::Clear | OpenedPayload::Sealed => return Err(no_key()),
         };
-        self.seal(AppendRequest { payload, ..request.clone() }, nonce)
+        self.seal(AppendRequest { payload, client_created_at_ms, ..request.clone() }, nonce)
     }
 
     /// Opens the payload of a verified record of an encrypted stream.

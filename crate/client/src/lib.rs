@@ -49,7 +49,7 @@ pub use archive::Archive;
 pub use chain_quorum::{ChainAnswer, ChainConclusion, ChainQuorum};
 pub use command::{Append, CommandId, CommandOutcome};
 pub use earlier::EarlierReader;
-pub use engine::{Engine, EngineConfig, Output, SnapshotDraft, SnapshotPart, TailKey};
+pub use engine::{Engine, EngineConfig, Output, SnapshotDraft, SnapshotPart, TailKey, TimeReading};
 pub use event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
 pub use failure::Failure;
 pub use group::{undecryptable, Decision, GroupId, GroupNews};

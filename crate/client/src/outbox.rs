@@ -23,7 +23,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::verdict::Refusal;
 use remuda_wire::Bytes32;
 
-use crate::append_check::GENERATION_STALE;
+use crate::append_check::{CLOCK_WINDOW, GENERATION_STALE};
 use crate::failure::Failure;
 
 pub(crate) use entry::Reconciliation;
@@ -347,7 +347,8 @@ impl Outbox {
                 OutboxState::Queued if expires_at_ms != 0 && expires_at_ms <= provider_ms => entry.fail(&expired()),
                 OutboxState::Queued => {
                     let Err(failure) = check(&entry.request) else { continue };
-                    let is_stale = policy == StalePolicy::Reseal && failure.code == GENERATION_STALE;
+                    let is_stale = failure.code == CLOCK_WINDOW
+                        || policy == StalePolicy::Reseal && failure.code == GENERATION_STALE;
                     if is_stale && !entry.is_stale && entry.hold_stale() {
                         is_held = true;
                     } else if !entry.is_stale {

@@ -15,10 +15,12 @@ use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoredItem};
 use remuda_registry::name_digest;
 use remuda_session::{ApiMisuse, CreditTarget};
 use remuda_verify::secret::SecretBytes;
+use remuda_web::clock::now_ms;
 use remuda_web::driver::{channel, Addresses, Command, Commands, Driver, Inputs};
 use remuda_web::store::AnyStore;
 use remuda_web::IdbStore;
 use remuda_wire::context::SigningContext;
+use remuda_wire::grant::StreamGrant;
 use remuda_wire::group::DeliveryResultState;
 use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::preimage::lane_id;
@@ -221,6 +223,21 @@ impl Client {
         Ok(())
     }
 
+    /// Replaces the grant. If its rights differ, the client opens a new session.
+    ///
+    /// # Errors
+    /// A `misuse/…` for a grant of another stream or holder.
+    pub fn offer_grant(&self, grant: StreamGrant) -> Result<(), Failure> {
+        if grant.context != self.context || grant.stream_id != self.stream_id {
+            return Err(ApiMisuse::GrantMismatch.into());
+        }
+        if grant.holder_signing_key != self.credentials.grant.holder_signing_key {
+            return Err(Failure::holder_mismatch());
+        }
+        self.commands.send(Command::Grant(Box::new(grant)));
+        Ok(())
+    }
+
     /// Publishes a key batch and returns its receipt.
     ///
     /// # Errors
@@ -280,7 +297,9 @@ impl Client {
                     self.settle(id, Outcome::Decided(outcome.clone()));
                 }
             }),
-            Event::Stale(appends) => appends.iter().for_each(|(number, append)| self.reseal(*number, append)),
+            Event::Stale(appends) => appends
+                .iter()
+                .for_each(|(number, append)| self.reseal(*number, append, engine.date_for(append, now_ms()))),
             _ => {}
         }
         self.notify(Notice::Stream(engine, event));
@@ -293,10 +312,12 @@ impl Client {
         }
     }
 
-    /// Encrypts under the active generation. An append whose key is still to come is retried when it arrives.
-    fn reseal(&self, number: u64, append: &AppendRequest) {
-        let Some(keyring) = self.keyring() else { return };
-        let sealed = random().and_then(|nonce| keyring.reseal(append, Bytes24(nonce)));
+    /// Dates an append, and encrypts it under the active generation. An append whose key is still to come is retried when it arrives.
+    fn reseal(&self, number: u64, append: &AppendRequest, date_ms: u64) {
+        let sealed = match self.keyring() {
+            Some(keyring) => random().and_then(|nonce| keyring.reseal_dated(append, date_ms, Bytes24(nonce))),
+            None => Ok(AppendRequest { client_created_at_ms: date_ms, ..append.clone() }),
+        };
         let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();
         if !(awaits_key && sealed.as_ref().is_err_and(Failure::is_no_key)) {
             self.commands.send(Command::Resealed(number, Box::new(sealed)));

@@ -5,18 +5,45 @@
 const LEAST_CHALLENGE_LIFE_MS: u64 = 10_000;
 /// No clock is corrected by more: what we sign is dated by it, and the provider is not to choose any date.
 const MAX_CORRECTION_MS: u64 = 86_400_000;
+/// A stated time that differs by less changes nothing.
+const TOLERANCE_MS: u64 = 2_000;
 
 /// What our clock lacks to the provider's: nothing, until what the provider said at a known moment shows that this cannot be;
 /// then the least that explains it, at most a day.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProviderClock {
     offset_ms: i64,
+    /// Our time never goes back. The device's clock shows this much less.
+    set_back_ms: u64,
 }
 
 impl ProviderClock {
     /// What is added to our time, in milliseconds; negative when our clock is ahead.
     pub const fn offset_ms(self) -> i64 {
         self.offset_ms
+    }
+
+    /// What is added to the time that the device shows, in milliseconds.
+    pub const fn device_offset_ms(self) -> i64 {
+        self.offset_ms.saturating_add_unsigned(self.set_back_ms)
+    }
+
+    /// The time that the device shows at ours.
+    pub const fn device_ms(self, our_ms: u64) -> u64 {
+        our_ms.saturating_sub(self.set_back_ms)
+    }
+
+    /// Records how far the device's clock was set back in total. The limit of a day counts from the device's clock.
+    pub const fn set_back(&mut self, total_ms: u64) {
+        self.set_back_ms = total_ms;
+    }
+
+    /// Takes the time that the provider stated between `asked_at_ms` and `now_ms` of our clock.
+    /// Returns false if that needs a correction of more than a day.
+    pub fn stated(&mut self, at_ms: u64, asked_at_ms: u64, now_ms: u64) -> bool {
+        let earliest_ms = self.provider_ms(asked_at_ms).saturating_sub(TOLERANCE_MS);
+        let latest_ms = self.provider_ms(now_ms).saturating_add(TOLERANCE_MS);
+        (earliest_ms..=latest_ms).contains(&at_ms) || self.correct(at_ms, now_ms)
     }
 
     /// The provider's time at ours.
@@ -44,11 +71,13 @@ impl ProviderClock {
         }
     }
 
-    fn correct(&mut self, provider_ms: u64, our_ms: u64) {
-        if provider_ms.abs_diff(our_ms) <= MAX_CORRECTION_MS {
+    fn correct(&mut self, provider_ms: u64, our_ms: u64) -> bool {
+        let is_allowed = provider_ms.abs_diff(self.device_ms(our_ms)) <= MAX_CORRECTION_MS;
+        if is_allowed {
             self.offset_ms =
                 provider_ms.saturating_sub(our_ms).cast_signed() - our_ms.saturating_sub(provider_ms).cast_signed();
         }
+        is_allowed
     }
 }
 
@@ -89,6 +118,26 @@ mod tests {
     }
 
     #[test]
+    fn a_stated_time_corrects_in_both_directions() {
+        let mut clock = ProviderClock::default();
+        assert!(clock.stated(NOW + 1_000, NOW, NOW + 100));
+        assert_eq!(clock, ProviderClock::default());
+        for at_ms in [NOW + HOUR, NOW - HOUR, NOW] {
+            assert!(clock.stated(at_ms, NOW - 100, NOW));
+            assert_eq!(clock.provider_ms(NOW), at_ms);
+        }
+    }
+
+    #[test]
+    fn a_device_that_was_days_ahead_is_corrected_after_it_is_set_back() {
+        let (mut clock, ours) = (ProviderClock::default(), NOW + 72 * HOUR);
+        assert!(!clock.stated(NOW, ours, ours));
+        clock.set_back(72 * HOUR);
+        assert!(clock.stated(NOW, ours, ours));
+        assert_eq!((clock.provider_ms(ours), clock.device_offset_ms()), (NOW, 0));
+    }
+
+    #[test]
     fn nobody_moves_it_by_more_than_a_day() {
         for at_ms in [0, NOW + MAX_CORRECTION_MS + 1, u64::MAX] {
             let mut clock = ProviderClock::default();
@@ -96,7 +145,7 @@ mod tests {
             clock.challenged(NOW, at_ms);
             assert_eq!(clock, ProviderClock::default(), "{at_ms}");
         }
-        assert_eq!(ProviderClock { offset_ms: -1 }.provider_ms(0), 0);
-        assert_eq!(ProviderClock { offset_ms: i64::MIN }.our_ms(u64::MAX), u64::MAX);
+        assert_eq!(ProviderClock { offset_ms: -1, set_back_ms: 0 }.provider_ms(0), 0);
+        assert_eq!(ProviderClock { offset_ms: i64::MIN, set_back_ms: 0 }.our_ms(u64::MAX), u64::MAX);
     }
 }

@@ -4,11 +4,12 @@ use std::rc::Rc;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::StreamExt;
-use remuda_client::{ChainAnswer, ChainConclusion, ChainQuorum, ChainReadError};
+use remuda_client::{ChainAnswer, ChainConclusion, ChainQuorum, ChainReadError, TimeReading};
 use remuda_session::Transport;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::Bytes32;
 
+use crate::clock::now_ms;
 use crate::dial::{Endpoint, PlainLoopback};
 use crate::driver::transport_error;
 use crate::fetch::{self, ExchangeLimits, HttpFault};
@@ -67,12 +68,26 @@ impl ChainNodes {
         }
     }
 
+    /// As [`Self::read`], with the time that the node stated. Several nodes state none, because one must not decide for all.
+    pub(crate) async fn read_timed(
+        &self,
+        stream_id: Bytes32,
+        view: Option<&FinalizedView>,
+        plain: PlainLoopback,
+    ) -> (ChainAnswer, Option<TimeReading>) {
+        let [node] = &*self.nodes else { return (self.read(stream_id, view, plain).await, None) };
+        let asked_at_ms = now_ms();
+        let (answer, time_ms) = get(node, stream_id, view, plain).await;
+        // A cache may serve a pinned view with an old time.
+        (answer, time_ms.filter(|_| view.is_none()).map(|provider_ms| TimeReading { provider_ms, asked_at_ms }))
+    }
+
     /// Asks every node, and no longer than until enough have given the same answer.
     async fn ask(&self, stream_id: Bytes32, view: Option<&FinalizedView>, plain: PlainLoopback) -> ChainConclusion {
         let asked = self.nodes.iter().map(|node| get(node, stream_id, view, plain));
         let mut asked: FuturesUnordered<_> = asked.collect();
         let mut answers = Vec::new();
-        while let Some(answer) = asked.next().await {
+        while let Some((answer, _)) = asked.next().await {
             answers.push(answer);
             if let Some(agreed) = self.quorum.agreed(&answers) {
                 return ChainConclusion::Settled(agreed.clone());
@@ -82,17 +97,24 @@ impl ChainNodes {
     }
 }
 
-async fn get(node: &str, stream_id: Bytes32, view: Option<&FinalizedView>, plain: PlainLoopback) -> ChainAnswer {
+async fn get(
+    node: &str,
+    stream_id: Bytes32,
+    view: Option<&FinalizedView>,
+    plain: PlainLoopback,
+) -> (ChainAnswer, Option<u64>) {
     let node = node.trim_end_matches('/');
     let pin = view.map_or_else(String::new, |view| format!("&block={}", view.block_hash));
     let uri = format!("{node}/cbqs/broker-state?stream={stream_id}{pin}");
     let answer = match Endpoint::admit(&uri, Transport::LongPoll, plain) {
-        Ok(endpoint) => fetch::get(&endpoint, LIMITS).await.and_then(fetch::binary),
+        Ok(endpoint) => fetch::get_timed(&endpoint, LIMITS).await,
         Err(refused) => Err(HttpFault::Other(refused.to_string())),
     };
-    answer.map_err(|fault| match fault {
+    let time_ms = answer.as_ref().ok().and_then(|(_, time_ms)| *time_ms);
+    let answer = answer.and_then(|(body, _)| fetch::binary(body)).map_err(|fault| match fault {
         HttpFault::Http { status: 410 } if view.is_some() => ChainReadError::Gone,
         HttpFault::Http { status: 404 } if view.is_some() => ChainReadError::NotFound,
         fault => ChainReadError::Transport(transport_error(&fault)),
-    })
+    });
+    (answer, time_ms)
 }

@@ -1,6 +1,7 @@
 //! The one loop: one input, then every output, until the engine says when to wake. Nothing else awaits while outputs
 //! remain; what takes time runs beside the loop and comes back as an input.
 
+mod clock_watch;
 mod connections;
 mod ranges;
 
@@ -14,7 +15,7 @@ use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
-    SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey,
+    SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
 };
 use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::OutboxEntry;
@@ -30,7 +31,7 @@ use wasm_bindgen_futures::spawn_local;
 
 use self::connections::Failovers;
 use crate::chain_nodes::ChainNodes;
-use crate::clock::{now_ms, random_bytes, sleep_until, NoRandomness};
+use crate::clock::{now_ms, random_bytes, set_back_ms, sleep_until, NoRandomness};
 use crate::dial::{DialRefused, Endpoint, PlainLoopback};
 use crate::fetch::HttpFault;
 use crate::web_socket::{Socket, SocketEvent};
@@ -163,6 +164,8 @@ pub enum Command {
     Online,
     /// Read the latest view of the chain.
     ReadChain,
+    /// Use this grant from now on.
+    Grant(Box<StreamGrant>),
     /// Close for good.
     Close,
 }
@@ -175,8 +178,9 @@ enum Input {
     Socket { socket: SocketId, event: SocketEvent },
     Signed { slot: Slot, digest: Bytes32, signature: Option<Signature> },
     Grant(Option<StreamGrant>),
-    Chain { view: Option<FinalizedView>, answer: ChainAnswer },
     Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
+    Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
+    ClockStep { is_forward: bool },
     Loaded { key: PositionKey, answer: Result<Opened, StoreError> },
     Committed(Result<Committed, StoreError>),
     Outbox(Result<Vec<OutboxEntry>, StoreError>),
@@ -282,6 +286,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             engine.enable_range_reads();
         }
         engine.handle_start(random_bytes().map_err(StartError::NoRandomness)?);
+        spawn_local(clock_watch::watch(self.commands.clone()));
         loop {
             self.drain(&mut engine, observe);
             let Some(input) = self.next_input(&engine).await else {
@@ -343,7 +348,9 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             }
             Input::Signed { slot, digest, signature: None } => engine.handle_signing_failed(slot, &digest, now),
             Input::Grant(grant) => engine.handle_grant(grant, now),
-            Input::Chain { view, answer } => {
+            Input::ClockStep { is_forward } => engine.handle_clock_step(set_back_ms(), is_forward, now),
+            Input::Chain { view, answer, time } => {
+                time.into_iter().for_each(|time| engine.handle_time_reading(time, now));
                 engine.handle_chain_read(view.as_ref(), answer.as_deref().map_err(|error| *error), now);
             }
             Input::Loaded { key, answer: Ok(opened) } => engine.handle_loaded(key, opened, now),
@@ -397,6 +404,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Dismiss(number)) => engine.dismiss(number, now),
             Input::Command(Command::Online) => engine.handle_online(now),
             Input::Command(Command::ReadChain) => engine.read_chain(),
+            Input::Command(Command::Grant(grant)) => engine.offer_grant(*grant, now),
             // Taken by the loop.
             Input::Command(Command::Close) => {}
         }
@@ -437,8 +445,8 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                     let (nodes, stream_id, plain) =
                         (self.addresses.nodes.clone(), engine.stream_id(), self.addresses.plain);
                     self.beside(async move {
-                        let answer = nodes.read(stream_id, view.as_ref(), plain).await;
-                        Input::Chain { view, answer }
+                        let (answer, time) = nodes.read_timed(stream_id, view.as_ref(), plain).await;
+                        Input::Chain { view, answer, time }
                     });
                 }
                 Output::ReadRange { asker, request } => self.read_range(asker, request),

@@ -98,7 +98,7 @@ pub async fn post(
     limits: ExchangeLimits,
     on_progress: &dyn Fn(),
 ) -> Result<Vec<u8>, HttpFault> {
-    Ok(exchange(endpoint, Some(Upload::new(OCTETS, [], body)?), &[], limits, on_progress).await?.body)
+    Ok(exchange(endpoint, Some(Upload::new(OCTETS, [], body)?), &[], limits, on_progress).await?.0.body)
 }
 
 /// Refuses an empty or textual body. No protocol here has one, so it is not the peer's and must not be held against it.
@@ -134,7 +134,7 @@ pub async fn ask(
     refusals: &[u16],
     limits: ExchangeLimits,
 ) -> Result<Answer, HttpFault> {
-    let Answer { status, body } =
+    let (Answer { status, body }, _) =
         exchange(endpoint, Some(Upload::new(media_type, [], body)?), refusals, limits, &|| ()).await?;
     Ok(Answer { status, body: binary(body).map_err(|_| HttpFault::Page { status })? })
 }
@@ -144,7 +144,16 @@ pub async fn ask(
 /// # Errors
 /// [`HttpFault`].
 pub async fn get(endpoint: &Endpoint, limits: ExchangeLimits) -> Result<Vec<u8>, HttpFault> {
-    Ok(exchange(endpoint, None, &[], limits, &|| ()).await?.body)
+    Ok(exchange(endpoint, None, &[], limits, &|| ()).await?.0.body)
+}
+
+/// As [`get`], with the time in the `remuda-time` header.
+pub(crate) async fn get_timed(
+    endpoint: &Endpoint,
+    limits: ExchangeLimits,
+) -> Result<(Vec<u8>, Option<u64>), HttpFault> {
+    let (answer, time_ms) = exchange(endpoint, None, &[], limits, &|| ()).await?;
+    Ok((answer.body, time_ms))
 }
 
 /// The headers and body of a POST.
@@ -186,7 +195,7 @@ async fn exchange(
     refusals: &[u16],
     limits: ExchangeLimits,
     on_progress: &dyn Fn(),
-) -> Result<Answer, HttpFault> {
+) -> Result<(Answer, Option<u64>), HttpFault> {
     let mut answer = OpenAnswer::to(endpoint, upload, limits.timeout_ms).await?;
     let status = answer.status();
     if !answer.response.ok() && !refusals.contains(&status) {
@@ -206,7 +215,7 @@ async fn exchange(
         body.extend_from_slice(&piece.to_vec());
         on_progress();
     }
-    Ok(Answer { status, body })
+    Ok((Answer { status, body }, answer.header("remuda-time").and_then(|time| time.parse().ok())))
 }
 
 /// An answer whose body is read piece by piece. Dropped before its end, it aborts the request.

@@ -7,13 +7,15 @@
 //!                                                  └────────── backoff ◀────────┘ MAX_ATTEMPTS within an hour, then closed
 //! ```
 //! Whoever needs it, the application is asked once at a time. That a grant was refused is no failure while this goes on.
+//! A grant that has expired only by the provider's clock is retried without a limit, because that clock may be corrected.
 
 use alloc::vec::Vec;
 
 use remuda_session::{CloseCause, ErrorKind, HandshakeConfig, ProviderClock, ProviderError};
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::{bound, Signed};
+use remuda_wire::{bound, Remedy, Signed};
 
+use super::rights::has_same_rights;
 use super::{Engine, Output};
 use crate::command::{Asker, PendingRequest};
 use crate::event::{Connection, Event};
@@ -41,7 +43,11 @@ pub(super) struct GrantRenewal {
     attempts: u32,
     last_attempt_ms: u64,
     /// Commands that the grant was refused for. They had no effect.
-    refused: Vec<PendingRequest>,
+    pub(super) refused: Vec<PendingRequest>,
+    /// The provider called the grant expired, but the device's clock says that it is valid.
+    is_clock_suspect: bool,
+    /// The attempts for such refusals. They have no limit.
+    clock_attempts: u32,
 }
 
 impl GrantRenewal {
@@ -63,20 +69,13 @@ impl Engine {
         self.renewal.due_at_ms = Some(due_at_ms).filter(|due_at_ms| self.config.renews_grant && *due_at_ms > now_ms);
     }
 
-    /// Something of the provider's was committed at `at_ms` of its clock.
-    pub(super) fn happened(&mut self, at_ms: u64, now_ms: u64) {
-        let mut clock = self.clock;
-        clock.happened(at_ms, now_ms);
-        self.set_clock(clock, now_ms);
-    }
-
     /// What tells the provider's clock: sessions and the grant end by it.
     pub(super) fn set_clock(&mut self, clock: ProviderClock, now_ms: u64) {
         if clock != self.clock {
             self.clock = clock;
             self.channel.set_clock(clock);
             self.tell(Event::StatusChanged);
-            if !self.renewal.asked && !self.renewal.needed {
+            if !self.renewal.asked && !self.renewal.needed && self.denials.wake_at().is_none() {
                 self.plan_renewal(now_ms);
             }
         }
@@ -89,10 +88,14 @@ impl Engine {
             error.kind(),
             ErrorKind::AuthorizationGenerationStale | ErrorKind::GrantExpired | ErrorKind::InvalidGrant
         );
-        if !is_ours || !self.config.renews_grant {
+        let is_clock_suspect = error.kind() == ErrorKind::GrantExpired
+            && self.readings.has_any()
+            && self.clock.device_ms(now_ms) < self.config.grant.expires_at_ms;
+        if !is_ours || !(self.config.renews_grant || is_clock_suspect) {
             return false;
         }
         if !self.renewal.needed {
+            self.renewal.is_clock_suspect = is_clock_suspect;
             self.renewal.needed = true;
             self.channel.close(now_ms);
             self.set_connection(Connection::Connecting);
@@ -121,34 +124,74 @@ impl Engine {
 
     /// Asks the application when it is time.
     pub(super) fn renew_when_due(&mut self, now_ms: u64) {
+        if self.denials.wake_at().is_some_and(|at_ms| at_ms <= now_ms) {
+            self.deliver_denials(now_ms);
+        }
         if self.renewal.wake_at().is_some_and(|at_ms| at_ms <= now_ms) {
             self.renewal.due_at_ms = None;
-            self.renewal.asked = true;
-            self.outputs.push_back(Output::RenewGrant);
+            if self.config.renews_grant {
+                self.renewal.asked = true;
+                self.outputs.push_back(Output::RenewGrant);
+            } else {
+                self.resume_start();
+            }
+        }
+    }
+
+    /// Asks the application at `at_ms` at the latest.
+    pub(super) fn renew_at(&mut self, at_ms: u64, now_ms: u64) {
+        self.renewal.due_at_ms = Some(self.renewal.due_at_ms.map_or(at_ms, |due_at_ms| due_at_ms.min(at_ms)));
+        if at_ms <= now_ms {
+            self.renew_when_due(now_ms);
+        }
+    }
+
+    /// Replaces the session, if there is one. Requests that were not sent wait for the next.
+    pub(super) fn reopen(&mut self, now_ms: u64) {
+        if self.channel.is_closed() {
+            return;
+        }
+        self.renewal.needed = true;
+        self.channel.close(now_ms);
+        self.set_connection(Connection::Connecting);
+        self.handle_channel(now_ms);
+        self.resume_start();
+    }
+
+    /// Ends the wait for a grant. The chain is read first, because it may show why the last grant was refused.
+    fn resume_start(&mut self) {
+        if core::mem::take(&mut self.renewal.needed) {
+            self.outputs.push_back(Output::ReadChain { view: None });
         }
     }
 
     /// The first time at once, then with backoff, and not for ever.
     fn ask_after_delay(&mut self, now_ms: u64) {
-        if now_ms.saturating_sub(self.renewal.last_attempt_ms) >= ATTEMPTS_SPAN_MS {
-            self.renewal.attempts = 0;
+        let renewal = &mut self.renewal;
+        if now_ms.saturating_sub(renewal.last_attempt_ms) >= ATTEMPTS_SPAN_MS {
+            (renewal.attempts, renewal.clock_attempts) = (0, 0);
         }
-        let attempts = self.renewal.attempts;
-        if attempts >= MAX_ATTEMPTS {
+        renewal.last_attempt_ms = now_ms;
+        let count = if renewal.is_clock_suspect { &mut renewal.clock_attempts } else { &mut renewal.attempts };
+        let attempts = core::mem::replace(count, count.saturating_add(1));
+        if renewal.is_clock_suspect && attempts > 0 {
+            self.fail(None, expired_by_providers_clock());
+        } else if attempts >= MAX_ATTEMPTS {
             self.fail(None, Failure::grant_not_renewed());
             self.halt(now_ms);
             return;
         }
         let jitter = self.jitter();
         let delay_ms = if attempts == 0 { 0 } else { self.backoff.delay_ms(attempts, jitter) };
-        (self.renewal.attempts, self.renewal.last_attempt_ms) = (attempts + 1, now_ms);
         self.renewal.due_at_ms = Some(now_ms.saturating_add(delay_ms));
         self.renew_when_due(now_ms);
     }
 
     /// There is no other grant yet.
     fn not_renewed(&mut self, now_ms: u64) {
-        if self.renewal.needed {
+        if self.renewal.needed && self.renewal.is_clock_suspect {
+            self.resume_start();
+        } else if self.renewal.needed {
             self.ask_after_delay(now_ms);
         } else {
             let again_at_ms = now_ms.saturating_add(ASK_AGAIN_MS);
@@ -162,34 +205,45 @@ impl Engine {
         if !core::mem::take(&mut self.renewal.asked) {
             return;
         }
-        let unchanged = |grant: &StreamGrant| grant.digest() == self.config.grant.digest();
-        let Some(grant) = grant.filter(|grant| !unchanged(grant)) else {
+        if !grant.is_some_and(|grant| self.adopt_grant(grant, now_ms)) {
             self.not_renewed(now_ms);
-            return;
-        };
-        match HandshakeConfig::new(self.config.context.clone(), self.config.stream_id, grant.clone()) {
-            Err(misuse) => {
-                self.fail(None, misuse.into());
-                self.not_renewed(now_ms);
-            }
-            Ok(_) if !self.is_for_holder(&grant) => {
-                self.fail(None, Failure::holder_mismatch());
-                self.not_renewed(now_ms);
-            }
+        }
+        self.deliver_denials(now_ms);
+        self.handle_channel(now_ms);
+    }
+
+    /// Takes a grant that the application fetched without being asked.
+    pub fn offer_grant(&mut self, grant: StreamGrant, now_ms: u64) {
+        self.adopt_grant(grant, now_ms);
+    }
+
+    /// Returns false for the current grant, and for one that cannot be used.
+    fn adopt_grant(&mut self, grant: StreamGrant, now_ms: u64) -> bool {
+        if grant.digest() == self.config.grant.digest() {
+            return false;
+        }
+        let handshake = HandshakeConfig::new(self.config.context.clone(), self.config.stream_id, grant.clone());
+        match handshake {
+            Err(misuse) => self.fail(None, misuse.into()),
+            Ok(_) if !self.is_for_holder(&grant) => self.fail(None, Failure::holder_mismatch()),
             Ok(handshake) => {
                 self.channel.set_handshake(handshake);
                 // Removing a member voids every grant. That explains the refusal, so it does not count.
                 if grant.authorization_generation > self.config.grant.authorization_generation {
                     self.renewal.attempts = 0;
                 }
+                let changes_rights = !has_same_rights(&grant, &self.config.grant);
                 self.config.grant = grant;
-                self.plan_renewal(now_ms);
-                if core::mem::take(&mut self.renewal.needed) {
-                    // As at the start: what the chain says may be why the old one was refused.
-                    self.outputs.push_back(Output::ReadChain { view: None });
+                if changes_rights {
+                    self.retry_denials(now_ms);
+                    self.reopen(now_ms);
                 }
+                self.plan_renewal(now_ms);
+                self.resume_start();
+                return true;
             }
         }
+        false
     }
 
     /// The conversation goes on: what the grant was refused for is asked once more.
@@ -201,9 +255,16 @@ impl Engine {
 
     /// There will be no other grant.
     pub(super) fn abandon_renewal(&mut self, now_ms: u64) {
+        self.deliver_denials(now_ms);
         let renewal = core::mem::take(&mut self.renewal);
         for request in renewal.refused {
             self.settle_refused(request.asker, Failure::grant_not_renewed(), now_ms);
         }
     }
+}
+
+fn expired_by_providers_clock() -> Failure {
+    let meaning =
+        "The grant has expired by the provider's clock, but not by this device's. Correct the clock that is wrong.";
+    Failure::new(ErrorKind::GrantExpired.code(), Remedy::Retry, meaning)
 }

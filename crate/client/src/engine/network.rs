@@ -29,6 +29,8 @@ use crate::work::{Waiting, Work};
 const MAX_WORK_BYTES: usize = 8 * 1024 * 1024;
 /// How many frames may: a small one takes many times its bytes here.
 const MAX_WORK: usize = 4_096;
+/// The step of the backoff at which a wrong clock is checked again.
+const CLOCK_BACKOFF_STEP: u32 = 5;
 
 impl Engine {
     /// A whole response body.
@@ -188,6 +190,12 @@ impl Engine {
     pub(super) fn start_channel(&mut self, now_ms: u64) {
         // Closed meanwhile: it stays closed.
         if !self.awaits_start() {
+            return;
+        }
+        if let Some(failure) = self.readings.failure() {
+            self.chain_attempts = self.chain_attempts.max(CLOCK_BACKOFF_STEP);
+            let retry_at_ms = self.chain_retry(now_ms);
+            self.chain_failed(None, failure, retry_at_ms, now_ms);
             return;
         }
         let Some(stream) = self.keys.stream() else {
@@ -384,6 +392,17 @@ impl Engine {
     }
 
     fn handle_answer(&mut self, handle: RequestHandle, result: Result<ResponseBody, ProviderError>, now_ms: u64) {
+        if !result.as_ref().is_err_and(|error| self.defer_denial(handle, error, now_ms)) {
+            self.settle_answer(handle, result, now_ms);
+        }
+    }
+
+    pub(super) fn settle_answer(
+        &mut self,
+        handle: RequestHandle,
+        result: Result<ResponseBody, ProviderError>,
+        now_ms: u64,
+    ) {
         if self.answer_tail(handle, result.as_ref().err(), now_ms) {
             return;
         }

@@ -16,7 +16,7 @@ use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, ProviderEpoch};
 
 use super::{Engine, Output, Reread};
-use crate::append_check::check_append;
+use crate::append_check::{check_append, CLOCK_WINDOW};
 use crate::command::{Asker, PendingRequest};
 use crate::event::{Connection, Event};
 use crate::failure::Failure;
@@ -184,7 +184,11 @@ impl Engine {
         let (can_send, is_idle, provider_ms) =
             (self.can_send_appends(), self.is_idle(), self.clock.provider_ms(now_ms));
         let Self { outbox, subscriptions, keys, config, .. } = self;
-        let check = |append: &_| keys.stream().map_or(Ok(()), |stream| check_append(append, stream, provider_ms));
+        let check = |append: &_| match keys.stream().map(|stream| check_append(append, stream, provider_ms)) {
+            // Before a session the provider's clock may be unknown.
+            Some(Err(failure)) if can_send || failure.code != CLOCK_WINDOW => Err(failure),
+            _ => Ok(()),
+        };
         if outbox.let_go(|lane_id| verifies(subscriptions, lane_id), check, config.stale_appends, provider_ms) {
             self.tell_stale();
         }
@@ -260,6 +264,10 @@ impl Engine {
                 if self.config.stale_appends == StalePolicy::Reseal && self.outbox.refused_stale(number) {
                     return;
                 }
+            }
+            if kind == ErrorKind::IdempotencyExpired && self.readings.has_any() && self.outbox.refused_stale(number) {
+                // A clock may have been set. The read brings the provider's time, and the append is dated again.
+                return self.read_chain();
             }
             self.outbox.refused(number, &Failure::from(error));
         }

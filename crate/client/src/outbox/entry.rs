@@ -17,6 +17,13 @@ const RECONCILE_MARGIN_MS: u64 = 5_000;
 /// How long it is waited for at most, while other batches come: in milliseconds.
 const MAX_RECONCILE_MS: u64 = 60_000;
 
+/// The nonce and the date. They tell apart the versions of one append.
+type Seal = (Bytes24, u64);
+
+const fn seal_of(request: &AppendRequest) -> Seal {
+    (request.nonce, request.client_created_at_ms)
+}
+
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) request: AppendRequest,
@@ -40,9 +47,9 @@ pub(super) struct Entry {
     pub(super) is_stale: bool,
     /// How often it did.
     pub(super) seals: u32,
-    /// The nonces of the seals that the database has, and that are being written: each seal has its own.
-    pub(super) saved_seal: Bytes24,
-    pub(super) writing_seal: Bytes24,
+    /// The seal that the database has, and the one that is being written.
+    pub(super) saved_seal: Seal,
+    pub(super) writing_seal: Seal,
     /// Whoever appended it took it back: nobody is to see its end.
     pub(super) is_withdrawn: bool,
     /// The application was told that no checkpoint can confirm it.
@@ -52,7 +59,7 @@ pub(super) struct Entry {
 impl Entry {
     pub(super) fn read(entry: OutboxEntry) -> Self {
         let OutboxEntry { state, request, order, after, .. } = entry;
-        let nonce = request.nonce;
+        let seal = seal_of(&request);
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
         Self {
@@ -69,8 +76,8 @@ impl Entry {
             postponements: 0,
             is_stale: false,
             seals: 0,
-            saved_seal: nonce,
-            writing_seal: nonce,
+            saved_seal: seal,
+            writing_seal: seal,
             is_withdrawn: false,
             is_unconfirmed: false,
         }
@@ -89,7 +96,7 @@ impl Entry {
 
     /// Whether the database has it as it is here.
     pub(super) fn is_saved(&self) -> bool {
-        self.state == self.saved && self.request.nonce == self.saved_seal
+        self.state == self.saved && seal_of(&self.request) == self.saved_seal
     }
 
     /// What is to be written of it, when something is and none is being written.
@@ -99,8 +106,8 @@ impl Entry {
         }
         let state = self.state.clone();
         self.writing = Some((writer, state.clone()));
-        self.writing_seal = self.request.nonce;
-        Some(if self.request.nonce != self.saved_seal {
+        self.writing_seal = seal_of(&self.request);
+        Some(if seal_of(&self.request) != self.saved_seal {
             OutboxChange::Seal { number, state, after: self.after, request: self.request.clone() }
         } else {
             OutboxChange::Become { number, state, after: self.after }

@@ -1,4 +1,5 @@
 //! Appends that were sealed under an encryption generation that is over (§9.4), where they are to be sealed anew.
+//! An append whose date a standard stream would refuse takes the same path, because the seal covers the date.
 
 use alloc::vec::Vec;
 
@@ -69,6 +70,7 @@ impl Outbox {
 }
 
 fn is_same_message(one: &AppendRequest, other: &AppendRequest) -> bool {
-    let AppendRequest { encryption_generation, nonce, ref payload, .. } = *other;
-    *other == AppendRequest { encryption_generation, nonce, payload: payload.clone(), ..one.clone() }
+    let AppendRequest { encryption_generation, nonce, client_created_at_ms, ref payload, .. } = *other;
+    *other
+        == AppendRequest { encryption_generation, nonce, client_created_at_ms, payload: payload.clone(), ..one.clone() }
 }

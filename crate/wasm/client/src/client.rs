@@ -50,6 +50,15 @@ impl Client {
         self.0.restore_keys().await.map_err(|failure| thrown(&failure))
     }
 
+    /// Replaces the grant, also before the client runs.
+    ///
+    /// # Errors
+    /// Throws a `decode/…`, or a `misuse/…` for a grant of another stream or holder.
+    #[wasm_bindgen(js_name = offerGrant)]
+    pub fn offer_grant(&self, grant: &[u8]) -> Result<(), JsValue> {
+        self.0.offer_grant(options::object(grant)?).map_err(|failure| thrown(&failure))
+    }
+
     /// Fences off the stream's previous leader. Returns the fence for [`Client::run`].
     ///
     /// # Errors

@@ -274,9 +274,10 @@ fn watermarks(marks: Watermarks) -> JsValue {
         .build()
 }
 
-/// At most a day either way.
+/// What to add to `Date.now()`.
+#[expect(clippy::as_conversions, reason = "a difference of two dates is exact in a float")]
 fn clock_offset(clock: ProviderClock) -> JsValue {
-    i32::try_from(clock.offset_ms()).unwrap_or_default().into()
+    (clock.device_offset_ms() as f64).into()
 }
 
 /// The whole status of an engine.
