@@ -348,7 +348,7 @@ describe("calls", () => {
     const payload = new Uint8Array([1]);
     await expect(p.remuda.append({ lane: "no", payload })).rejects.toMatchObject({ code: "client/invalid-argument" });
     const [kept, lost] = [await p.remuda.append({ lane: LANE, payload }), await p.remuda.append({ lane: LANE, payload })];
-    expect([kept.state, kept.entry < lost.entry, kept.messageId]).toEqual(["queued", true, "44".repeat(32)]);
+    expect([kept.state, kept.entry < lost.entry, kept.messageId]).toEqual(["queued", true, expect.stringMatching(/^[0-9a-f]{64}$/)]);
     p.tab.client.emit(p.origin.advance(kept.entry, PROVISIONAL));
     expect(await kept.provisional).toEqual(PROVISIONAL.record);
     // A void takes it back, and it is sent again.

@@ -112,7 +112,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     loading.catch(() => undefined);
     return (options.worker ?? start)() as WorkerLike;
   };
-  const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker) }), options, () => loading);
+  const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
   try {
     await abortable(options, () => remuda.open());
   } catch (thrown) {

@@ -36,6 +36,8 @@ export type ClientEvent =
   | { type: "status"; status: Status }
   /** The outbox no longer has this entry. */
   | { type: "forgotten"; entry: bigint }
+  /** A tab has renewed the grant. A grant is no secret, because it needs its holder's key. */
+  | { type: "grant"; grant: Uint8Array }
   | CommittedEvent
   | SignedEvent
   | FollowedEvent

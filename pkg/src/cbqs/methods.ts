@@ -14,6 +14,15 @@ import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
+  const snapshots = snapshotMethods(client, service.storeAccess);
+  /** The store refuses a request with a wrong time. A chain read brings the provider's time for the next one. */
+  const relearningClock =
+    <Args extends unknown[], T>(method: (...args: Args) => Promise<T>) =>
+    (...args: Args): Promise<T> =>
+      method(...args).catch((thrown: unknown) => {
+        if (WorkerError.from(thrown).code === "client/snapshot-refused") client.readChain();
+        throw thrown;
+      });
   return {
     idempotent: {
       ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage"),
@@ -45,15 +54,18 @@ export function streamMethods(service: StreamService) {
       wait: (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms)),
     },
     once: {
-      append: (record: AppendRecord): Promise<Enqueued> =>
-        names.afterStoring(record.lane, () => appends.append(service.dated(names.resolve(record)))),
+      append: (record: AppendRecord, isRetry: boolean): Promise<Enqueued> =>
+        names.afterStoring(record.lane, () => appends.append(service.dated(names.resolve(record)), isRetry)),
       async publishKeyBatch(batch: KeyBatch): Promise<Uint8Array> {
         const dataKey = context.isLeader ? batch.dataKey : await dataKeys.wrap(batch.dataKey);
         return context.callLeader("uploadKeyBatch", { ...batch, dataKey });
       },
     },
     leader: {
-      ...snapshotMethods(client, service.storeAccess),
+      ...snapshots,
+      heads: relearningClock(snapshots.heads),
+      putSnapshot: relearningClock(snapshots.putSnapshot),
+      ...bind(service, "useGrant"),
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
       ...bind(client, "decide"),

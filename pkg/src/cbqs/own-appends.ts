@@ -7,6 +7,7 @@ import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./type
 
 /** How often a follower reminds the leader of queued appends. */
 const REMIND_MS = 5_000;
+const PAGE_BYTES = 1 << 20;
 
 export class OwnAppends {
   readonly #client: Client;
@@ -15,6 +16,8 @@ export class OwnAppends {
   readonly #states = new Map<bigint, AppendState | null>();
   readonly #keyWait: KeyWait | null;
   #remindedAtMs = 0;
+  /** The entries that earlier workers stored, by message id. It is read for the first retry. */
+  #earlier: Promise<Map<string, bigint>> | undefined;
 
   constructor(client: Client, context: ServiceContext, followsKeyStream: boolean) {
     this.#client = client;
@@ -22,7 +25,16 @@ export class OwnAppends {
     this.#keyWait = followsKeyStream ? new KeyWait() : null;
   }
 
-  async append(record: AppendRecord): Promise<Enqueued> {
+  /** `isRetry` says that an earlier worker may have stored the record before it lost the database. */
+  async append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
+    if (isRetry) this.#earlier ??= this.#readEntries();
+    // Later appends wait too, so that they stay in order.
+    const entry = this.#earlier && (await this.#earlier).get(record.messageId ?? "");
+    if (isRetry && entry) {
+      // The page makes its ticket from the reply, so the state must follow that.
+      setTimeout(() => this.watch([entry]).catch((thrown: unknown) => this.#context.report(thrown)));
+      return { entry, messageId: record.messageId as string };
+    }
     const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record);
     const enqueued = await (this.#keyWait?.run(enqueue) ?? enqueue());
     this.#states.set(enqueued.entry, "queued");
@@ -58,6 +70,23 @@ export class OwnAppends {
     if (![...this.#states.values()].includes("queued") || Date.now() - this.#remindedAtMs < REMIND_MS) return;
     this.#remindedAtMs = Date.now();
     this.#wakeLeader();
+  }
+
+  async #readEntries(): Promise<Map<string, bigint>> {
+    const entries = new Map<string, bigint>();
+    try {
+      for (let after = 0n; ; ) {
+        const page: OutboxEntry[] = await this.#client.outbox(after, PAGE_BYTES);
+        if (page.length === 0) return entries;
+        for (const { messageId, entry, state } of page) {
+          if (state !== "failed") entries.set(messageId, entry);
+          after = entry;
+        }
+      }
+    } catch (thrown) {
+      this.#earlier = undefined;
+      throw thrown;
+    }
   }
 
   #wakeLeader(): void {

@@ -1,6 +1,8 @@
 import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
+import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
+import { enqueue } from "./enqueue.js";
 import { acceptGap } from "./gap.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { Holdings } from "./holdings.js";
@@ -334,10 +336,10 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * subscribe to the lane. Readers can tell by `messageId`.
    *
    * Throws `RemudaError`, with nothing queued: `store/outbox-full`, another `store/…`, an `encryption/…`, `client/invalid-argument`,
-   * `client/closed`. `client/trap` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
+   * `client/closed`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
-    const { entry, messageId } = await this.#worker.call("append", [this.setup.record(record)], options.signal);
+    const { entry, messageId } = await enqueue(this.#worker, this.setup.record(record), options.signal);
     const ticket = new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
@@ -442,6 +444,17 @@ export class Remuda extends EventTarget implements AsyncDisposable {
     return this.#worker.call("publishKeyBatch", [batch], options.signal);
   }
 
+  /**
+   * Fetches a new grant and uses it in all tabs. Call it after the user's rights have changed. Requests made after it resolves use the new rights.
+   * It waits while the access endpoint is unreachable, and emits a `failure` for each attempt.
+   *
+   * Throws `client/invalid-argument` without an access endpoint or `renewGrant`, `client/access-denied`, the error of `renewGrant`,
+   * `client/holder-mismatch`, a `misuse/…` or a `decode/…` for an unusable grant, `client/closed`, or the reason of `signal`.
+   */
+  renew(options: { signal?: AbortSignal } = {}): Promise<void> {
+    return abortable(options, async () => this.#worker.call("useGrant", [await this.setup.fetchGrant()]));
+  }
+
   /** What this user stores of this stream. Throws a `store/…`, `client/closed`, the reason of `signal`. */
   async usage(options: { signal?: AbortSignal } = {}): Promise<StorageUsage> {
     const { subscriptions, outbox }: StorageUsage = await this.#worker.call("usage", [], options.signal);
@@ -544,6 +557,9 @@ export class Remuda extends EventTarget implements AsyncDisposable {
       }
       case "followed":
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
+        return;
+      case "grant":
+        this.setup.options.grant = event.grant;
         return;
       case "forgotten":
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));

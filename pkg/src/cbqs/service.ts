@@ -3,7 +3,7 @@ import type { Client } from "../../generated/client/remuda_client.js";
 import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { pageReader } from "../runtime/service.js";
+import { EVICTED, pageReader } from "../runtime/service.js";
 import type { StoreAccess } from "../snapshots/http.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
@@ -18,7 +18,6 @@ import type { AppendRecord, Status } from "./types.js";
 
 /** How often a leader retries its fence while the database is full. */
 const FULL_RETRY_MS = 2_000;
-const EVICTED = { code: "store/evicted", remedy: "surface", meaning: "The browser deleted or closed the database." };
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
@@ -121,6 +120,8 @@ export class StreamService implements Service {
         return void this.names.lane(message.lane);
       case "keys-stored":
         return this.client.restoreKeys();
+      case "grant":
+        return this.#takeGrant(message.grant);
       case "committed":
         return this.subscriptions.committed(message.key, message.lastItem);
       default:
@@ -152,10 +153,30 @@ export class StreamService implements Service {
   /** Takes an event of this tab's own engine. */
   handleEvent(event: ClientEvent): void {
     if (!this.context.isLeader) return;
+    if (event.type === "failure" && this.context.recover(event.failure)) return;
+    // The lane waits for the page's decision, so a blocked page must be noticed.
+    if (event.type === "void") this.context.callPage("ping").catch((thrown: unknown) => this.context.report(thrown));
     if (event.type === "status") this.#setStatus(event.status);
     else if (event.type === "delivery") this.subscriptions.deliver(event);
     else if (event.type === "void") this.context.emit(event);
     else this.#share(event);
+  }
+
+  /** In the leader: uses a grant from now on, and passes it to the tabs that may lead later. */
+  useGrant(grant: Uint8Array): void {
+    this.client.offerGrant(grant);
+    this.context.emit({ type: "grant", grant });
+    this.context.broadcast({ type: "grant", grant } satisfies TabMessage);
+  }
+
+  #takeGrant(grant: Uint8Array): void {
+    try {
+      this.client.offerGrant(grant);
+      this.context.emit({ type: "grant", grant });
+    } catch (thrown) {
+      // A tab with another holder key retains its own grant.
+      if (WorkerError.from(thrown).code !== "client/holder-mismatch") throw thrown;
+    }
   }
 
   emitStatus(): void {

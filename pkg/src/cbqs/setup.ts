@@ -1,4 +1,4 @@
-import { invalid, isName, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
+import { invalid, isName, toBytes, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
 import { holderOrigin } from "../keys/holder-key.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
@@ -11,10 +11,12 @@ export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
   readonly #class: ConnectOptions["class"];
+  readonly #renewGrant: ConnectOptions["renewGrant"];
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     const { signer, renewGrant, keyStream, readChain } = given;
     this.#class = given.class;
+    this.#renewGrant = renewGrant;
     const key = typeof signer === "function" ? null : signer;
     if (typeof signer !== "function" && key?.type !== "private") {
       // The value may be a secret, so only its type is shown.
@@ -59,6 +61,12 @@ export class Setup {
       ...(keyStream?.renewGrant &&
         options.keyStream && { renewKeyGrant: renewal(options.keyStream, keyStream.renewGrant) }),
     };
+  }
+
+  /** Asks the application for a grant. The next worker gets it only after the leader has accepted it. */
+  async fetchGrant(): Promise<Uint8Array> {
+    if (!this.#renewGrant) throw invalid("renewGrant", "a function for `renew()`", undefined);
+    return toBytes(await this.#renewGrant(), "the result of `renewGrant`");
   }
 
   /** Returns a lane's id or name unchanged, or throws. */

@@ -444,7 +444,7 @@ export interface ConnectOptions {
   /** `StreamGrantV1`, canonical bytes. */
   grant: Uint8Array;
   /**
-   * Gives another grant: asked for before the one in force ends, and when the provider takes it no longer, one call at a time. A call that
+   * Gives another grant: asked for before the one in force ends, when the provider refuses it or a right is missing, and by `renew()`. A call that
    * throws is made again later. Without it such an end is told as a `failure`.
    */
   renewGrant?: () => Promise<Uint8Array>;

@@ -4,7 +4,7 @@ import { compile } from "./wasm.js";
 
 /** The one module of an artefact in this page: compiled once, whoever asks; tried again after it failed. */
 export class SharedModule {
-  readonly #source: (() => WasmSource | Promise<WasmSource>) | null;
+  #source: (() => WasmSource | Promise<WasmSource>) | null;
   #module: Promise<WebAssembly.Module> | null = null;
 
   /** `source` is where it is when nobody says otherwise. */
@@ -22,6 +22,8 @@ export class SharedModule {
   }
 
   async #compile(source: WasmSource | Promise<WasmSource> | undefined): Promise<WebAssembly.Module> {
+    // After a failure, a later call without a source tries the same URL again.
+    if (typeof source === "string" || source instanceof URL) this.#source ??= () => source;
     const from = source ?? this.#source?.();
     if (from === undefined) throw RemudaError.client("client/not-initialised");
     return compile(from);

@@ -17,14 +17,24 @@ export async function compile(source: WasmSource | Promise<WasmSource>): Promise
   if (typeof WebAssembly === "undefined") throw CommonError.client("client/no-wasm");
   const given = await source;
   if (given instanceof WebAssembly.Module) return given;
-  if (typeof given === "string" || given instanceof URL) return compileResponse(await reach(given));
+  if (typeof given === "string" || given instanceof URL) return compileUrl(given);
   if ("headers" in given) return compileResponse(given);
   return compileBytes(given, "bytes");
 }
 
-async function reach(url: string | URL): Promise<Response> {
+/** The HTTP cache may hold a 404 or a fallback page from during a deploy, so a missing file is requested again past it. */
+async function compileUrl(url: string | URL): Promise<WebAssembly.Module> {
   try {
-    return await fetch(url, { credentials: "same-origin" });
+    return await compileResponse(await reach(url));
+  } catch (thrown) {
+    if ((thrown as CommonError).code !== "client/wasm-missing") throw thrown;
+    return compileResponse(await reach(url, { cache: "reload" }));
+  }
+}
+
+async function reach(url: string | URL, options?: RequestInit): Promise<Response> {
+  try {
+    return await fetch(url, { credentials: "same-origin", ...options });
   } catch (thrown) {
     throw CommonError.client("client/wasm-unreachable", String(url), thrown);
   }

@@ -1,14 +1,14 @@
 /** Watchtower and BPS share one WebAssembly module and one worker script. */
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
 import { publisherMethods, subscriberMethods } from "../bps/methods.js";
-import type { OpenService } from "../runtime/service.js";
+import type { OpenService, ServiceContext } from "../runtime/service.js";
 import { pageReader } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { feedMethods } from "../watchtower/methods.js";
 
-export function feedsService(load: () => Promise<typeof Wasm>): OpenService {
+export function feedsService(load: (context: ServiceContext) => Promise<typeof Wasm>): OpenService {
   return async (options: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean }, context) => {
-    const { Feed, Subscriber, Publisher, networkChanged } = await load();
+    const { Feed, Subscriber, Publisher, networkChanged } = await load(context);
     const bps = { networkChanged, isFailureFinal: true };
     switch (options.kind) {
       case "Feed":

@@ -1,6 +1,7 @@
 /** The dedicated worker of one feed, subscriber or publisher. */
 import { serve } from "../runtime/host.js";
-import { load } from "./load.js";
+import { workerModule } from "../runtime/worker-module.js";
+import { feedsUrl, load } from "./load.js";
 import { feedsService } from "./service.js";
 
-serve(feedsService(load));
+serve(feedsService(async (context) => load(await workerModule(context, "feeds", feedsUrl))));

@@ -7,11 +7,16 @@ import { hold, lockName, userLocks } from "./locks.js";
 import type { Call } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, OpenService, Service, ServiceContext, ServiceOptions, ToWorker } from "./service.js";
+import { EVICTED } from "./service.js";
 
 /** How long the network gets to close. */
 const CLOSE_MS = 1_000;
 /** Errors after which a new worker continues from the database. */
 const RESTARTS: readonly string[] = ["store/evicted", "store/fenced", "client/owner-replaced"];
+/** A dead connection may abort every transaction without another sign. A worker is replaced after this many aborts. */
+const MAX_ABORTS = 3;
+/** How many heartbeats the page may miss while the leader waits for it. */
+const MAX_SILENT_BEATS = 3;
 
 export class Host implements ServiceContext {
   readonly tab: string = crypto.randomUUID();
@@ -29,6 +34,8 @@ export class Host implements ServiceContext {
   #stopped: WorkerError | undefined;
   #isBroken = false;
   #hasOpenCall = false;
+  #aborts = 0;
+  #silentBeats = 0;
 
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
     this.#open = open;
@@ -74,12 +81,18 @@ export class Host implements ServiceContext {
   }
 
   report(thrown: unknown): void {
-    if (needsRestart(thrown)) this.abandon(thrown);
-    else this.#post({ type: "failure", error: errorData(thrown) });
+    if (!this.recover(thrown)) this.#post({ type: "failure", error: errorData(thrown) });
+  }
+
+  recover(thrown: unknown): boolean {
+    const { code } = WorkerError.from(thrown);
+    if (isTrap(thrown) || RESTARTS.includes(code)) this.abandon(thrown);
+    else if (code === "store/aborted" && ++this.#aborts >= MAX_ABORTS) this.abandon(EVICTED);
+    return this.#isBroken;
   }
 
   halt(thrown: unknown): void {
-    if (needsRestart(thrown)) this.abandon(thrown);
+    this.recover(thrown);
     if (this.#stopped) return;
     this.#stop(thrown);
     this.#service?.close();
@@ -110,7 +123,7 @@ export class Host implements ServiceContext {
         ? this.callLeader(name, ...args)
         : invoke(name in once ? once : idempotent, name, args));
     } catch (thrown) {
-      if (needsRestart(thrown)) this.abandon(thrown);
+      this.recover(thrown);
       throw thrown;
     }
   }
@@ -140,6 +153,7 @@ export class Host implements ServiceContext {
         service,
         elected: () => this.#lead(service),
         run: (call) => this.#run(call),
+        isBlocked: () => this.#isPageBlocked(),
         report: (thrown) => this.report(thrown),
       });
       await this.#election.join();
@@ -157,6 +171,16 @@ export class Host implements ServiceContext {
     this.#leading = service.lead().then(ended, ended);
   }
 
+  /** Called once per heartbeat. A slow callback does not count, because its page still answers a ping. */
+  #isPageBlocked(): boolean {
+    if (!this.#page.isWaiting) return false;
+    const answered = (): void => {
+      this.#silentBeats = 0;
+    };
+    if (this.#silentBeats++ === 0) this.callPage("ping").then(answered, answered);
+    return this.#silentBeats > MAX_SILENT_BEATS;
+  }
+
   async #close(): Promise<void> {
     this.#stopped ??= WorkerError.client("client/closed");
     this.isLeader = false;
@@ -172,10 +196,6 @@ export class Host implements ServiceContext {
     this.#election?.leave(this.#stopped);
     for (const reject of this.#interrupts) reject(this.#stopped);
   }
-}
-
-function needsRestart(thrown: unknown): boolean {
-  return isTrap(thrown) || RESTARTS.includes(WorkerError.from(thrown).code);
 }
 
 /** The locks and channels of this thread. */
@@ -199,4 +219,14 @@ export function serve(open: OpenService): void {
   );
   self.onmessage = ({ data }: MessageEvent<ToWorker>) => host.receive(data);
   self.postMessage({ type: "listening" } satisfies FromWorker);
+  void shareScript();
+}
+
+/** Gives the page a copy of this script, usually from the HTTP cache. Without one, a restart needs the script's URL. */
+async function shareScript(): Promise<void> {
+  if (!self.location?.protocol.startsWith("http")) return;
+  const script = await fetch(self.location.href, { cache: "force-cache" })
+    .then((response) => (response.ok ? response.blob() : null))
+    .catch(() => null);
+  if (script?.type.includes("script")) self.postMessage({ type: "script", script } satisfies FromWorker);
 }

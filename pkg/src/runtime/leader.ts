@@ -3,6 +3,7 @@
  *
  * The leader holds a Web Lock. The browser passes a closed tab's lock on at once. A frozen tab retains it, so the others steal it after
  * a silent lease. The database's fence refuses whatever the frozen tab writes when it wakes.
+ * A leader that needs its page, while a dialog blocks that page, passes the lock on by itself.
  */
 import { WorkerError } from "../common/worker-error.js";
 import type { Locks } from "./locks.js";
@@ -42,6 +43,8 @@ export interface Candidate {
   elected(): void;
   /** Runs a leader method. */
   run(call: Call): unknown;
+  /** Whether the leader waits for a page that does not answer. */
+  isBlocked(): boolean;
   report(thrown: unknown): void;
 }
 
@@ -112,10 +115,18 @@ export class Election {
     const isHeld = await hold(this.#locks, this.#name, options, this.#ended, replaced);
     if (!isHeld || this.#isLeader || this.#end.signal.aborted) return;
     clearInterval(this.#timer);
-    this.#timer = setInterval(() => this.#post({ type: "alive" }), HEARTBEAT_MS);
+    this.#timer = setInterval(() => this.#guard(this.#beat()), HEARTBEAT_MS);
     this.#post({ type: "alive" });
     this.#candidate.elected();
     this.#setLeader(this.#candidate.tab);
+  }
+
+  async #beat(): Promise<void> {
+    this.#post({ type: "alive" });
+    if (!this.#candidate.isBlocked() || !(await this.hasPeers())) return;
+    // The page cannot terminate this worker before its dialog closes.
+    this.#candidate.service.close();
+    this.#candidate.report(WorkerError.client("client/owner-replaced"));
   }
 
   #tick(): void {

@@ -39,6 +39,11 @@ export class Caller {
     this.#send = send;
   }
 
+  /** Whether any call is unanswered. */
+  get isWaiting(): boolean {
+    return this.#pending.size > 0;
+  }
+
   call<T>(name: string, args: unknown[]): Promise<T> {
     const call: Call = { type: "call", id: this.#ids++, name, args };
     return new Promise((resolve, reject) => {

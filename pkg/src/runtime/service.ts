@@ -58,6 +58,8 @@ export interface ServiceContext {
   callLeader<T>(name: string, ...args: unknown[]): Promise<T>;
   /** Reports an error to the page. A trap or a lost database restarts the worker. */
   report(thrown: unknown): void;
+  /** Restarts the worker if this failure of its own means that the database is lost. Returns whether it did. */
+  recover(failure: unknown): boolean;
   /** Stops networking for good and lets another tab lead. Stored data stays readable. */
   halt(thrown: unknown): void;
   /** Stops networking, then runs `task`. Throws `client/subscription-in-use` if another tab has the service open. */
@@ -73,10 +75,19 @@ export type FromWorker =
   | Reply
   /** The worker listens from now on. It has missed any message that came during an `await` before that. */
   | { type: "listening" }
+  /** The worker's own script, for a restart after its URL has gone. */
+  | { type: "script"; script: Blob }
   | { type: "role"; role: Role }
   | { type: "event"; event: object }
   /** A `broken` worker must be replaced. A `halted` one still reads. */
   | { type: "failure" | "broken" | "halted"; error: ErrorData };
+
+/** The error of a connection to the database that was closed, or has stopped working. */
+export const EVICTED = {
+  code: "store/evicted",
+  remedy: "surface",
+  meaning: "The browser deleted or closed the database.",
+};
 
 /** A reader in the page. WebAssembly sees only that it failed, so the cause is reported here. */
 export function pageReader(context: ServiceContext, name: string): (request: unknown) => Promise<unknown> {

@@ -1,6 +1,7 @@
 /** The worker's side of a feed, broadcast or topic set. */
 import { RemudaError } from "../common/error.js";
 import type { MethodTable, Service, ServiceContext } from "./service.js";
+import { EVICTED } from "./service.js";
 import type { SourceEvent } from "./source.js";
 import type { CommonStatus, SourceStanding } from "./source-types.js";
 
@@ -24,6 +25,10 @@ export interface SourceKind<Source extends WasmSource> {
 /** States that wait for the application. Followers show them too, so that their iterators do not wait in silence. */
 const NEEDS_ACTION: readonly string[] = ["failed", "cursor-too-old"];
 
+function isEvicted({ storage, failure }: CommonStatus): boolean {
+  return storage === "evicted" || failure?.code === EVICTED.code;
+}
+
 export async function openSource<Source extends WasmSource>(
   kind: SourceKind<Source>,
   options: object,
@@ -33,6 +38,8 @@ export async function openSource<Source extends WasmSource>(
   let lastItem = 0n;
   const show = (status: CommonStatus): void => context.emit({ type: "status", status });
   const onEvent = (event: SourceEvent): void => {
+    if (event.type === "failure" && context.recover(event.failure)) return;
+    if (event.type === "status" && isEvicted(event.status) && context.recover(EVICTED)) return;
     context.emit(event);
     if (event.type !== "status" || !context.isLeader) return;
     const { status } = event;

@@ -4,6 +4,7 @@ import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { followPage } from "./page-life.js";
+import { RetainedFiles } from "./retained-files.js";
 import type { Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, ServiceOptions, ToWorker } from "./service.js";
@@ -16,8 +17,11 @@ export interface WorkerLike {
   terminate(): void;
 }
 
-/** `isCustom` says that the script is the application's, so it may never start to serve. */
-export type Spawn = (() => WorkerLike) & { isCustom?: boolean };
+/**
+ * `isCustom` says that the script is the application's, so it may never start to serve.
+ * `factory` is the function that this one wraps. Clients with the same factory share their retained files.
+ */
+export type Spawn = (() => WorkerLike) & { isCustom?: boolean; factory?: object };
 
 /** What a supervisor needs of the public class in front of it. */
 export interface Facade {
@@ -42,6 +46,10 @@ const MAX_RESTART_MS = 30_000;
 const HEALTHY_MS = 60_000;
 /** How long an application's worker may take to send its first message. */
 const START_MS = 30_000;
+/** Errors of a start whose files are missing, or belong to another release. */
+const LOAD_ERRORS = /^client\/(no-worker|unexpected|wasm-)/;
+/** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
+const PATIENT_CALLS = /^(read|replay|standing|boundary|(un)?subscribe|key|lane|laneId|watch|wait|halt|addDataKey)$/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
@@ -58,6 +66,8 @@ export class Supervisor<Table extends Methods = Methods> {
   generation = 0;
   readonly #spawn: Spawn;
   readonly #facade: Facade;
+  readonly #files: RetainedFiles;
+  readonly #methods: Methods;
   readonly #end = new AbortController();
   readonly #calls = new Caller((call) => {
     // Other calls wait until a worker is open.
@@ -68,6 +78,7 @@ export class Supervisor<Table extends Methods = Methods> {
   #idempotent: string[] = [];
   #isOpen = false;
   #isSuspended = false;
+  #awaitsRestart = false;
   #restarts = 0;
   #startedAtMs = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -75,6 +86,8 @@ export class Supervisor<Table extends Methods = Methods> {
   constructor(spawn: Spawn, facade: Facade) {
     this.#spawn = spawn;
     this.#facade = facade;
+    this.#files = RetainedFiles.of(spawn.factory ?? spawn);
+    this.#methods = { ...facade.methods, module: this.#files.module, ping: () => undefined };
   }
 
   /** Starts the first worker. */
@@ -99,6 +112,7 @@ export class Supervisor<Table extends Methods = Methods> {
   /** Retries now. `isChanged` says that open connections may be dead. */
   online(isChanged: boolean): void {
     if (this.#isOpen) this.#worker?.postMessage({ type: "online", isChanged });
+    else if (this.#awaitsRestart) void this.#restart();
   }
 
   /** Ends the worker, and so its connection and locks, until {@link resume}. A worker whose storage is its memory is spared. */
@@ -125,11 +139,27 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#terminate(closed);
   }
 
+  /** Starts a worker from its URL, or else from the retained script. */
   async #start(): Promise<void> {
+    try {
+      await this.#launch(this.#spawn);
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      const { script } = this.#files;
+      if (!script || !LOAD_ERRORS.test(error.code)) throw thrown;
+      this.#terminate(error);
+      const url = URL.createObjectURL(script);
+      await this.#launch(() => new Worker(url, { type: "module" }) as WorkerLike)
+        .catch((second: RemudaError) => Promise.reject(LOAD_ERRORS.test(second.code) ? error : second))
+        .finally(() => URL.revokeObjectURL(url));
+    }
+  }
+
+  async #launch(spawn: Spawn): Promise<void> {
     this.#startedAtMs = Date.now();
     let worker: WorkerLike;
     try {
-      worker = this.#spawn();
+      worker = spawn();
     } catch (thrown) {
       throw RemudaError.is(thrown) ? thrown : RemudaError.client("client/no-worker", String(thrown), thrown);
     }
@@ -140,7 +170,7 @@ export class Supervisor<Table extends Methods = Methods> {
     this.halted = null;
     const isSilent = "no answer in 30 s; the script must call `serveTopics` or `serveMls`, or be `remuda/worker`";
     const giveUp = (): void => this.#broke(RemudaError.client("client/no-worker", isSilent));
-    const deadline = this.#spawn.isCustom ? setTimeout(giveUp, START_MS) : undefined;
+    const deadline = spawn.isCustom || this.#files.script ? setTimeout(giveUp, START_MS) : undefined;
     this.#timer = deadline;
     worker.onmessage = ({ data }) => {
       clearTimeout(deadline);
@@ -157,10 +187,13 @@ export class Supervisor<Table extends Methods = Methods> {
 
   #receive(worker: WorkerLike, message: FromWorker): void {
     switch (message.type) {
+      case "script":
+        this.#files.script ??= message.script;
+        break;
       case "call":
         void respond(
           message,
-          async () => plain(await invoke(this.#facade.methods, message.name, message.args)),
+          async () => plain(await invoke(this.#methods, message.name, message.args)),
           (reply) => worker.postMessage(reply),
         );
         break;
@@ -207,15 +240,20 @@ export class Supervisor<Table extends Methods = Methods> {
     if (Date.now() - this.#startedAtMs >= HEALTHY_MS) this.#restarts = 0;
     const delayMs = Math.min(MIN_RESTART_MS * 2 ** this.#restarts++, MAX_RESTART_MS);
     this.#timer = setTimeout(() => void this.#restart(), delayMs);
+    this.#awaitsRestart = true;
     this.#facade.restarting?.(error, Date.now() + delayMs);
   }
 
   async #restart(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#awaitsRestart = false;
     try {
       await this.#start();
       await this.#facade.restarted();
     } catch (thrown) {
       const error = RemudaError.from(thrown);
+      if (error.code === "store/unavailable" || error.code === "store/evicted")
+        this.#calls.reject(error, ({ name }) => !PATIENT_CALLS.test(name));
       if (!this.#end.signal.aborted && error.code !== "client/suspended") this.#recover(error);
     }
   }
@@ -237,6 +275,7 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#worker?.terminate();
     this.#worker = null;
     this.#isOpen = false;
+    this.#awaitsRestart = false;
     this.generation += 1;
     // A call that may already have taken effect must not be repeated.
     this.#calls.reject(error, ({ name }) => (wasOpen ? !this.#idempotent.includes(name) : name === "open"));

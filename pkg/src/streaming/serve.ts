@@ -5,7 +5,7 @@ import { lockName } from "../runtime/locks.js";
 import type { Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { topicsMethods } from "./methods.js";
-import { compile } from "../common/wasm.js";
+import { workerModule } from "../runtime/worker-module.js";
 import type { TopicProcessor } from "./processor.js";
 import { tokenCache } from "./token.js";
 
@@ -23,7 +23,7 @@ export async function openService(
   options: ServiceOptions & { hasTokenFunction?: boolean },
   context: ServiceContext,
 ): Promise<{ service: Service; topics: Topics }> {
-  await init({ module_or_path: await compile(new URL("../../generated/streaming/remuda_streaming_bg.wasm", import.meta.url)) });
+  await init({ module_or_path: await workerModule(context, "streaming", () => new URL("../../generated/streaming/remuda_streaming_bg.wasm", import.meta.url)) });
   const consumerLock = options.storage === "memory" ? lockName(context.tab) : lockName(options.database, options.user, "consumer");
   let topics!: Topics;
   const methods = (opened: Topics) => {

@@ -89,7 +89,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
     };
     const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
     const common = commonOptions(options);
-    const topics = new Topics(Object.assign(spawn, { isCustom: true }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
+    const topics = new Topics(Object.assign(spawn, { isCustom: true, factory: worker }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
     claimBackend(common, topics.supervisor);
     return topics.start(options);
   }

@@ -2,9 +2,9 @@
 import init from "../../../generated/mls/remuda_mls.js";
 import { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
-import { compile } from "../../common/wasm.js";
 import { serve } from "../../runtime/host.js";
 import type { ServiceContext, ServiceOptions } from "../../runtime/service.js";
+import { workerModule } from "../../runtime/worker-module.js";
 import type { TopicProcessor } from "../processor.js";
 import { openService } from "../serve.js";
 import { mlsError } from "./errors.js";
@@ -28,7 +28,13 @@ export function serveMls(policy: MlsPolicy): void {
     };
     const [{ service, topics }] = await Promise.all([
       openService(deferred, options, context),
-      init({ module_or_path: compile(new URL("../../../generated/mls/remuda_mls_bg.wasm", import.meta.url)) }),
+      init({
+        module_or_path: workerModule(
+          context,
+          "mls",
+          () => new URL("../../../generated/mls/remuda_mls_bg.wasm", import.meta.url),
+        ),
+      }),
     ]);
     const keys = await Keys.open(topics, async (installation) => {
       const identity = options.identity ?? (await context.callPage<Uint8Array>("identity", installation));

@@ -1,0 +1,26 @@
+/** Stores an append across a lost connection to the database. */
+import { toId } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
+import type { Supervisor } from "../runtime/supervisor.js";
+import type { Enqueued } from "./events.js";
+import type { StreamMethods } from "./methods.js";
+import type { AppendRecord } from "./types.js";
+
+const MAX_RETRIES = 2;
+
+/** The page chooses the message id. The next worker can then see whether the record was stored, and never stores it twice. */
+export async function enqueue(
+  worker: Supervisor<StreamMethods>,
+  given: AppendRecord,
+  signal?: AbortSignal,
+): Promise<Enqueued> {
+  const messageId = toId(given.messageId ?? bytesToHex(crypto.getRandomValues(new Uint8Array(32))), "messageId");
+  for (let retries = 0; ; retries++) {
+    try {
+      return await worker.call("append", [{ ...given, messageId }, retries > 0], signal);
+    } catch (thrown) {
+      if (retries === MAX_RETRIES || RemudaError.from(thrown).code !== "store/evicted") throw thrown;
+    }
+  }
+}
