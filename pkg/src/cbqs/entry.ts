@@ -9,7 +9,7 @@ import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
 import { invalid, toId } from "../common/arguments.js";
 import { requireBrowser } from "../runtime/supervisor.js";
-import { signOut } from "./sign-out.js";
+import { removeInWorker, signOut } from "./sign-out.js";
 import { Remuda } from "./remuda.js";
 import type { ConnectOptions } from "./types.js";
 import { SharedModule } from "../common/shared-module.js";
@@ -75,6 +75,12 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
+  const removeRows = (database: string, user: string): Promise<string[]> =>
+    software().then(
+      ({ Client }) => Client.removeUser(database, user),
+      // A deploy may have removed the module's file. A failure of the WebAssembly itself recurs in the worker.
+      () => removeInWorker(start as () => WorkerLike, () => shared.load(), database, user),
+    );
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
@@ -84,7 +90,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
       abortable({ signal }, () =>
-        signOut(user, database, async (name) => (await software()).Client.removeUser(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
+        signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
       ),
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),

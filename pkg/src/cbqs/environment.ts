@@ -1,6 +1,7 @@
 /** The WebAssembly and the cryptography that a stream's service uses. */
-import init, {
+import {
   Client,
+  initSync,
   networkChanged,
   useKernels,
   x25519,
@@ -14,7 +15,7 @@ import { openVault, transferKey } from "../keys/member-vault.js";
 import type { ServiceContext } from "../runtime/service.js";
 
 export interface Environment {
-  load(context: ServiceContext): Promise<Pick<typeof Client, "open">>;
+  load(context: ServiceContext): Promise<Pick<typeof Client, "open" | "removeUser">>;
   networkChanged(): void;
   sign(key: CryptoKey, digest: Uint8Array): Promise<Uint8Array>;
   agree(key: MemberKey, publicKey: Uint8Array): Promise<Uint8Array>;
@@ -26,7 +27,7 @@ export interface Environment {
 export const workerEnvironment: Environment = {
   async load(context) {
     // The page compiles the module once for all its workers.
-    await init({ module_or_path: await context.callPage<WebAssembly.Module>("wasm") });
+    initSync({ module: await context.callPage<WebAssembly.Module>("wasm") });
     await accelerate(useKernels);
     return Client;
   },

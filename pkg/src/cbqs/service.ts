@@ -12,6 +12,7 @@ import { Names } from "./names.js";
 import type { WorkerOptions } from "./options.js";
 import { UNKNOWN } from "./options.js";
 import { OwnAppends } from "./own-appends.js";
+import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
 import type { AppendRecord, Status } from "./types.js";
@@ -21,6 +22,7 @@ const FULL_RETRY_MS = 2_000;
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
+    if ("isRemoval" in options) return removalService(await environment.load(context));
     const { key, keyStream } = options;
     const renewal = (isRenewed: boolean, name: string): (() => Promise<Uint8Array>) | null =>
       isRenewed ? () => context.callPage(name) : null;

@@ -5,8 +5,10 @@ import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
 import { deleteVaults } from "../keys/member-vault.js";
 import { userLocks } from "../runtime/locks.js";
-import { requireBrowser } from "../runtime/supervisor.js";
+import type { Spawn } from "../runtime/supervisor.js";
+import { requireBrowser, Supervisor } from "../runtime/supervisor.js";
 import { deleteDocuments } from "./document-database.js";
+import type { RemovalMethods } from "./removal.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
@@ -34,4 +36,31 @@ export async function signOut(
   };
   // Two tabs that sign out at once must not steal from each other.
   await navigator.locks.request(`${session}:sign-out`, () => navigator.locks.request(session, { steal: true }, remove));
+}
+
+/** Removes a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */
+export async function removeInWorker(
+  spawn: Spawn,
+  wasm: () => Promise<WebAssembly.Module>,
+  database: string,
+  user: string,
+): Promise<string[]> {
+  const options = { database, storage: "memory", user: null, isRemoval: true } as const;
+  // A failure of the worker rejects the one call.
+  const ignore = async (): Promise<void> => undefined;
+  const worker = new Supervisor<RemovalMethods>(spawn, {
+    options,
+    methods: { wasm },
+    event: ignore,
+    role: ignore,
+    failure: ignore,
+    halted: ignore,
+    restarted: ignore,
+  });
+  try {
+    await worker.open();
+    return await worker.call("removeUser", [database, user]);
+  } finally {
+    await worker.close();
+  }
 }

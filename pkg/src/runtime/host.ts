@@ -13,8 +13,6 @@ import { EVICTED } from "./service.js";
 const CLOSE_MS = 1_000;
 /** Errors after which a new worker continues from the database. */
 const RESTARTS: readonly string[] = ["store/evicted", "store/fenced", "client/owner-replaced"];
-/** A dead connection may abort every transaction without another sign. A worker is replaced after this many aborts. */
-const MAX_ABORTS = 3;
 /** How many heartbeats the page may miss while the leader waits for it. */
 const MAX_SILENT_BEATS = 3;
 
@@ -34,7 +32,6 @@ export class Host implements ServiceContext {
   #stopped: WorkerError | undefined;
   #isBroken = false;
   #hasOpenCall = false;
-  #aborts = 0;
   #silentBeats = 0;
 
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
@@ -87,7 +84,8 @@ export class Host implements ServiceContext {
   recover(thrown: unknown): boolean {
     const { code } = WorkerError.from(thrown);
     if (isTrap(thrown) || RESTARTS.includes(code)) this.abandon(thrown);
-    else if (code === "store/aborted" && ++this.#aborts >= MAX_ABORTS) this.abandon(EVICTED);
+    // A dead connection may abort every transaction without another sign.
+    else if (code === "store/aborted") this.abandon(EVICTED);
     return this.#isBroken;
   }
 

@@ -25,8 +25,9 @@ export interface SourceKind<Source extends WasmSource> {
 /** States that wait for the application. Followers show them too, so that their iterators do not wait in silence. */
 const NEEDS_ACTION: readonly string[] = ["failed", "cursor-too-old"];
 
-function isEvicted({ storage, failure }: CommonStatus): boolean {
-  return storage === "evicted" || failure?.code === EVICTED.code;
+/** Whether the status shows a lost connection to the database. */
+function isLost({ storage, failure }: CommonStatus): boolean {
+  return storage === "evicted" || /^store\/(evicted|aborted)$/.test(failure?.code ?? "");
 }
 
 export async function openSource<Source extends WasmSource>(
@@ -39,7 +40,7 @@ export async function openSource<Source extends WasmSource>(
   const show = (status: CommonStatus): void => context.emit({ type: "status", status });
   const onEvent = (event: SourceEvent): void => {
     if (event.type === "failure" && context.recover(event.failure)) return;
-    if (event.type === "status" && isEvicted(event.status) && context.recover(EVICTED)) return;
+    if (event.type === "status" && isLost(event.status) && context.recover(EVICTED)) return;
     context.emit(event);
     if (event.type !== "status" || !context.isLeader) return;
     const { status } = event;

@@ -5,7 +5,7 @@ import { plain } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
-import type { Methods } from "./rpc.js";
+import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, ServiceOptions, ToWorker } from "./service.js";
 
@@ -46,6 +46,8 @@ const MAX_RESTART_MS = 30_000;
 const HEALTHY_MS = 60_000;
 /** How long an application's worker may take to send its first message. */
 const START_MS = 30_000;
+/** A call that met a lost database this often may be its cause, and is not repeated. */
+const MAX_LOSSES = 4;
 /** Errors of a start whose files are missing, or belong to another release. */
 const LOAD_ERRORS = /^client\/(no-worker|unexpected|wasm-)/;
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
@@ -74,6 +76,7 @@ export class Supervisor<Table extends Methods = Methods> {
     if (this.#isOpen || call.name === "open") this.#worker?.postMessage(call);
   });
   readonly #spawned = new WeakSet<WorkerLike>();
+  readonly #losses = new WeakMap<Call, number>();
   #worker: WorkerLike | null = null;
   #idempotent: string[] = [];
   #isOpen = false;
@@ -229,6 +232,13 @@ export class Supervisor<Table extends Methods = Methods> {
   }
 
   #recover(error: RemudaError): void {
+    if (error.code === "store/evicted" && this.#isOpen) {
+      this.#calls.reject(error, (call) => {
+        const losses = (this.#losses.get(call) ?? 0) + 1;
+        this.#losses.set(call, losses);
+        return losses >= MAX_LOSSES && call.name !== "wait";
+      });
+    }
     this.#terminate(error);
     this.#facade.failure(error);
     if (this.isClosed) return;
@@ -252,7 +262,7 @@ export class Supervisor<Table extends Methods = Methods> {
       await this.#facade.restarted();
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (error.code === "store/unavailable" || error.code === "store/evicted")
+      if (/^store\/(unavailable|evicted)$/.test(error.code))
         this.#calls.reject(error, ({ name }) => !PATIENT_CALLS.test(name));
       if (!this.#end.signal.aborted && error.code !== "client/suspended") this.#recover(error);
     }

@@ -184,7 +184,10 @@ impl Engine {
         let jitter = self.jitter();
         let delay_ms = if attempts == 0 { 0 } else { self.backoff.delay_ms(attempts, jitter) };
         self.renewal.due_at_ms = Some(now_ms.saturating_add(delay_ms));
-        self.renew_when_due(now_ms);
+        // Without an application to ask, the next start must wait until this session's end was handled.
+        if self.config.renews_grant {
+            self.renew_when_due(now_ms);
+        }
     }
 
     /// There is no other grant yet.

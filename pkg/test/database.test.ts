@@ -1,0 +1,56 @@
+import "fake-indexeddb/auto";
+import { afterEach, expect, test, vi } from "vitest";
+import { Database } from "../src/common/database.js";
+import { openKeyStore } from "../src/keys/key-store.js";
+
+const open = (): Database => new Database(crypto.randomUUID(), "rows");
+const put = (database: Database, key: string): Promise<unknown> =>
+  database.transact("readwrite", (store) => store.put(1, key));
+const keys = async (database: Database): Promise<IDBValidKey[]> =>
+  (await database.transact("readonly", (store) => store.getAllKeys())).result;
+const failOnce = (name: string): unknown =>
+  vi.spyOn(IDBDatabase.prototype, "transaction").mockImplementationOnce(() => {
+    throw new DOMException("injected", name);
+  });
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
+
+test("a write is repeated on a new connection after the old one died without an event", async () => {
+  const database = open();
+  await put(database, "a");
+  const opens = vi.spyOn(indexedDB, "open");
+  failOnce("UnknownError");
+  await put(database, "b");
+  expect([await keys(database), opens.mock.calls.length, database.generation]).toEqual([["a", "b"], 1, 0]);
+});
+
+test("a full disk is reported without a second attempt", async () => {
+  failOnce("QuotaExceededError");
+  await expect(put(open(), "a")).rejects.toMatchObject({ name: "QuotaExceededError" });
+});
+
+test("a deleted database is made again, under a new generation", async () => {
+  const database = new Database("deleted", "rows");
+  await put(database, "a");
+  await new Promise((resolve) => indexedDB.deleteDatabase("deleted").addEventListener("success", resolve));
+  expect([await keys(database), database.generation]).toEqual([[], 1]);
+});
+
+test("an open that never answers ends in an error, and the next call works", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  const silent = vi.spyOn(indexedDB, "open").mockImplementation(() => new EventTarget() as IDBOpenDBRequest);
+  const store = await openKeyStore("silent");
+  const refusal = expect(store.get("key")).rejects.toMatchObject({
+    code: "client/key-store",
+    details: expect.stringContaining("did not answer"),
+  });
+  await vi.advanceTimersByTimeAsync(15_000);
+  await refusal;
+  silent.mockRestore();
+  await store.add("key", "first");
+  await store.add("key", "second");
+  expect(await store.get("key")).toBe("first");
+});
