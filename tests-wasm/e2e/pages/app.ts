@@ -17,8 +17,8 @@ const outcome = (promise: Promise<unknown>) =>
   );
 
 async function until(isTrue: () => unknown) {
-  for (const end = Date.now() + 60_000; !(await isTrue()); await sleep(25))
-    if (Date.now() > end) throw new Error(`never true: ${isTrue}`);
+  for (const end = performance.now() + 60_000; !(await isTrue()); await sleep(25))
+    if (performance.now() > end) throw new Error(`never true: ${isTrue}`);
 }
 
 async function demo(stream: number, path: string, body?: object) {
@@ -36,6 +36,7 @@ async function open({
   schemes = ["ws", "http"],
   grant = {},
   isMember = false,
+  isRenewing = false,
   ...options
 } = {}) {
   const info = await demo(stream, "info");
@@ -48,6 +49,7 @@ async function open({
     context: info.context,
     streamId: info.streamId,
     grant: await granted({ ...grant, ...(memberKey && { hpkeKey: hex(memberKey.publicKey) }) }),
+    ...(isRenewing && { renewGrant: () => granted(grant) }),
     signer: privateKey,
     allowLoopback: true,
     endpoint: schemes.map((scheme) => `${scheme}://${location.host}/s${stream}/cbqs`),

@@ -102,7 +102,7 @@ test("a new client is admitted by a provider whose clock is an hour behind, and 
   const host = await programs.host(["--clock-ahead-ms", "-3600000"]);
   const client = await programs.own((await createStream({ ...ownerAt(host.url), class: "standard" })).connect());
   const { texts } = follow(client);
-  await expect.poll(() => client.status.clockOffsetMs).toBeLessThan(-3_500_000);
   await put(client, "on time");
+  expect(client.status.clockOffsetMs).toBeLessThan(-3_500_000);
   await expect.poll(() => texts).toEqual(["on time"]);
 });

@@ -1,10 +1,12 @@
 /**
- * Seeded schedules of appends, lane-set changes, reloads, latency, proxy faults and retention, through the public API with default options.
+ * Seeded schedules of appends, lane-set changes, reloads, latency, proxy faults, retention, lost databases, clock steps, deploys and renewals,
+ * through the public API with default options.
  * Two users in three tabs share a fast and a standard stream. `REMUDA_SEED` sets the first seed. A seed fixes the steps, not their timing.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FULL } from "../../support/machine.mjs";
 import { expect, STANDARD, test } from "../support/app.js";
+import { freezeAndResume, loseStorage, removeFiles, setClock } from "../support/device-faults.js";
 import { randomness } from "../support/random.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
@@ -12,9 +14,10 @@ const STEPS = 40;
 /** Lane 0 is always followed. The last lane is never followed, so its appends must be confirmed without the application's help. */
 const LANE_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
 const LANES = [0, 0, 1, 2, 3];
+const UNEXPECTED = /^(verify|decode|protocol|evidence|store)\/|^client\/(trap|unexpected)/;
 
 async function start({ name, lanes }) {
-  window.clients = await Promise.all([0, 1].map((stream) => app.open({ stream, name })));
+  window.clients = await Promise.all([0, 1].map((stream) => app.open({ stream, name, isRenewing: true })));
   window.follow = (lanes) =>
     clients.map((it, stream) => it.follow(lanes, stream === 1 ? { verification: "receipts" } : {}));
   window.readers = follow(lanes);
@@ -81,9 +84,7 @@ async function violations(tabs, accepted, stream) {
       found.push(`records are out of order: ${sequences}`);
     if (ended) found.push(`the iterator ended: ${ended}`);
     if (unsettled) found.push(`${unsettled} tickets are pending`);
-    found.push(
-      ...failures.filter((code) => /^(verify|decode|protocol|evidence|store)\/|^client\/(trap|unexpected)/.test(code)),
-    );
+    found.push(...failures.filter((code) => UNEXPECTED.test(code) && code !== "store/evicted"));
     const state = `${status.connection}, ${status.subscriptions.map((it) => it.state)}, last failure ${failures.at(-1)}`;
     return found.map((violation) => `tab ${index}, stream ${stream}: ${violation} (${state})`);
   });
@@ -110,8 +111,18 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 200 : 3); seed++) {
       expect(await tab.page.evaluate(changeLanes, tab.lanes)).toEqual(["ok", "ok"]);
     };
     const heal = () => (proxy.page = null);
+    const deploy = async ({ page }) => {
+      const restore = await removeFiles(page);
+      await freezeAndResume(page);
+      await page.evaluate(() => Promise.all(clients.map(({ client }) => client.usage())).then(() => undefined));
+      await restore();
+    };
     const steps = [
-      ...Array(9).fill(write),
+      deploy,
+      ({ page }) => loseStorage(page, pick(["throws", "closes"])),
+      ({ page }) => setClock(page, pick([-3_600_000, 0, 600_000])),
+      ({ page }) => page.evaluate((stream) => app.outcome(clients[stream].client.renew()), pick([0, 1])),
+      ...Array(11).fill(write),
       ...[relane, relane, heal, heal, heal],
       (tab) => tab.page.reload().then(() => open(tab)),
       () => proxy.cut(),

@@ -65,3 +65,20 @@ fn its_grant_is_renewed_by_the_providers_clock() {
         });
     }
 }
+
+#[test]
+fn a_clock_that_is_set_forward_is_learned_again_without_a_stated_time() {
+    for transports in [Transports::WebSocket, Transports::LongPoll] {
+        simulate(settings(), 73, async |world| {
+            (world.ahead_ms, world.transports) = (-HOUR_MS, transports);
+            let client = world.open_client(vec![three_lanes(world)]);
+            world.run_for(500).await;
+            world.write_some(10).await;
+            assert!(world.run_until(5_000, |world| world.caught_up(client)).await);
+            world.clients[client].ahead_ms = 0;
+            world.with_engine(client, |engine, now_ms| engine.handle_clock_step(0, true, now_ms));
+            world.run_for(5_000).await;
+            assert!(world.clients[client].provider_ms(world.now_ms()).abs_diff(world.now_ms()) < 60_000);
+        });
+    }
+}

@@ -23,6 +23,7 @@ mod read_ahead;
 mod recordings;
 mod remedies;
 mod resume;
+mod rights;
 mod rotation_keys;
 mod schedules;
 mod seals;

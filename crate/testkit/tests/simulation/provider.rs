@@ -284,7 +284,8 @@ impl Provider {
         self.grant_of(&key_stream_id(&self.stream_id()), &["APPEND", "REPLAY"], holder, ttl_ms)
     }
 
-    fn grant_of(&self, stream_id: &Bytes32, verbs: &[&str], holder: &Bytes32, ttl_ms: u64) -> StreamGrant {
+    /// A grant of these verbs.
+    pub fn grant_of(&self, stream_id: &Bytes32, verbs: &[&str], holder: &Bytes32, ttl_ms: u64) -> StreamGrant {
         let request = serde_json::json!({
             "holderKey": holder.to_string(),
             "stream": stream_id.to_string(),
