@@ -16,6 +16,9 @@ const LANE_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
 const LANES = [0, 0, 1, 2, 3];
 const UNEXPECTED = /^(verify|decode|protocol|evidence|store)\/|^client\/(trap|unexpected)/;
 
+// The provider serves these pages with `worker-src 'self'`, which forbids the retained script.
+test.use({ bypassCSP: true });
+
 async function start({ name, lanes }) {
   window.clients = await Promise.all([0, 1].map((stream) => app.open({ stream, name, isRenewing: true })));
   window.follow = (lanes) =>
