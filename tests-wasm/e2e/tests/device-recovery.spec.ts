@@ -90,6 +90,7 @@ test("a page resumes, connects and signs out after a deploy has removed its file
 });
 
 test("a start that lacked its files works once they are back", async ({ page, programs }) => {
+  test.skip(!FULL, "starts four times");
   await page.goto(`${(await startHosted(programs, KIND)).url}/app.html`);
   const start = (): Promise<string> =>
     page.evaluate(() => app.outcome(app.remuda.connect("/access", { token: "alice" })));

@@ -1,4 +1,5 @@
 /** Feeds and encrypted groups recover from a lost database and from a deploy, as streams do. */
+import { FULL } from "../../support/machine.mjs";
 import { test as withSite } from "../support/app.js";
 import { freezeAndResume, loseStorage, removeFiles } from "../support/device-faults.js";
 import { BrowserMember } from "../support/mls.js";
@@ -37,6 +38,7 @@ withSite("a feed continues after a lost database and after a deploy", async ({ s
 });
 
 test("a group member receives after its database connection was lost", async ({ page, context, site, connect }) => {
+  test.skip(!FULL, "the feed covers the same runtime");
   const alice = await BrowserMember.open(page, site, connect.url, "alice");
   const bob = await BrowserMember.open(await context.newPage(), site, connect.url, "bob");
   const group = await alice.call("createGroup");
