@@ -74,7 +74,7 @@ impl From<RangeFault> for Failure {
             RangeFault::Unsupported => Self::new(
                 "client/no-range-reads",
                 Remedy::Surface,
-                "This needs range reads, which need `remuda-provider` as the `node` and a grant with REPLAY.",
+                "This needs range reads, which need `remuda-provider` as the `node`, a grant with REPLAY, and at most 512 lanes.",
             ),
             RangeFault::Transport(error) => {
                 let failure = Self::new(

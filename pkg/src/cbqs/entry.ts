@@ -5,6 +5,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { RemudaError } from "../common/error.js";
+import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
 import { invalid, toId } from "../common/arguments.js";
@@ -95,7 +96,8 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
-  return api;
+  const connect = (target: string, options?: AccessOptions): Promise<Remuda> => restartable(() => api.connect(target, options));
+  return { ...api, connect: connect as ClientApi["connect"] };
 }
 
 function inMemory<Options extends Pick<ConnectOptions, "storage">>(options: Options): Options {

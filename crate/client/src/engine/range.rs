@@ -13,9 +13,11 @@ use remuda_position::{HeadStart, PositionKey, StreamPoint};
 use remuda_session::{ErrorKind, TransportError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::fast::FastState;
+use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::grant::Verb;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, ResumePoint};
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
+use remuda_wire::scope::LaneScope;
 use remuda_wire::verdict::{ProtocolViolation, Refusal};
 use remuda_wire::{Bytes32, Canonical, List, Remedy, VersionOne};
 
@@ -49,7 +51,7 @@ impl Engine {
 
     /// Reads one page for the application, and answers with [`Event::Range`]. The page is not verified.
     pub fn read_range(&mut self, id: CommandId, query: RangeQuery, now_ms: u64) {
-        if self.has_ranges() {
+        if self.has_ranges(&query.scope) {
             self.request_range(RangeAsker::Command(id), query, now_ms);
         } else {
             self.tell(Event::Range { id, outcome: Err(RangeFault::Unsupported.into()) });
@@ -91,8 +93,9 @@ impl Engine {
         self.open_due(now_ms);
     }
 
-    fn has_ranges(&self) -> bool {
+    fn has_ranges(&self, scope: &LaneScope) -> bool {
         self.ranges.is_enabled
+            && scope.lanes().is_none_or(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)
             && self.ranges.missing_in != Some(self.sessions)
             && self.config.grant.verbs.contains(Verb::Replay)
     }
@@ -104,12 +107,15 @@ impl Engine {
 
     /// Where a subscription that opens now starts its range. `None` means that it opens in the session.
     pub(super) fn range_start(&mut self, key: PositionKey) -> Result<Option<RangeStart>, Failure> {
-        let (has_ranges, is_recorded) = (self.has_ranges(), self.recorder_of(&key).is_some());
+        let is_recorded = self.recorder_of(&key).is_some();
         let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.spec.has_ranges()) else {
             return Ok(None);
         };
         let Subscription { boundary, catch_up, start, spec, .. } = subscription;
-        if catch_up.joined.is_some_and(|(session, _)| session == self.sessions) {
+        let has_ranges = self.has_ranges(&spec.scope());
+        // The session refuses a lane outside the grant, and that refusal renews the grant.
+        let is_denied = !self.config.grant.lane_scope.covers(&spec.scope());
+        if is_denied || catch_up.joined.is_some_and(|(session, _)| session == self.sessions) {
             return Ok(None);
         }
         let is_new = boundary.revision().is_none();
@@ -237,7 +243,7 @@ impl Engine {
 
     /// Switches a subscription to range reads. False if it has none, or if they did not help before.
     pub(super) fn catch_up(&mut self, key: PositionKey, reason: Reason, now_ms: u64) -> bool {
-        let has_ranges = self.has_ranges();
+        let has_ranges = self.subscriptions.get(&key).is_some_and(|it| self.has_ranges(&it.spec.scope()));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return false };
         let position = subscription.boundary.end();
         if !has_ranges || !subscription.catch_up.begin_round(self.sessions, position) {
@@ -277,26 +283,21 @@ impl Engine {
 
     /// Sends the probes whose time has come.
     pub(super) fn probe_due(&mut self, now_ms: u64) {
-        let has_ranges = self.has_ranges();
-        let mut due = alloc::vec::Vec::new();
-        for it in self.subscriptions.values_mut() {
-            let Some((id, _)) = it.subscription_id.zip(it.catch_up.probe_at_ms.take_if(|at_ms| *at_ms <= now_ms))
-            else {
-                continue;
-            };
+        let is_due = |it: &Subscription| it.catch_up.probe_at_ms.is_some_and(|at_ms| at_ms <= now_ms);
+        while let Some((&key, scope)) =
+            self.subscriptions.iter().find(|(_, it)| is_due(it)).map(|(key, it)| (key, it.spec.scope()))
+        {
+            let has_ranges = self.has_ranges(&scope);
+            let Some(it) = self.subscriptions.get_mut(&key) else { return };
+            it.catch_up.probe_at_ms = None;
             let start = it.boundary.point().map_or_else(|| resume(it), RangeStart::Continue);
-            if has_ranges {
-                due.push((
-                    id,
-                    RangeQuery { version: VersionOne, scope: it.spec.scope(), start, until: None, max_bytes: 0 },
-                ));
+            if let Some(id) = it.subscription_id.filter(|_| has_ranges) {
+                let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: 0 };
+                self.request_range(RangeAsker::Probe(id), query, now_ms);
             } else {
                 it.catch_up.target = Target::Unknown;
-                self.outputs.push_back(Output::Event(Event::StatusChanged));
+                self.tell(Event::StatusChanged);
             }
-        }
-        for (id, query) in due {
-            self.request_range(RangeAsker::Probe(id), query, now_ms);
         }
     }
 
