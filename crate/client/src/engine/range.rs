@@ -235,7 +235,7 @@ impl Engine {
                 }
                 (subscription.catch_up.joined, subscription.catch_up.reason) =
                     (Some((self.sessions, head)), Reason::None);
-                self.reopen(key, now_ms);
+                self.switch_source(key, now_ms);
             }
         }
         Ok(())
@@ -250,11 +250,12 @@ impl Engine {
             return false;
         }
         (subscription.catch_up.reason, subscription.catch_up.joined) = (reason, None);
-        self.reopen(key, now_ms);
+        self.switch_source(key, now_ms);
         true
     }
 
-    fn reopen(&mut self, key: PositionKey, now_ms: u64) {
+    /// Ends the current range or session subscription, and opens the next at once.
+    fn switch_source(&mut self, key: PositionKey, now_ms: u64) {
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.switch();
         }
@@ -335,7 +336,7 @@ impl Engine {
             catch_up.probe_at_ms = Some(now_ms.saturating_add(delay_ms));
         } else if is_missing || catch_up.reason == Reason::Speed || is_optional && !subscription.is_internal() {
             subscription.catch_up.reason = Reason::Skipped;
-            self.reopen(key, now_ms);
+            self.switch_source(key, now_ms);
         } else {
             self.work.push_back(Work::Ended(id, fault.into()));
         }
