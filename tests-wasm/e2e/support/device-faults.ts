@@ -36,8 +36,9 @@ function killConnections(fault: StorageFault): void {
 
 function shiftClock(aheadMs: number): void {
   const scope = globalThis as { trueNow?: () => number };
-  scope.trueNow ??= Date.now;
-  Date.now = () => scope.trueNow() + aheadMs;
+  const trueNow = scope.trueNow ?? Date.now;
+  scope.trueNow = trueNow;
+  Date.now = () => trueNow() + aheadMs;
 }
 
 async function everywhere<T>(page: Page, script: (argument: T) => void, argument: T): Promise<void> {
