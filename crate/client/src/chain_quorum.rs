@@ -7,7 +7,6 @@
 //! ```
 
 use alloc::vec::Vec;
-use core::cmp::Reverse;
 
 use remuda_wire::chain::BrokerState;
 use remuda_wire::context::FinalizedView;
@@ -74,8 +73,8 @@ impl ChainQuorum {
     /// The highest view that enough nodes have reached: a few that lag, or say so, cannot hold it back.
     fn common_view(&self, read: &[&Vec<u8>]) -> Option<FinalizedView> {
         let views = read.iter().filter_map(|bytes| BrokerState::from_bytes(bytes).ok());
-        let mut views: Vec<FinalizedView> = views.map(|state| state.view).collect();
-        views.sort_by_key(|view| Reverse(view.height));
-        views.into_iter().nth(self.needed.checked_sub(1)?)
+        let views: Vec<FinalizedView> = views.map(|state| state.view).collect();
+        let reached_by = |view: &FinalizedView| views.iter().filter(|other| other.height >= view.height).count();
+        views.iter().rev().filter(|view| reached_by(view) >= self.needed).max_by_key(|view| view.height).copied()
     }
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{ensure, Context, Result};
-use base64::prelude::{Engine as _, BASE64_STANDARD};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
@@ -46,18 +45,7 @@ pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<(
             build_together(workspace, setup, Build::Release, &others)?;
             build_together(workspace, setup, Build::Small, &[simd, verifier])
         }
-    }?;
-    embed_kernels(workspace)
-}
-
-/// Writes the SIMD module as JavaScript, so that no bundler or server needs to know of another file.
-fn embed_kernels(workspace: &Workspace) -> Result<()> {
-    let (folder, staged) = (generated(workspace).join("simd"), workspace.target.join("glue/embedded"));
-    let text = BASE64_STANDARD.encode(stamp::read(&folder.join("remuda_simd_bg.wasm"))?);
-    fs::create_dir_all(&staged)?;
-    stamp::write(&staged.join("embedded.js"), &format!("export const BASE64 = \"{text}\";\n"))?;
-    stamp::write(&staged.join("embedded.d.ts"), "export const BASE64: string;\n")?;
-    install(&staged, &folder)
+    }
 }
 
 fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &[&str]) -> Result<()> {

@@ -96,8 +96,8 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
-  const connect = (target: string, options?: AccessOptions): Promise<Remuda> => restartable(() => api.connect(target, options));
-  return { ...api, connect: connect as ClientApi["connect"] };
+  const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => restartable(() => api.connect(target, options));
+  return { ...api, connect: connectOrRestart as ClientApi["connect"] };
 }
 
 function inMemory<Options extends Pick<ConnectOptions, "storage">>(options: Options): Options {

@@ -1,7 +1,7 @@
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
-import type { Batch, Checkpoint, FollowedEvent, Heads, PlaceKey } from "../snapshots/types.js";
+import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../snapshots/types.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { NEVER, placeKey } from "./place.js";
@@ -137,7 +137,7 @@ export class Follower {
 
   async #reconcile(): Promise<void> {
     const { hub, signal } = this;
-    const { lanes, canAppend } = await hub.remuda.worker.call("permissions", [], signal);
+    const { lanes, canAppend } = await this.#permissions();
     const granted = lanes && new Set(lanes);
     hub.canAppend = canAppend;
     for (const document of this.documents) {
@@ -151,6 +151,18 @@ export class Follower {
     await this.#catchUp([...this.documents].filter((document) => this.#isStale(document)));
     signal.throwIfAborted();
     await this.#subscribe(isWide);
+  }
+
+  /** A lane outside the grant first tries one renewal, because the user may have been invited since. */
+  async #permissions(): Promise<Permissions> {
+    const { remuda } = this.hub;
+    const { signal } = this;
+    const known = await remuda.worker.call("permissions", [], signal);
+    const granted = known.lanes && new Set(known.lanes);
+    if (!remuda.setup.options.renewsGrant || ![...this.documents].some(({ lane }) => granted?.has(lane) === false))
+      return known;
+    await remuda.renew({ signal });
+    return remuda.worker.call("permissions", [], signal);
   }
 
   /** No cursor names the start of an epoch. A subscription from the head is good only if the head did not move meanwhile. */

@@ -74,3 +74,23 @@ test("a batch that the index leaves out is found by the proof", async ({ program
   expect(await other.whenProven()).toBe("proven");
   expect([other.doc.getText().toJSON(), codes.length]).toEqual(["left out", 1]);
 });
+
+test("an open client gets a document that its user was invited to since", async ({ programs }) => {
+  const team = await startHosted(programs);
+  team.rights.guest = { documents: ["first"] };
+  const [author, guest] = await Promise.all([team.join("author"), team.join("guest")]);
+  const open = (remuda: Remuda, name: string): RemudaProvider => {
+    const doc = new Y.Doc();
+    programs.cleanups.push(() => doc.destroy());
+    return new RemudaProvider(remuda, name, doc);
+  };
+  const written = open(author, "second");
+  written.doc.getText().insert(0, "welcome");
+  await Promise.all([written.whenDurable(), open(guest, "first").whenSynced]);
+  team.rights.guest = { documents: ["first", "second"] };
+  const invited = open(guest, "second");
+  await invited.whenSynced;
+  expect(invited.doc.getText().toJSON()).toBe("welcome");
+  const denied = open(guest, "third");
+  await expect.poll(() => denied.error?.code).toBe("provider/lane-scope-denied");
+});

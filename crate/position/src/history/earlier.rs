@@ -3,9 +3,9 @@
 //! They are stored under a position of their own, newest first, so item numbers only ever grow.
 //! That position holds the [`Front`]: the link that the next older page must end with.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use remuda_verify::sorted::SortedMap;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::codec::{Canonical, List};
 use remuda_wire::range::StreamPoint;
@@ -95,7 +95,7 @@ async fn current(
         return Ok(Some(position));
     }
     let Some(stored) = transaction.position(key).await? else { return Ok(None) };
-    let (mut items, mut first, mut oldest) = (Items::new(key, 0, PAGE_BYTES), None, BTreeMap::new());
+    let (mut items, mut first, mut oldest) = (Items::new(key, 0, PAGE_BYTES), None, SortedMap::new());
     while let Some(Resolved { item, .. }) = items.next(transaction).await? {
         let (id, lane, link) = match item.body {
             StoredItemBody::Record(it) => (RecordId::Fast(it.record_id), it.header.lane_id, it.checkpoint),
@@ -103,14 +103,14 @@ async fn current(
             _ => continue,
         };
         first.get_or_insert(id);
-        oldest.entry(lane).or_insert(link);
+        oldest.get_or_insert_with(lane, || link);
         if matches!(id, RecordId::Fast(_)) || oldest.len() >= scope.lanes().map_or(1, <[_]>::len) {
             break;
         }
     }
     let boundary = Boundary::stored(key, stored);
     let (known_from, links) = match first {
-        Some(id) => (StreamPoint::before(id), oldest.into_values().collect()),
+        Some(id) => (StreamPoint::before(id), oldest.iter().map(|(_, link)| *link).collect()),
         None => {
             let tails = boundary.receipt_tails();
             let link = boundary.tail().or(tails.first().copied().filter(|_| tails.len() == 1));
