@@ -348,11 +348,15 @@ pub fn event(event: &Event) -> Option<JsValue> {
             .with("assurance", assurance_name(batch.assurance.into()))
             .with("lastItem", last_item),
         Event::Signed { provider_key, objects } => {
-            let objects: Array = objects
-                .iter()
-                .map(remuda_wire::Canonical::to_bytes)
-                .map(|bytes| Uint8Array::from(&bytes[..]))
-                .collect();
+            // Views of one buffer cross to the page much faster than a buffer each.
+            let (mut writer, mut ends) = (remuda_wire::Writer::new(), vec![0]);
+            for object in objects {
+                remuda_wire::Canonical::encode(object, &mut writer);
+                ends.push(u32::try_from(writer.as_slice().len()).unwrap_or(u32::MAX));
+            }
+            let all = Uint8Array::from(writer.as_slice());
+            let objects: Array =
+                ends.iter().zip(ends.iter().skip(1)).map(|(from, to)| all.subarray(*from, *to)).collect();
             Builder::new().with("type", "signed").with("providerKey", provider_key).with_value("objects", &objects)
         }
         Event::Segment { key, segment, last_item } => Builder::new()
