@@ -196,6 +196,12 @@ impl Provider {
         Ok(page.ok_or(RangeFault::Unsupported)?.to_bytes())
     }
 
+    /// Why a range read is refused, if it is.
+    pub fn range_refusal(&self, request: &RangeRequest) -> Option<String> {
+        let refusal = remuda_broker::range::read(&self.site().exchange, &request.grant, &request.query).err();
+        refusal.map(|denied| format!("{denied:?}"))
+    }
+
     /// Finalizes one more block.
     pub fn advance(&self) {
         if let Some(running) = &self.running {

@@ -7,9 +7,10 @@ use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_position::{history, Anchor, PositionKey, StoredItem, StoredItemBody};
 use remuda_verify::audit::{audit, AuditVerdict};
-use remuda_wire::range::RangePage;
+use remuda_wire::grant::{Verb, Verbs};
+use remuda_wire::range::{RangeEnd, RangePage, RangeQuery, RangeStart};
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes32, Canonical};
+use remuda_wire::{Bytes32, Canonical, VersionOne};
 
 use super::honest::three_lanes;
 use super::provider::{settings, without_ranges};
@@ -371,6 +372,31 @@ fn a_range_that_stops_short_of_the_stored_history_is_refused() {
             Some(remuda_position::StreamPoint { next_sequence: front.until.next_sequence - 6, ..front.until });
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
         assert!(reader.take(page).is_err_and(|failure| failure.code.starts_with("verify/")));
+    });
+}
+
+#[test]
+fn a_range_needs_replay_for_its_lanes_and_its_pages_are_bounded() {
+    each_kind(&settings(), async |world, spec| {
+        for number in 0..24 {
+            world.provider.write_sized(world.lanes[0], number, 250_000).await;
+        }
+        world.run_for(500).await;
+        let (scope, start) = (spec.scope(), RangeStart::First);
+        let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: u32::MAX };
+        let request = RangeRequest { query, grant: world.provider.grant(&Bytes32([7; 32]), 60_000), time_ms: 0 };
+        let bytes = world.provider.read_range(&request).expect("a page");
+        assert!(bytes.len() < (4 << 20) + 300_000);
+        assert!(matches!(RangePage::from_bytes(&bytes).expect("canonical").end, RangeEnd::More(_)));
+
+        let refusal = |change: fn(&mut RangeRequest)| {
+            let mut request = request.clone();
+            change(&mut request);
+            world.provider.range_refusal(&request).expect("a refusal")
+        };
+        assert!(refusal(|it| it.grant.verbs = Verbs::of(&[Verb::Consume])).contains("REPLAY"));
+        assert!(refusal(|it| it.grant.lane_scope = LaneScope::Exact(Bytes32::ZERO)).contains("outside the grant"));
+        assert!(refusal(|it| it.query.start = RangeStart::Last(10_001)).contains("10000"));
     });
 }
 
