@@ -4,5 +4,5 @@ export type { Opened } from "./react/connection.js";
 export { useDocument } from "./react/document.js";
 export type { DocumentState } from "./react/document.js";
 export { useItems } from "./react/items.js";
-export type { Items, ItemsOptions } from "./react/items.js";
+export type { Items } from "./react/items.js";
 export { useOutbox, useStatus } from "./react/status.js";

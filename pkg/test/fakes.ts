@@ -171,6 +171,12 @@ export class FakeClient {
   key(spec: AnySpec): string {
     return "group" in spec ? `${spec.verification}:${spec.lane}:${spec.group}` : `${spec.verification}:${spec.lanes}`;
   }
+  earlierKey(key: string): string {
+    return `earlier:${key}`;
+  }
+  async loadEarlier(): Promise<boolean> {
+    return false;
+  }
   subscribe(spec: AnySpec): string {
     const key = this.key(spec);
     this.open.add(key);

@@ -108,6 +108,30 @@ test("the status, the items and the outbox are those of the database", async () 
   await shows("open 2,3,4 durable verify/lane-count");
 });
 
+test("a larger limit and loadEarlier add to the list, which is never emptied", async () => {
+  const remuda = await browser.open();
+  browser.origin.commit(KEY, [1n, 2n, 3n, 4n, 5n, 6n].map((item) => record(item)));
+  const lists: string[] = [];
+  let load: (count: number) => Promise<void>;
+  function List({ limit }: { limit: number }) {
+    const { items, loadEarlier, caughtUp } = useItems(remuda, { ...SPEC, limit });
+    load = loadEarlier;
+    lists.push(items.map(({ item }) => item).join());
+    return <p>{`${lists.at(-1)} ${caughtUp}`}</p>;
+  }
+  await show(<List limit={2} />);
+  await shows("5,6 false");
+  lists.length = 0;
+  await show(<List limit={3} />);
+  await shows("4,5,6 false");
+  await happen(() => void load(2));
+  await shows("2,3,4,5,6 false");
+  const live = { key: KEY, lanes: [LANE], verification: "scoped-proofs", state: "live", boundary: null, caughtUp: true };
+  await happen(() => browser.client.emit({ type: "status", status: status({ subscriptions: [live] }) }));
+  await shows("2,3,4,5,6 true");
+  expect(lists).not.toContain("");
+});
+
 test("a document is made once, and tells where it stands", async () => {
   const remuda = await browser.open();
   const made: RemudaProvider[] = [];

@@ -20,13 +20,16 @@ export interface Items {
 }
 
 /** The options of `subscribe`, and the length of the list. */
-export type ItemsOptions = (SubscriptionSpec | { lanes: readonly string[] | "all"; verification?: never }) &
-  HistoryOptions & {
-    /** Only items after this one are listed. */
-    after?: bigint;
-    /** The most items to list, 1,000 by default. Raising it adds earlier items. `loadEarlier` adds items beyond it. */
-    limit?: number;
-  };
+export interface ItemsOptions extends HistoryOptions {
+  /** Lane names or ids, or the whole stream. */
+  lanes: readonly string[] | "all";
+  /** Optional for a client of `connect(url)`, which knows the stream's class. */
+  verification?: SubscriptionSpec["verification"];
+  /** Only items after this one are listed. */
+  after?: bigint;
+  /** The most items to list, 1,000 by default. Raising it adds earlier items. `loadEarlier` adds items beyond it. */
+  limit?: number;
+}
 
 const NOTHING: Items = { items: [], error: null, caughtUp: false, hasEarlier: true, loadEarlier: async () => {} };
 const DEFAULT_LIMIT = 1_000;
@@ -87,7 +90,7 @@ class ItemList {
     };
     const fail = (thrown: unknown): void => show({ error: RemudaError.from(thrown) });
     try {
-      const subscription = remuda.subscribe({ ...this.options, signal });
+      const subscription = remuda.subscribe({ ...(this.options as SubscriptionSpec), signal });
       this.#open = { subscription, signal, changed };
       const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
       subscription.caughtUp({ signal }).then((caughtUp) => show({ caughtUp }), onError);
