@@ -63,6 +63,9 @@ class Watch {
   #lastFile: Uint8Array | undefined;
   #needsStart = true;
   #isBehindFloor = false;
+  /** A first subscription has started at the signed floor by itself, and that is not reported yet. */
+  #hasStartedAtFloor = false;
+  #hasAcceptedGap = false;
   /** The stored receipt that the provider has yet to serve again. */
   #expected: Receipt | undefined;
   #alarm: "stall" | "rollback" | undefined;
@@ -82,6 +85,10 @@ class Watch {
     const { remuda } = stream;
     remuda.addEventListener("failure", ({ detail }) => this.#failed(detail));
     remuda.addEventListener("signed", ({ detail }) => this.#served(detail.objects));
+    remuda.addEventListener("gap", () => {
+      this.#hasStartedAtFloor ||= !this.#hasAcceptedGap;
+      this.#hasAcceptedGap = false;
+    });
     for (const name of ["batch", "receipts"] as const) {
       remuda.addEventListener(name, ({ detail }) => {
         this.#checked += detail.records;
@@ -168,6 +175,10 @@ class Watch {
     const { recorder } = this;
     if (this.#needsStart) await this.#start();
     else if (recorder.status?.state === "failed") await this.#recover();
+    if (this.#hasStartedAtFloor) {
+      this.#hasStartedAtFloor = false;
+      await this.#emit({ type: "gap", message: "The oldest records expired before they were verified." });
+    }
     const batches = recorder.status?.verifiedBatches ?? 0n;
     const hasProgress = batches > this.#batches;
     if (hasProgress) {
@@ -226,6 +237,7 @@ class Watch {
         return;
       }
       await this.#emit({ type: "gap", message: `Records before ${floor} expired before they were verified.` });
+      this.#hasAcceptedGap = true;
       await this.recorder.acceptGap();
     }
   }
