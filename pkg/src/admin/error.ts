@@ -39,7 +39,10 @@ const CODES = {
     "surface",
     "The owner's state is missing or outdated and may lack a removal, so nobody is admitted. Pass the current `state`, or run `remuda stream confirm-members`.",
   ],
-  "admin/stream-closed": ["surface", "The stream is closed. Create one under another name."],
+  "admin/stream-closed": [
+    "surface",
+    "The stream is closed. If it was recovered, restore the owner's state from a later backup. Otherwise use another name.",
+  ],
   "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
   "admin/stream-lost": [
     "surface",

@@ -7,7 +7,16 @@ import { isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import { copyStream } from "./migrate.js";
 import { type NamedStream, NameRecord } from "./names.js";
-import { createByNonce, findOwner, isClosed, manage, type OwnerOptions, openStream } from "./open.js";
+import {
+  type CreateStreamOptions,
+  createByNonce,
+  findOwner,
+  isClosed,
+  manage,
+  type OwnerOptions,
+  openStream,
+  ownerNonce,
+} from "./open.js";
 import type { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import { revoke } from "./revocation.js";
@@ -85,15 +94,24 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
     });
   }
   await redirect(owner, file, to, remove);
-  // A server that started on the empty new provider has created a stream of this name there.
   if (named.streamId !== source.streamId && named.streamId !== to.streamId)
-    await named.state.change((state) => {
-      state.successor = to.streamId;
-    });
+    await reserveName(named, to, { ...options, ...kind });
   await names.add(to.context, (await to.read()).stream, { isSuccessor: true });
   if (isOpen) await owner.submit({ type: "CloseStream", streamId: owner.streamId });
   await names.finish();
   return { ...result, ...plan, stream: to };
+}
+
+/**
+ * Leaves a closed stream under the name on a new provider. A server that loses its state would otherwise create an empty
+ * stream there, and admit removed members to it. A server that started on the empty provider has created that stream already.
+ */
+async function reserveName(named: Owner, to: StreamAdmin, options: CreateStreamOptions): Promise<void> {
+  await createByNonce(named, await ownerNonce(named.chain.platform, options.name), options);
+  await named.state.change((state) => {
+    state.successor = to.streamId;
+  });
+  if (!isClosed((await named.read()).stream)) await named.submit({ type: "CloseStream", streamId: named.streamId });
 }
 
 function checkOptions({ name, state, lost = false, add = [], remove = [], confirm }: RecoverOptions) {

@@ -123,6 +123,10 @@ test("a browser that missed two recoveries returns its text, but only for the ow
   await context.unroute("**/access");
   await (await tab(context, team)).evaluate(() => write("plan", ""));
   await expect.poll(() => team.newcomerText()).toBe("only in this browser");
+
+  rmSync(team.owner.state, { recursive: true });
+  team.admin = await createStream(team.owner);
+  expect(await refusal(team.join("anybody"))).toMatch(/admin\/stream-closed/);
 });
 
 test("a provider that lost a removal admits nobody, and its recovery resumes after every failed write", async ({
