@@ -56,12 +56,13 @@ impl Exchange {
     }
 
     /// Prunes ten times per retention period, but at least each minute and at most each tenth of a second.
+    /// The first run is at the first tick, so that a provider which restarts often prunes too.
     async fn maintain(self: &Arc<Self>) {
-        let (mut waited_ms, mut was_failing) = (0, false);
+        let (mut waited_ms, mut was_failing) = (u64::MAX, false);
         loop {
             let period_ms = (self.env.chain.records().stream.config.retention_ms / 10).clamp(100, 60_000);
             self.env.clock.sleep(Duration::from_millis(period_ms.min(TICK_MS))).await;
-            waited_ms += period_ms.min(TICK_MS);
+            waited_ms = waited_ms.saturating_add(period_ms.min(TICK_MS));
             let is_failing = self.env.store.failure().is_some();
             if waited_ms < period_ms && !is_failing {
                 continue;
