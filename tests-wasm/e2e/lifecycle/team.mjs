@@ -1,0 +1,152 @@
+/** A team, everything that it has saved, and the guarantees that must hold after each event. */
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Bot, Device, DOCUMENTS } from "./devices.mjs";
+import { CLASSES, Endpoint, Provider } from "./servers.mjs";
+
+export const DAY_MS = 86_400_000;
+/** The default retention, less a margin for wrong clocks. */
+const KEPT_MS = { fast: DAY_MS / 2, standard: 6 * DAY_MS };
+const FAULT = /^(verify|decode|protocol|evidence|store|admission)\/|^client\/(trap|unexpected)/;
+
+/** Waits until `findProblems` returns an empty list. */
+export async function until(findProblems, timeoutMs = 90_000) {
+  const deadline = performance.now() + timeoutMs;
+  for (let problems = await findProblems(); problems.length > 0; problems = await findProblems()) {
+    assert(performance.now() < deadline, problems.join("\n"));
+    await sleep(100);
+  }
+}
+
+export class Team {
+  /** The devices of current members. */
+  devices = [];
+  /** Each removed device, with the number of texts that had been written before. */
+  removed = [];
+  /** Every text that was reported as durable: an edit, a message or a job. */
+  saved = [];
+  #written = 0;
+  #deviceCount = 0;
+
+  constructor(port, encrypted, pick) {
+    this.provider = new Provider(port);
+    this.endpoint = new Endpoint(this.provider, encrypted);
+    this.bot = new Bot(this.endpoint);
+    this.pick = pick;
+  }
+
+  get present() {
+    return this.devices.filter(({ isAway }) => !isAway);
+  }
+
+  get users() {
+    return [...new Set(this.devices.map(({ user }) => user))];
+  }
+
+  async start() {
+    await this.provider.start();
+    await this.endpoint.deploy();
+    await this.endpoint.listen();
+    await this.bot.connect();
+  }
+
+  newDevice(user) {
+    return new Device(this.endpoint, user, ++this.#deviceCount);
+  }
+
+  async addDevice(user) {
+    const device = this.newDevice(user);
+    this.devices.push(device);
+    await this.connect(device);
+  }
+
+  /** A fast chat starts at the head, so a device is owed only the fast messages from after it connected. */
+  async connect(device) {
+    await device.connect();
+    device.connectedAt = this.#written;
+  }
+
+  markRemoved(user) {
+    for (const device of this.devices) if (device.user === user) this.removed.push({ device, known: this.#written });
+    this.devices = this.devices.filter((device) => device.user !== user);
+  }
+
+  wake() {
+    for (const device of this.present) device.wake();
+    this.bot.client.online(true);
+  }
+
+  async #save(facts, write) {
+    const number = this.#written++;
+    await write(`<${number}>`);
+    this.saved.push({ ...facts, number, text: `<${number}>`, atMs: Date.now() });
+  }
+
+  edit(device, document = this.pick([...DOCUMENTS.keys()])) {
+    return this.#save({ document }, (text) => device.type(document, text));
+  }
+
+  /** One edit, one message on each stream, and one job. */
+  write(device = this.pick(this.present)) {
+    return Promise.all([
+      this.edit(device),
+      ...CLASSES.map((chat) => this.#save({ chat }, (text) => device.post(chat, "chat", text))),
+      this.#save({ isJob: true }, (text) => device.post("standard", "jobs", text)),
+    ]);
+  }
+
+  #missing(device) {
+    return this.saved.filter(({ text, number, document, chat, atMs, isRolledBack }) => {
+      if (document !== undefined) return !device.text(document).includes(text);
+      if (!chat || isRolledBack || device.chats[chat].has(text)) return false;
+      if (chat === "fast" && number < device.connectedAt) return false;
+      if (Date.now() - atMs < KEPT_MS[chat]) return true;
+      // An expired message needs a gap between the messages around it, unless it expired before the device came.
+      const received = [...device.chats[chat]].map(([text, place]) => ({
+        number: Number(text.slice(1, -1)),
+        ...place,
+      }));
+      const [before, after] = [
+        received.findLast((it) => it.number < number),
+        received.find((it) => it.number > number),
+      ];
+      return number >= device.connectedAt && !(after?.gaps > (before?.chat === after?.chat ? before?.gaps : 0));
+    });
+  }
+
+  problems() {
+    const problems = this.saved.filter(({ isJob, text }) => isJob && !this.bot.done.has(text));
+    return [
+      ...problems.map(({ text }) => `job ${text} is not done`),
+      ...this.present.flatMap((device) => [
+        ...this.#missing(device).map((facts) => `${device.token} lacks ${JSON.stringify(facts)}`),
+        ...device.providers.filter(({ synced }) => !synced).map(() => `${device.token} has an unsynced document`),
+      ]),
+    ];
+  }
+
+  async check() {
+    await until(() => {
+      for (const { token, ended } of this.present) assert.deepEqual(ended, {}, `a chat of ${token} ended`);
+      assert.equal(this.bot.ended, null);
+      return this.problems();
+    });
+    for (const { failures } of [...this.devices, this.bot])
+      assert.deepEqual(
+        failures.filter((code) => FAULT.test(code)),
+        [],
+      );
+    for (const { device, known } of this.removed) {
+      const held = [...DOCUMENTS.keys()].map((index) => device.text(index));
+      held.push(...CLASSES.flatMap((name) => [...device.chats[name].keys()]));
+      const read = this.saved.filter(({ number, text }) => number >= known && held.join().includes(text));
+      assert.deepEqual(read, [], `${device.token} has read texts from after its removal`);
+      await assert.rejects(this.newDevice(device.user).connect(), { code: "client/access-denied" });
+    }
+  }
+
+  describe() {
+    const clients = [...this.devices, this.bot].map((it) => JSON.stringify(it.describe()));
+    return [...clients, ...this.endpoint.errors.slice(-4), this.provider.log.slice(-2_000)].join("\n");
+  }
+}
