@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { RemudaError } from "../src/common/error.js";
 import { LEASE_MS, POLL_MS, TAKE_MS } from "../src/runtime/leader.js";
 import { DURABLE, FAILED, LANE, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
 
@@ -258,7 +259,9 @@ describe("followers", () => {
     const answer = follower!.call("createLane", {});
     answer.catch(() => undefined);
     await vi.advanceTimersByTimeAsync(TAKE_MS + 1);
-    await expect(answer).rejects.toMatchObject({ code: "client/owner-unreachable", remedy: "retry" });
+    // The page adds the remedy to the worker's code.
+    const error = await answer.catch((thrown) => new RemudaError(thrown));
+    expect(error).toMatchObject({ code: "client/owner-unreachable", remedy: "retry" });
   });
 });
 

@@ -1,7 +1,7 @@
 import { Lanes, SCREENS, expect, test } from "../support/test.js";
 
-test("a reader who was away for two epochs is told what is gone, goes on by choice, and never sees the hole as history", async ({ page, provide }) => {
-  const provider = await provide({ writer: 0, batchMs: 100 });
+test("without range reads, a reader who was away for two epochs is told what is gone, goes on by choice, and never sees the hole as history", async ({ page, provide }) => {
+  const provider = await provide({ writer: 0, batchMs: 100, more: ["--no-ranges"] });
   let lanes = await Lanes.open(page, provider);
   await expect(lanes.part("connection")).toHaveAttribute("data-state", "open");
   await expect(await lanes.append("before")).toHaveAttribute("data-state", "durable");

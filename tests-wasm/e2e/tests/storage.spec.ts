@@ -38,19 +38,23 @@ for (const [verification, flags] of [
   });
 }
 
-test("a subscription that returns without ever having seen a checkpoint reports a gap", async ({ site }) => {
-  await site.stream();
-  const texts = await (await site.tab()).evaluate(async () => {
-    const a = await app.open();
-    await (await a.follow().live()).stop();
-    await (await app.open({ name: "b" })).put("missed");
-    const reader = await a.follow().live();
-    await a.write("next");
-    await reader.sees("next");
-    return reader.texts();
+for (const [flags, first] of [
+  [[], "missed"],
+  [["--no-ranges"], "gap"],
+])
+  test(`a subscription that returns without ever having seen a checkpoint gets "${first}"`, async ({ site }) => {
+    await site.stream(...flags);
+    const texts = await (await site.tab()).evaluate(async () => {
+      const a = await app.open();
+      await (await a.follow().live()).stop();
+      await (await app.open({ name: "b" })).put("missed");
+      const reader = await a.follow().live();
+      await a.write("next");
+      await reader.sees("next");
+      return reader.texts();
+    });
+    expect(texts).toEqual([first, "next"]);
   });
-  expect(texts).toEqual(["gap", "next"]);
-});
 
 test("pruning by item, age and size leaves the position", async ({ site }) => {
   await site.stream("--feed-backlog", "5");

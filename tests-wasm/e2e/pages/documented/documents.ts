@@ -1,11 +1,12 @@
 /** Blocks about Yjs documents and React. */
 import { StrictMode, createElement } from "react";
 import { createRoot } from "react-dom/client";
+import type { Remuda } from "remuda";
 import type { DurablePlace } from "remuda/yjs";
 import { RemudaProvider, lanesOf } from "remuda/yjs";
 import * as Y from "yjs";
 import type { Reader } from "./reader.js";
-import { until, utf8 } from "./reader.js";
+import { last, until, utf8 } from "./reader.js";
 import { teamKey } from "./streams.js";
 
 /** Calls a hook as a component does, and tells each time what it gave. */
@@ -67,12 +68,11 @@ export const documents = {
   },
 
   async hooks(reader: Reader) {
-    reader.supply({ options: reader.provider.options, lane: reader.lane });
     const { useMessages } = await reader.runs<"useMessages">("docs-react-1");
     const unmount = render(reader, "messages", useMessages);
     await reader.called("messages", ({ connection }: { connection: string }) => connection === "open");
     const shown = reader.called("messages", ({ items }: { items: unknown[] }) => items.length > 0);
-    await until(shown, () => reader.provider.write(reader.lane, "shown"));
+    await until(shown, () => last<Remuda>().append({ lane: "chat", payload: "shown" }));
     unmount();
 
     reader.supply({ remuda: await reader.connect(await reader.provider.member()) });

@@ -126,6 +126,18 @@ export const streams = {
     if (!items.some(({ kind }) => kind === "gap")) throw new Error("there is no gap");
   },
 
+  async paging(reader: Reader) {
+    for (let number = 1; number <= 52; number++) await reader.provider.write(reader.lane, `message ${number}`);
+    const button = { onclick: async () => {} };
+    const calls = Object.fromEntries(["append", "prepend", "hideSpinner"].map((name) => [name, reader.noted(name)]));
+    reader.supply({ remuda: await reader.connect({ ...reader.provider.options, class: "standard" }), lane: reader.lane, button, ...calls });
+    reader.run("docs-history-1");
+    await reader.called("append", (item: RecordItem) => text(item.payload) === "message 52");
+    await reader.called("hideSpinner");
+    await button.onclick();
+    await reader.called("prepend", (items: RecordItem[]) => text(items.at(-1)?.payload) === "message 2");
+  },
+
   async groups(reader: Reader) {
     const remuda = await reader.connect();
     let count = 0;
