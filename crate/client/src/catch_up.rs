@@ -39,6 +39,7 @@ pub(crate) enum Target {
 
 /// A part of a page that is not a frame.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "the work queue boxes every step")]
 pub(crate) enum RangeStep {
     /// Request the page at this point. It precedes a page's frames, so at most two pages are in memory.
     Next(StreamPoint),
