@@ -6,11 +6,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::process;
 use crate::setup::Setup;
 use crate::stamp::{self, Stamp};
 use crate::wasm::Build;
 use crate::workspace::Workspace;
+use crate::{import_names, process};
 
 /// What to make of a module.
 pub struct Glue<'a> {
@@ -88,7 +88,8 @@ impl Glue<'_> {
             Build::Dev => &[],
         };
         let host = self.host.arguments().join(" ").into_bytes();
-        let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host];
+        let minifier = include_bytes!("import_names.rs").to_vec();
+        let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier];
         let stamp = Stamp::new(out.join(".stamp"), &inputs);
         if stamp.is_current() && script.is_file() {
             return Ok(script);
@@ -112,6 +113,9 @@ impl Glue<'_> {
         for flags in runs {
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
+        }
+        if self.build == Build::Release {
+            import_names::minify(&wasm, &staged.join(self.name).with_extension("js"))?;
         }
         if self.build == Build::Small {
             let script = staged.join(self.name).with_extension("js");

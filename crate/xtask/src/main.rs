@@ -12,6 +12,7 @@ mod demo;
 mod error_codes;
 mod fuzz;
 mod glue;
+mod import_names;
 mod mutants;
 mod native;
 mod pack;

@@ -1,0 +1,94 @@
+//! Minifies the names of a module's imports, in the module and in its glue. Each of wasm-bindgen's names ends with a hash,
+//! which gzip cannot compress. wasm-opt minifies imports only from `env`, or together with the exports.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::Path;
+
+use anyhow::{ensure, Context, Result};
+
+use crate::stamp;
+
+const HEADER_BYTES: usize = 8;
+const IMPORT_SECTION: u8 = 2;
+
+/// The new name of each old one.
+type Names = BTreeMap<String, String>;
+
+/// Rewrites both files in place.
+pub fn minify(wasm: &Path, script: &Path) -> Result<()> {
+    let text = String::from_utf8(stamp::read(script)?)?;
+    let names = new_names(&text);
+    let module = rename_in_module(&stamp::read(wasm)?, &names)?;
+    fs::write(wasm, module).with_context(|| format!("cannot write {}", wasm.display()))?;
+    stamp::write(script, &names.iter().fold(text, |text, (old, new)| text.replace(old, new)))
+}
+
+/// The new names share a hash of all old ones, so a module still refuses the glue of a build with other imports.
+fn new_names(script: &str) -> Names {
+    let has_hash = |word: &&str| {
+        let hash = word.rsplit('_').next().unwrap_or_default();
+        word.starts_with("__wbg_") && hash.len() == 16 && hash.bytes().all(|it| it.is_ascii_hexdigit())
+    };
+    let old: BTreeSet<_> = script.split(|it: char| !it.is_ascii_alphanumeric() && it != '_').filter(has_hash).collect();
+    let mut hasher = DefaultHasher::new();
+    old.hash(&mut hasher);
+    let build = hasher.finish() >> 32;
+    old.into_iter().enumerate().map(|(index, old)| (old.to_owned(), format!("_{build:08x}{index:x}"))).collect()
+}
+
+fn rename_in_module(module: &[u8], names: &Names) -> Result<Vec<u8>> {
+    let (header, mut rest) = module.split_at_checked(HEADER_BYTES).context("the module has no header")?;
+    let mut out = header.to_vec();
+    while let Some((&id, after)) = rest.split_first() {
+        let (body, after) = read_sized(after).context("a section of the module is cut off")?;
+        let mut body = body.to_vec();
+        for (old, new) in names.iter().filter(|_| id == IMPORT_SECTION) {
+            let old = sized(old.as_bytes());
+            // wasm-opt may have removed the import.
+            if let Some(at) = body.windows(old.len()).position(|window| window == old) {
+                body.splice(at..at + old.len(), sized(new.as_bytes()));
+                ensure!(!body.windows(old.len()).any(|window| window == old), "the module imports one name twice");
+            }
+        }
+        out.push(id);
+        out.extend(sized(&body));
+        rest = after;
+    }
+    Ok(out)
+}
+
+/// Splits off bytes that follow their LEB128 length.
+fn read_sized(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (length, rest) = bytes.split_at(bytes.iter().position(|byte| byte & 0x80 == 0)? + 1);
+    rest.split_at_checked(length.iter().rfold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f)))
+}
+
+fn sized(bytes: &[u8]) -> Vec<u8> {
+    let (mut out, mut length) = (Vec::new(), bytes.len());
+    while length >= 0x80 {
+        out.push(length.to_le_bytes()[0] | 0x80);
+        length >>= 7;
+    }
+    out.push(length.to_le_bytes()[0]);
+    [&out, bytes].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_import_section_changes_and_builds_get_different_names() {
+        let old = "__wbg_get_556f1c9a5c587e8c";
+        let names = new_names(&format!("__wbg_ptr; {old}: 1"));
+        let module = |import: &str| {
+            let imports = sized(&[vec![0; 110], sized(import.as_bytes())].concat());
+            [&b"\0asm\x01\0\0\0"[..], &[IMPORT_SECTION], &imports, &[11], &sized(&sized(old.as_bytes()))].concat()
+        };
+        assert_eq!(names.len(), 1);
+        assert_eq!(rename_in_module(&module(old), &names).expect("a module"), module(&names[old]));
+        assert_ne!(new_names(&format!("{old} __wbg_set_556f1c9a5c587e8c"))[old], names[old]);
+    }
+}
