@@ -172,7 +172,15 @@ impl Failure {
     pub fn group_pruned(refused: Self) -> Self {
         Self {
             rule: "CIP-39 §15".into(),
-            meaning: "The provider pruned receipts of this group. Consumers continue from its signed anchor. Dead letters from the skipped receipts are not listed.".into(),
+            meaning: "The provider pruned receipts of this group, or lost them in a restore. Consumers continue from its signed anchor. Dead letters from the skipped receipts are not listed.".into(),
+            ..refused
+        }
+    }
+
+    /// The provider's anchor is below a verified position of the group's queue.
+    pub fn group_rolled_back(refused: Self) -> Self {
+        Self {
+            meaning: "The provider has lost jobs of this group, as when it is restored from a backup. Its owner must run `remuda stream recover`.".into(),
             ..refused
         }
     }

@@ -9,7 +9,7 @@ import { isLoopback, secureUrl } from "../common/http.js";
 import { generateHolderKey, holderKey } from "../keys/holder-key.js";
 import { AccessCache, lastUser, setLastUser } from "./cache.js";
 import { requestAccess } from "./endpoint.js";
-import { dataKeysOf, Renewal } from "./renewal.js";
+import { dataKeysOf, Renewal, requireNoRollback } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
 
 const TIMEOUT_MS = 30_000;
@@ -51,10 +51,12 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   }
   const cached = await lastCache?.get("current");
   const answer = await abortable(options, () =>
-    request(cached ? CACHED_TIMEOUT_MS : TIMEOUT_MS).catch((error: RemudaError) => {
-      if (cached && error.code !== "client/access-denied" && error.code !== "client/invalid-argument") return cached;
-      throw error;
-    }),
+    request(cached ? CACHED_TIMEOUT_MS : TIMEOUT_MS)
+      .then((now) => requireNoRollback(cached, now))
+      .catch((error: RemudaError) => {
+        if (cached && error.code !== "client/access-denied" && error.code !== "client/invalid-argument") return cached;
+        throw error;
+      }),
   );
 
   const user = options.user ?? answer.user ?? keyName;

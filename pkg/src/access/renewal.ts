@@ -12,6 +12,16 @@ export function dataKeysOf({ dataKeys }: AccessAnswer): DataKey[] {
   return (dataKeys ?? []).map(({ generation, key }) => ({ generation: BigInt(generation), key: hexToBytes(key) }));
 }
 
+/** Refuses an answer whose newest data key is older than a known one. A removed member may hold that key. */
+export function requireNoRollback(known: AccessAnswer | null | undefined, answer: AccessAnswer): AccessAnswer {
+  const newest = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation);
+  if (known?.streamId !== answer.streamId || known.user !== answer.user || !(newest(answer) < newest(known)))
+    return answer;
+  const meaning =
+    "The stream is back at an earlier key, as after a restore. Its owner must run `remuda stream recover`.";
+  throw new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
+}
+
 export class Renewal {
   #answer: AccessAnswer;
   #pending: Promise<AccessAnswer> | undefined;
@@ -58,6 +68,7 @@ export class Renewal {
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
     if (answer.user !== this.#answer.user) throw RemudaError.client("client/user-changed");
     if (answer.streamId !== this.#answer.streamId) throw RemudaError.client("client/stream-changed");
+    requireNoRollback(this.#answer, answer);
     const known = new Set(dataKeysOf(this.#answer).map(({ generation }) => generation));
     for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
     this.#answer = answer;

@@ -226,7 +226,7 @@ impl Engine {
                     SubscriptionSpec::DeadLetters(_) => return too_old.failure,
                     // The provider lost receipts that it had signed.
                     SubscriptionSpec::Group(_) if refusal.floor() < subscription.boundary.deaths().queue_sequence() => {
-                        return too_old.failure
+                        return Failure::group_rolled_back(too_old.failure)
                     }
                     SubscriptionSpec::Group(_) => Failure::group_pruned(too_old.failure),
                     _ if is_behind_restarts(subscription, &too_old.anchor) => Failure::behind_restarts(too_old.failure),
