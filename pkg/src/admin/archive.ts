@@ -127,6 +127,7 @@ export class LaneArchive extends LaneReader {
       sign: async (digest: Uint8Array) =>
         new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
       nowMs: () => Date.now() + remuda.status.clockOffsetMs,
+      relearnClock: () => void remuda.worker.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
     };
     return request(access, `${this.lane}/${action}`, body);
   }

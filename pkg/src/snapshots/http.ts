@@ -16,6 +16,8 @@ export interface StoreAccess {
   sign(digest: Uint8Array): Promise<Uint8Array>;
   /** The provider's time. */
   nowMs(): number;
+  /** Learns the provider's time again, for the next request. */
+  relearnClock(): void;
 }
 
 /** Tries each node until one has a store. Throws `client/snapshot-store` or `client/snapshot-refused`. */
@@ -30,6 +32,7 @@ export async function request(access: StoreAccess, route: string, body: Uint8Arr
     if (!response) continue;
     if (response.status === 200) return response.bytes;
     cause = `${node}: HTTP ${response.status}, ${new TextDecoder().decode(response.bytes.subarray(0, 200))}`;
+    if (response.status === 401 || response.status === 403) access.relearnClock();
     if ([400, 403, 413, 507].includes(response.status)) throw WorkerError.client("client/snapshot-refused", cause);
   }
   throw WorkerError.client("client/snapshot-store", cause);

@@ -32,32 +32,42 @@ export class Device {
     return this.endpoint.unreachable.has(this.token);
   }
 
-  async connect() {
-    this.clients = {};
-    this.ended = {};
+  /** Opens the clients, and waits for no connection. */
+  async open() {
+    [this.clients, this.ended, this.providers] = [{}, {}, []];
     for (const name of CLASSES) {
-      const client = await connect(`${this.endpoint.url}/${name}`, { token: this.token });
-      client.addEventListener("failure", ({ detail }) => this.failures.push(detail.failure.code));
-      this.clients[name] = client;
-      const chat = client.subscribe({ lanes: ["chat"] });
-      this.#read(name, chat).catch((error) => {
+      this.clients[name] = await connect(`${this.endpoint.url}/${name}`, { token: this.token });
+      this.clients[name].addEventListener("failure", ({ detail: { failure } }) => {
+        this.failures.push(failure.code);
+        this.lastFailure = failure.meaning;
+      });
+    }
+    return this;
+  }
+
+  async connect() {
+    await this.open();
+    for (const [name, client] of Object.entries(this.clients)) {
+      this.#read(name, client).catch((error) => {
         if (this.clients[name] === client) this.ended[name] = error;
       });
-      await chat.caughtUp();
+      await client.subscribe({ lanes: ["chat"] }).caughtUp();
     }
     this.providers = DOCUMENTS.map((name, index) => new RemudaProvider(this.clients.fast, name, this.docs[index]));
     return this;
   }
 
-  async #read(name, chat) {
-    for (let gaps = 0; ; ) {
+  async #read(name, client) {
+    for (let gaps = 0, after = 0n; ; ) {
+      const chat = client.subscribe({ lanes: ["chat"], after });
       try {
         for await (const item of chat) {
+          after = item.item;
           if (item.kind === "gap") gaps += 1;
           if (item.record !== "application") continue;
           const text = item.payload ? textOf(item) : `sealed ${item.messageId}`;
-          if (this.chats[name].get(text)?.chat === chat) throw new Error(`"${text}" came twice`);
-          this.chats[name].set(text, { chat, gaps });
+          if (this.chats[name].get(text)?.client === client) throw new Error(`"${text}" came twice`);
+          this.chats[name].set(text, { client, gaps });
         }
         return;
       } catch (error) {

@@ -74,6 +74,12 @@ export class Events {
     console.log(`  by ${this.#clock[side]} ms`);
     if (side === "provider") await this.#restart("SIGTERM", () => this.#setClocks());
     else this.#setClocks();
+    if (this.#clock.provider - this.#clock.application < HOUR_MS) return;
+    // A grant lasts an hour, so the endpoint's grants have expired. The error must name the clock, and a correction must heal.
+    const device = await this.team.newDevice(this.team.users[0]).open();
+    await until(() => (/clock/.test(device.lastFailure) ? [] : [`the error names no clock: ${device.lastFailure}`]));
+    await device.close();
+    await this.pass(0);
   }
 
   async #crashDuringWrites() {

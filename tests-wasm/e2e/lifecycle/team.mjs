@@ -110,7 +110,7 @@ export class Team {
         received.findLast((it) => it.number < number),
         received.find((it) => it.number > number),
       ];
-      return number >= device.connectedAt && !(after?.gaps > (before?.chat === after?.chat ? before?.gaps : 0));
+      return number >= device.connectedAt && !(after?.gaps > (before?.client === after?.client ? before?.gaps : 0));
     });
   }
 

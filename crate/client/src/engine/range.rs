@@ -60,6 +60,10 @@ impl Engine {
 
     /// Takes the answer to an [`Output::ReadRange`].
     pub fn handle_range(&mut self, asker: RangeAsker, answer: Result<&[u8], RangeFault>, now_ms: u64) {
+        if answer == Err(RangeFault::Transport(TransportError::Http { status: 401 })) {
+            // The request's time may be wrong, and a chain read brings the provider's time.
+            self.read_chain();
+        }
         let page =
             answer.map(|bytes| RangePage::from_bytes(bytes).map_err(|error| Failure::from(Refusal::from(error))));
         self.ranges.has_served |= matches!(page, Ok(Ok(_)));
