@@ -275,6 +275,11 @@ export class FakeClient {
   /** What was decided of which lease, and how each is answered. */
   readonly decided: [string, Decision][] = [];
   refuseDecision: unknown = null;
+  /** The last demand for each group. */
+  readonly demands = new Map<string, number>();
+  demand(key: string, count: number): void {
+    this.demands.set(key, count);
+  }
   async decide(_: string, lease: string, decision: Decision): Promise<DeliveryState> {
     this.decided.push([lease, decision]);
     if (this.refuseDecision) throw this.refuseDecision;

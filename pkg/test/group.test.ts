@@ -92,6 +92,34 @@ describe("a group", () => {
     ]);
   });
 
+  test("leases one record for each request, and skips a delivery whose lease has ended", async () => {
+    const { page, group, first } = await consuming();
+    const { client } = page.tab;
+    expect(client.demands.get(KEY)).toBe(1);
+    client.emit({ ...delivery(1), leaseMs: 0n });
+    await settle();
+    expect(client.demands.get(KEY)).toBe(1);
+    client.emit({ ...delivery(2), leaseMs: 30_000n });
+    expect((await first).value?.record.sequence).toBe(2n);
+    await settle();
+    expect(client.demands.get(KEY)).toBe(0);
+
+    const eager = page.remuda.group({ ...GROUP, prefetch: 2 });
+    const next = eager.next();
+    await settle();
+    expect(client.demands.get(KEY)).toBe(3);
+    for (const number of [3, 4, 5]) client.emit(delivery(number));
+    await next;
+    page.state(4, { action: "lease-expire" });
+    await settle();
+    expect((await eager.next()).value?.record.sequence).toBe(5n);
+    await eager.return();
+    await settle();
+    expect(client.demands.get(KEY)).toBe(0);
+    await group.return();
+    expect(() => page.remuda.group({ ...GROUP, prefetch: -1 })).toThrow("`prefetch` must be a whole number");
+  });
+
   test("says that a lease ran out, and what a late decision comes to", async () => {
     const { page, first } = await consuming();
     page.tab.client.emit(delivery(1));
@@ -266,11 +294,13 @@ describe("a group", () => {
     for (const tab of [owner, follower, other]) await tab.open();
     await owner.call("subscribe", SPEC);
     await follower.call("subscribe", SPEC);
+    await owner.call("want", KEY, [1, ""]);
+    await follower.call("want", KEY, [3, ""]);
     await settle();
     for (const number of [1, 2, 3, 4]) owner.client.emit(delivery(number));
     await settle();
     const given = (tab: Tab) => tab.events("delivery").map((event) => (event as DeliveryEvent).sequence);
-    expect([given(owner), given(follower), given(other)]).toEqual([[1n, 3n], [2n, 4n], []]);
+    expect([given(owner), given(follower), given(other)]).toEqual([[1n], [2n, 3n, 4n], []]);
     // What a tab decides that does not hold the connection is decided by the one that does.
     expect(await follower.call("decide", KEY, lease(2), { action: "ack" })).toMatchObject({ action: "ack" });
     expect(owner.client.decided).toEqual([[lease(2), { action: "ack" }]]);
@@ -279,14 +309,14 @@ describe("a group", () => {
 
 describe("deliveries", () => {
   test("without a consumer are given back", async () => {
-    const groups = new Groups();
+    const groups = new Groups(() => undefined);
     const decided: string[] = [];
     const made = new Delivery(delivery(1), async ({ action }) => {
       decided.push(action);
       return deliveryState(lease(1), "nack");
     });
     groups.hand(KEY, made);
-    const undo = groups.add(KEY, () => undefined);
+    const undo = groups.add(KEY, { pushed: () => undefined, wants: () => 1 });
     undo();
     groups.hand(KEY, made);
     expect(decided).toEqual(["nack", "nack"]);

@@ -32,10 +32,12 @@ mod lease;
 mod retention;
 mod rows;
 mod settle;
+mod status;
 
 pub use lease::{Attempt, Consumer};
 pub use rows::GroupId;
 pub use settle::Settlement;
+pub use status::GroupStatus;
 
 use rows::{CycleRow, GroupRow};
 

@@ -12,6 +12,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_position::{Boundary, Deaths, FollowedGroup};
+use remuda_session::{CreditPolicy, CreditTarget};
 use remuda_verify::group::{DeadLetterSubscription, GroupChain, GroupName, GroupSubscription, GroupSubscriptionConfig};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::group::{
@@ -26,6 +27,7 @@ use remuda_wire::request::{
 use remuda_wire::Bytes32;
 
 use crate::command::CommandId;
+use crate::demand::Demand;
 use crate::failure::Failure;
 use crate::keyring::OpenedPayload;
 use crate::verifier::StreamFacts;
@@ -175,8 +177,10 @@ pub(crate) struct Consumer {
     leases: BTreeMap<Bytes32, Lease>,
     /// Whether anybody consumes the group. Whoever reads its dead letters alone follows it too.
     pub(crate) is_wanted: bool,
-    /// Whether its subscription was opened before anybody did, and has no credit yet.
+    /// Whether the credit of its open subscription has to change.
     pub(crate) awaits_credit: bool,
+    /// How many leases the application is ready to take.
+    pub(crate) demand: Demand,
     /// The dead letters that there are, by the chain.
     deaths: Deaths,
     /// The provider's clock, by its last receipt.
@@ -207,6 +211,7 @@ impl Consumer {
         subscription_id: Bytes32,
         boundary: &Boundary,
     ) -> GroupSubscription {
+        self.demand.reopened();
         let durable = boundary.group_receipt();
         let chain = self.chain_behind(durable).unwrap_or_else(|| {
             self.deaths = boundary.deaths();
@@ -252,6 +257,15 @@ impl Consumer {
         self.news.drain(..count.min(self.news.len())).collect()
     }
 
+    /// The credit of its subscription. Nothing is leased for a group that is only followed.
+    pub(crate) fn credit(&self, window: CreditTarget) -> CreditPolicy {
+        if self.is_wanted {
+            self.demand.policy(window)
+        } else {
+            CreditTarget::NONE.into()
+        }
+    }
+
     /// The session is over.
     pub(crate) fn close(&mut self, verifier: GroupSubscription) {
         self.chain = Some(verifier.into_chain());
@@ -261,6 +275,7 @@ impl Consumer {
     pub(crate) fn leased(&mut self, delivery: Rc<RecordDelivery>) {
         let Some(lease) = &delivery.lease else { return };
         self.deaths.note(&lease.implied_state());
+        self.demand.leased(lease.reference.lease_id);
         self.leases.insert(lease.reference.lease_id, Lease { reference: lease.reference, decided: None });
         self.news.push(GroupNews::Leased(delivery));
     }

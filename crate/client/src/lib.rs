@@ -21,6 +21,7 @@ mod archive;
 mod catch_up;
 mod chain_quorum;
 mod command;
+mod demand;
 mod durable_receipts;
 mod earlier;
 mod engine;

@@ -13,7 +13,7 @@ use remuda_wire::{Bytes32, Signature};
 
 use crate::backoff::Backoff;
 use crate::config::SessionConfig;
-use crate::credit::CreditTarget;
+use crate::credit::{CreditPolicy, CreditTarget};
 use crate::entropy::Entropy;
 use crate::handshake::HandshakeConfig;
 use crate::long_poll::LongPollSession;
@@ -24,6 +24,10 @@ use crate::provider_error::ProviderError;
 use crate::slow_link::SlowStart;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
+
+/// A consumer usually asks for its next record right after an answer. An empty poll waits this long for that request,
+/// because giving up a held poll costs a new handshake.
+const DEMAND_WAIT_MS: u64 = 100;
 
 /// How long an `OpenSubscription` waits behind a held poll before the poll is given up: a stream that is alive answers the
 /// poll sooner, and on one that is silent nothing is lost with it.
@@ -64,13 +68,17 @@ pub struct LongPollChannel {
     command: LongPollSession,
     poll: LongPollSession,
     default_target: CreditTarget,
-    targets: BTreeMap<Bytes32, CreditTarget>,
+    targets: BTreeMap<Bytes32, CreditPolicy>,
     backoff: Backoff,
     entropy: Entropy,
     /// The poll on its way, if one is.
     polling: Option<RequestHandle>,
     /// The subscription that was polled last.
     last_polled: Bytes32,
+    /// Whether the last poll granted records.
+    grants_records: bool,
+    /// When a poll was last answered.
+    answered_at_ms: u64,
     resume_at_ms: u64,
     /// When the poll on its way is given up for the subscription that waits behind it.
     give_up_at_ms: Option<u64>,
@@ -94,6 +102,8 @@ impl LongPollChannel {
             entropy: Entropy::new([0; 32]),
             polling: None,
             last_polled: Bytes32::ZERO,
+            grants_records: false,
+            answered_at_ms: 0,
             resume_at_ms: 0,
             give_up_at_ms: None,
             paused: false,
@@ -180,8 +190,18 @@ impl LongPollChannel {
 
     /// Keeps `subscription_id` at `target` from the next poll on; may come before it is opened. Forgotten when the
     /// subscription or its session ends. Credit that is outstanding is not taken back.
-    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: CreditTarget, now_ms: u64) {
-        self.targets.insert(subscription_id, target);
+    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: impl Into<CreditPolicy>, now_ms: u64) {
+        let policy = target.into();
+        self.targets.insert(subscription_id, policy);
+        if self.is_starved(&subscription_id) && self.poll.subscriptions().top_up(&subscription_id, policy).is_some() {
+            if self.refusals == 0 {
+                self.resume_at_ms = 0;
+            }
+            // A held poll that grants this subscription nothing could keep it waiting for the poll's whole time.
+            if self.last_polled != subscription_id || !self.grants_records {
+                self.give_up_poll(now_ms.saturating_add(DEMAND_WAIT_MS));
+            }
+        }
         self.settle(now_ms);
     }
 
@@ -316,7 +336,10 @@ impl LongPollChannel {
                 Output::Answer { handle, result } if self.polling == Some(handle) => {
                     self.polling = None;
                     match result {
-                        Ok(_) => self.refusals = 0,
+                        Ok(_) => {
+                            self.refusals = 0;
+                            self.answered_at_ms = now_ms;
+                        }
                         Err(error) => self.poll_refused(error, now_ms),
                     }
                 }
@@ -333,6 +356,12 @@ impl LongPollChannel {
                 }
             }
         }
+    }
+
+    /// Whether a subscription gets credit only on demand, and has none.
+    fn is_starved(&self, subscription_id: &Bytes32) -> bool {
+        matches!(self.targets.get(subscription_id), Some(CreditPolicy::Total { .. }))
+            && self.poll.subscriptions().credit(subscription_id).is_some_and(|credit| credit.records == 0)
     }
 
     /// A credit target lasts as long as its subscription.
@@ -379,16 +408,21 @@ impl LongPollChannel {
                 .targets
                 .get(&candidate)
                 .copied()
-                .unwrap_or(self.slow_start.limit(self.default_target, live.ids().count()));
-            if let Some(low) = live.credit(&candidate).and_then(|outstanding| target.top_up(outstanding)) {
+                .unwrap_or(self.slow_start.limit(self.default_target, live.ids().count()).into());
+            if let Some(low) = live.top_up(&candidate, target) {
                 (turn, grant) = (candidate, low);
                 self.slow_start.granted(now_ms);
                 break;
             }
             candidate = live.next_after(&candidate)?;
         }
-        self.last_polled = turn;
         let (records, bytes) = grant;
+        let pause_ends_ms = self.answered_at_ms.saturating_add(DEMAND_WAIT_MS);
+        if records == 0 && now_ms < pause_ends_ms && live.ids().any(|id| self.is_starved(id)) {
+            self.resume_at_ms = pause_ends_ms;
+            return None;
+        }
+        (self.last_polled, self.grants_records) = (turn, records > 0);
         let credit = Credit { subscription_id: turn, records, bytes };
         Some(CreditRequest { stream_id: *self.poll.stream_id(), credit })
     }

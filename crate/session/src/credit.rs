@@ -24,6 +24,40 @@ impl CreditTarget {
     }
 }
 
+/// How a subscription gets its credit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CreditPolicy {
+    /// Each delivery is replaced, so the credit stays near this target.
+    Window(CreditTarget),
+    /// A delivery is not replaced. Use it where a delivery starts a lease.
+    Total {
+        /// The records that the subscription gets in its whole life.
+        records: u64,
+        /// The byte credit that is kept outstanding while a record may come.
+        bytes: u64,
+    },
+}
+
+impl From<CreditTarget> for CreditPolicy {
+    fn from(target: CreditTarget) -> Self {
+        Self::Window(target)
+    }
+}
+
+impl CreditPolicy {
+    /// The records and bytes to grant now, if any. `granted` counts all record credit so far.
+    pub(crate) fn top_up(self, outstanding: CreditWindow, granted: u64) -> Option<(u32, u64)> {
+        match self {
+            Self::Window(target) => target.top_up(outstanding),
+            Self::Total { records, bytes } => {
+                let records = u32::try_from(records.saturating_sub(granted)).unwrap_or(u32::MAX);
+                let lacks_bytes = outstanding.records > 0 && outstanding.bytes < bytes.div_ceil(2);
+                (records > 0 || lacks_bytes).then_some((records, bytes.saturating_sub(outstanding.bytes)))
+            }
+        }
+    }
+}
+
 /// The credit that is outstanding. A subscription begins with none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct CreditWindow {

@@ -51,7 +51,7 @@ pub mod web_socket;
 
 pub use channel::{ChannelConfig, ChannelOutput, LongPollChannel};
 pub use config::SessionConfig;
-pub use credit::{CreditTarget, CreditWindow};
+pub use credit::{CreditPolicy, CreditTarget, CreditWindow};
 pub use handshake::HandshakeConfig;
 pub use link::{Link, Transports};
 pub use long_poll::LongPollSession;

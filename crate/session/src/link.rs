@@ -16,7 +16,7 @@ use remuda_wire::request::RequestBody;
 use remuda_wire::{Bytes32, Signature};
 
 use crate::channel::{ChannelConfig, ChannelOutput, LongPollChannel};
-use crate::credit::CreditTarget;
+use crate::credit::CreditPolicy;
 use crate::entropy::Entropy;
 use crate::handshake::HandshakeConfig;
 use crate::misuse::ApiMisuse;
@@ -166,7 +166,7 @@ impl Link {
 
     /// Keeps `subscription_id` at `target` from now on; may come before it is opened. Forgotten when the subscription or
     /// its session ends. Credit that is outstanding is not taken back.
-    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: CreditTarget, now_ms: u64) {
+    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: impl Into<CreditPolicy>, now_ms: u64) {
         match self.active {
             Active::WebSocket => self.socket.set_credit_target(subscription_id, target, now_ms),
             Active::LongPoll(_) => self.polls.set_credit_target(subscription_id, target, now_ms),

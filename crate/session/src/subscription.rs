@@ -9,7 +9,7 @@ use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource, Verifica
 use remuda_wire::verdict::ProtocolViolation;
 use remuda_wire::Bytes32;
 
-use crate::credit::CreditWindow;
+use crate::credit::{CreditPolicy, CreditWindow};
 
 /// What a subscription may receive, from its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +81,8 @@ impl SubscriptionKind {
 struct Live {
     kind: SubscriptionKind,
     credit: CreditWindow,
+    /// All record credit so far, spent or not.
+    granted: u64,
 }
 
 /// The subscriptions that a session has open, by id.
@@ -114,9 +116,14 @@ impl Subscriptions {
         self.0.get(subscription_id).map(|live| live.credit)
     }
 
+    /// The records and bytes that `policy` grants to an open subscription now, if any.
+    pub(crate) fn top_up(&self, subscription_id: &Bytes32, policy: CreditPolicy) -> Option<(u32, u64)> {
+        self.0.get(subscription_id).and_then(|live| policy.top_up(live.credit, live.granted))
+    }
+
     /// Opens one, without credit.
     pub(crate) fn open(&mut self, subscription_id: Bytes32, kind: SubscriptionKind) {
-        self.0.insert(subscription_id, Live { kind, credit: CreditWindow::default() });
+        self.0.insert(subscription_id, Live { kind, credit: CreditWindow::default(), granted: 0 });
     }
 
     /// Ends one. True when it was open.
@@ -128,6 +135,7 @@ impl Subscriptions {
     pub(crate) fn grant(&mut self, subscription_id: &Bytes32, records: u32, bytes: u64) {
         if let Some(live) = self.0.get_mut(subscription_id) {
             live.credit.grant(records, bytes);
+            live.granted = live.granted.saturating_add(records.into());
         }
     }
 

@@ -26,7 +26,7 @@ use remuda_wire::{Bytes32, Remedy, Signature};
 
 use crate::config::SessionConfig;
 use crate::conversation::{Conversation, Pending};
-use crate::credit::CreditTarget;
+use crate::credit::{CreditPolicy, CreditTarget};
 use crate::entropy::Entropy;
 use crate::handshake::{
     handshake_answer, is_forgotten_challenge, AwaitChallenge, AwaitOpened, AwaitSignature, HandshakeConfig, Open,
@@ -82,7 +82,7 @@ enum State {
 pub struct WebSocketSession {
     config: SessionConfig,
     default_target: CreditTarget,
-    targets: BTreeMap<Bytes32, CreditTarget>,
+    targets: BTreeMap<Bytes32, CreditPolicy>,
     entropy: Entropy,
     state: State,
     seen: SeenChallenges,
@@ -173,8 +173,8 @@ impl WebSocketSession {
 
     /// Keeps `subscription_id` at `target` from now on; may come before it is opened. Forgotten when the subscription or
     /// its session ends. Credit that is outstanding is not taken back.
-    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: CreditTarget, now_ms: u64) {
-        self.targets.insert(subscription_id, target);
+    pub fn set_credit_target(&mut self, subscription_id: Bytes32, target: impl Into<CreditPolicy>, now_ms: u64) {
+        self.targets.insert(subscription_id, target.into());
         self.advance(now_ms);
     }
 
@@ -507,9 +507,8 @@ impl WebSocketSession {
             if self.granting.values().any(|granted| granted == id) {
                 continue;
             }
-            let target = self.targets.get(id).copied().unwrap_or(self.default_target);
-            let outstanding = open.conversation.subscriptions.credit(id).unwrap_or_default();
-            match target.top_up(outstanding).filter(|_| !self.paused) {
+            let target = self.targets.get(id).copied().unwrap_or(self.default_target.into());
+            match open.conversation.subscriptions.top_up(id, target).filter(|_| !self.paused) {
                 Some((records, bytes)) => grants.push(Credit { subscription_id: *id, records, bytes }),
                 None if is_silent && self.granting.is_empty() && grants.is_empty() => {
                     grants.push(Credit { subscription_id: *id, records: 0, bytes: 0 });

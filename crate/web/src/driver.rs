@@ -148,6 +148,8 @@ pub enum Command {
     Request(CommandId, Box<RequestBody>),
     /// Decide what becomes of a lease of a group.
     Decide(CommandId, PositionKey, Bytes32, Decision),
+    /// Lease so many records of a group, after the last lease that the application has seen.
+    Demand(PositionKey, u32, Option<Bytes32>),
     /// Create the lane of this nonce when a request finds it missing.
     CreateOnDemand(Bytes32),
     /// The outbox of the database has more.
@@ -396,6 +398,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Decide(id, key, lease_id, decision)) => {
                 engine.decide(id, key, &lease_id, decision, now);
             }
+            Input::Command(Command::Demand(key, count, last)) => engine.demand(key, count, last, now),
             Input::Command(Command::CreateOnDemand(nonce)) => engine.create_on_demand(nonce),
             Input::Command(Command::Enqueued) => engine.handle_enqueued(),
             Input::Command(Command::Reseal) => engine.tell_stale(),

@@ -3,6 +3,7 @@ export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
 export { DeadLetter } from "./dead-letter.js";
 export { RemudaError } from "../common/error.js";
 export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
+export type { ConsumeOptions } from "./consume.js";
 export { Delivery, GroupIterator, UNDECRYPTABLE } from "./group.js";
 export type * from "./group-types.js";
 export { generateHolderKey, holderKey } from "../keys/holder-key.js";

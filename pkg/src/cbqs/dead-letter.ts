@@ -1,5 +1,6 @@
 import type { DeadLetterRecord, GroupName, Redrive, Redriven } from "./group-types.js";
 import type { ItemSource } from "../runtime/items.js";
+import { decodeReason } from "./reason.js";
 
 type Redriving = (over: Redrive, options: { signal?: AbortSignal }) => Promise<Redriven>;
 
@@ -21,6 +22,11 @@ export class DeadLetter {
   /** Its number: what `after` takes. */
   get item(): bigint {
     return this.record.item;
+  }
+
+  /** The text that `reject` was given, or null if it was given none or a hash. */
+  get reasonText(): string | null {
+    return decodeReason(this.record.reason);
   }
 
   /** Brings it back: it is given to a consumer again, once, however often it is asked for. Throws as `Remuda.redrive`. */

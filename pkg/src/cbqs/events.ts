@@ -1,6 +1,7 @@
 /** What a stream's worker tells its page and the workers of other tabs. */
 import type { Wrapped } from "../keys/wrapping.js";
 import type { FollowedEvent } from "../snapshots/types.js";
+import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type {
@@ -85,7 +86,8 @@ export interface Enqueued {
 /** A message may be lost. Followers also poll the database, and repeat their subscriptions to every new leader. */
 export type TabMessage =
   | ClientEvent
-  | { type: "subscribe"; spec: AnySpec }
+  | { type: "subscribe"; spec: AnySpec; wanted?: Wanted }
+  | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
   | { type: "lane-named"; lane: string }

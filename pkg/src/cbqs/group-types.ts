@@ -38,6 +38,17 @@ export interface GroupMutation {
   receipt: string;
 }
 
+/** A group's settings and depth. They are the provider's claim, and are not verified. */
+export interface GroupStatus {
+  config: NewGroup;
+  /** Jobs that wait for a worker, including those that wait for a retry. */
+  waiting: number;
+  /** Jobs under a lease. */
+  leased: number;
+  /** Dead letters that can still be redriven. */
+  dead: number;
+}
+
 /** A record that is to be brought back: its sequence, and the delivery cycle that is over. */
 export interface Redrive extends GroupName {
   sequence: bigint;
@@ -113,6 +124,10 @@ export interface DeadLetterRecord extends RecordFields {
 export interface DeliveryEvent extends LeasedRecord {
   type: "delivery";
   key: string;
+  /** @internal How long the lease lasts. It is 0 if the lease has already ended. */
+  leaseMs?: bigint;
+  /** @internal When the lease arrived, by this device's clock. */
+  receivedAtMs?: number;
 }
 
 /**

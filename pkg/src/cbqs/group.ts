@@ -2,6 +2,8 @@ import type { PushSource } from "../runtime/pushed.js";
 import { PushIterator } from "../runtime/pushed.js";
 import { RemudaError } from "../common/error.js";
 import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord, GroupSettings } from "./group-types.js";
+import type { Wanted } from "./demand.js";
+import { encodeReason } from "./reason.js";
 
 /** The reason by which what does not open under its key is rejected: `keccak256("remuda/reject/undecryptable/v1")`. */
 export const UNDECRYPTABLE = "3e32af291e2542d406bdf4104c4fc8ddb8b99b9a8de8e3a92756c7d532065a07";
@@ -29,11 +31,19 @@ export class Delivery {
   readonly #decide: (decision: Decision, signal?: AbortSignal) => Promise<DeliveryState>;
   readonly #over = new AbortController();
   #leaseExpiresAtMs: bigint;
+  /** @internal How long the lease was given for. */
+  readonly leaseMs: number;
+  /** @internal When the lease ends unless it is extended, by this device's clock. */
+  readonly endsAtMs: number;
+  /** @internal An automatic extension that is on its way. It never rejects, and other decisions wait for it. */
+  extension: Promise<unknown> | null = null;
 
   /** @internal */
-  constructor(record: LeasedRecord, decide: (decision: Decision, signal?: AbortSignal) => Promise<DeliveryState>) {
+  constructor(record: LeasedRecord, decide: (decision: Decision, signal?: AbortSignal) => Promise<DeliveryState>, leaseMs = Infinity, receivedAtMs = 0) {
     this.record = record;
-    this.#decide = decide;
+    this.leaseMs = leaseMs;
+    this.endsAtMs = receivedAtMs + leaseMs;
+    this.#decide = (...args) => this.extension?.then(() => decide(...args)) ?? decide(...args);
     this.#leaseExpiresAtMs = record.leaseExpiresAtMs;
   }
 
@@ -62,9 +72,12 @@ export class Delivery {
     return this.#decide({ action: "extend", extendByMs }, options.signal);
   }
 
-  /** Never: it is a dead letter. `reason` is a hash that means something to you, 64 hex digits. */
-  reject(reason: string = UNSPECIFIED, options: { signal?: AbortSignal } = {}): Promise<DeliveryState> {
-    return this.#decide({ action: "reject", reason }, options.signal);
+  /**
+   * Makes the record a dead letter. `reason` is a text, which `DeadLetter.reasonText` returns, or a hash of 64 hex digits.
+   * Only the first 32 bytes of a text are stored, and they are not encrypted.
+   */
+  async reject(reason: string = UNSPECIFIED, options: { signal?: AbortSignal } = {}): Promise<DeliveryState> {
+    return this.#decide({ action: "reject", reason: encodeReason(reason) }, options.signal);
   }
 
   /** @internal */
@@ -87,11 +100,33 @@ export class Delivery {
 export class GroupIterator extends PushIterator<Delivery> {
   readonly #taken = new Set<Delivery>();
   readonly #autoAck: boolean;
+  readonly #prefetch: number;
+  readonly #changed: (() => void) | undefined;
+  #isAsking = false;
 
-  /** @internal Use `Remuda.group`. */
-  constructor(source: PushSource<Delivery>, autoAck: boolean, signal?: AbortSignal) {
+  /** @internal Use `Remuda.group`. It calls `changed` when `wants` may have changed. */
+  constructor(source: PushSource<Delivery>, autoAck: boolean, signal?: AbortSignal, prefetch = 0, changed?: () => void) {
     super(source, signal);
     this.#autoAck = autoAck;
+    this.#prefetch = prefetch;
+    this.#changed = changed;
+  }
+
+  /** @internal How many more leases it is ready to take. */
+  get wants(): number {
+    return Math.max(0, Number(this.#isAsking) + this.#prefetch - this.waiting.length);
+  }
+
+  protected override async advance(): Promise<IteratorResult<Delivery, undefined>> {
+    for (;;) {
+      const result = await super.advance();
+      if (!result.value?.signal.aborted) return result;
+    }
+  }
+
+  protected override starved(): void {
+    this.#isAsking = true;
+    this.#changed?.();
   }
 
   protected override async passed(): Promise<void> {
@@ -106,6 +141,10 @@ export class GroupIterator extends PushIterator<Delivery> {
 
   protected override taken(delivery: Delivery): Delivery {
     const { signal } = delivery;
+    this.#isAsking = false;
+    this.#changed?.();
+    // The provider's receipt of the end may be late, for example while this device is offline.
+    if (Date.now() >= delivery.endsAtMs) delivery.end();
     if (signal.aborted) return delivery;
     this.#taken.add(delivery);
     signal.addEventListener("abort", () => {
@@ -124,33 +163,66 @@ export class GroupIterator extends PushIterator<Delivery> {
   }
 }
 
+interface Consumer {
+  pushed(delivery: Delivery): void;
+  wants(): number;
+}
+
+interface Group {
+  consumers: Set<Consumer>;
+  /** The last lease that this page has seen. It outlives the consumers, because the worker counts from it. */
+  last: string;
+  /** The last demand that the worker was sent. */
+  sent?: string;
+}
+
 /** The consumers of this page, by the key of their group. */
 export class Groups {
-  readonly #consumers = new Map<string, Set<(delivery: Delivery) => void>>();
+  readonly #groups = new Map<string, Group>();
   /** Deliveries whose lease is not over, by lease. */
   readonly #open = new Map<string, { key: string; delivery: Delivery }>();
+  readonly #want: (key: string, wanted: Wanted) => void;
+
+  constructor(want: (key: string, wanted: Wanted) => void) {
+    this.#want = want;
+  }
 
   /** Adds a consumer; call what it returns to take it out. */
-  add(key: string, consumer: (delivery: Delivery) => void): () => void {
-    const consumers = this.#consumers.get(key) ?? new Set();
-    this.#consumers.set(key, consumers.add(consumer));
+  add(key: string, consumer: Consumer): () => void {
+    const group = this.#groups.get(key) ?? { consumers: new Set(), last: "" };
+    this.#groups.set(key, group);
+    group.consumers.add(consumer);
     return () => {
-      if (consumers.delete(consumer) && consumers.size === 0) this.#consumers.delete(key);
+      group.consumers.delete(consumer);
+      this.announce();
     };
   }
 
-  /** Hands a delivery to the consumer whose turn it is; gives it back when all have left. */
-  hand(key: string, delivery: Delivery): void {
-    const consumers = this.#consumers.get(key);
-    const [consumer] = consumers ?? [];
-    if (!consumers || !consumer) {
-      delivery.nack().catch(() => undefined);
-      return;
+  /** Sends the worker each demand that has changed. A new worker needs all of them. */
+  announce(isNewWorker = false): void {
+    for (const [key, group] of this.#groups) {
+      let count = 0;
+      for (const consumer of group.consumers) count += consumer.wants();
+      if (isNewWorker || group.sent !== count + group.last) this.#want(key, [count, group.last]);
+      group.sent = count + group.last;
     }
-    this.#open.set(delivery.record.lease, { key, delivery });
-    consumers.delete(consumer);
-    consumers.add(consumer);
-    consumer(delivery);
+  }
+
+  /** Hands a delivery to the next consumer that is ready; gives it back when all have left. */
+  hand(key: string, delivery: Delivery): void {
+    const group = this.#groups.get(key);
+    const consumers = [...(group?.consumers ?? [])];
+    const consumer = consumers.find((one) => one.wants()) ?? consumers[0];
+    if (group) group.last = delivery.record.lease;
+    if (group && consumer) {
+      this.#open.set(delivery.record.lease, { key, delivery });
+      group.consumers.delete(consumer);
+      group.consumers.add(consumer);
+      consumer.pushed(delivery);
+    } else {
+      delivery.nack().catch(() => undefined);
+    }
+    this.announce();
   }
 
   told({ lease, ...state }: DeliveryStateEvent): void {

@@ -5,6 +5,7 @@ import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
 import { snapshotMethods } from "../snapshots/methods.js";
 import type { Enqueued } from "./events.js";
+import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type { PackedPage } from "./page.js";
@@ -15,21 +16,13 @@ import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
   const snapshots = snapshotMethods(client, service.storeAccess);
-  /** The store refuses a request with a wrong time. A chain read brings the provider's time for the next one. */
-  const relearningClock =
-    <Args extends unknown[], T>(method: (...args: Args) => Promise<T>) =>
-    (...args: Args): Promise<T> =>
-      method(...args).catch((thrown: unknown) => {
-        if (WorkerError.from(thrown).code === "client/snapshot-refused") client.readChain();
-        throw thrown;
-      });
   return {
     idempotent: {
       ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage"),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
-      ...bind(subscriptions, "unsubscribe"),
+      ...bind(subscriptions, "unsubscribe", "want"),
       ...bind(appends, "watch"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
@@ -63,15 +56,12 @@ export function streamMethods(service: StreamService) {
     },
     leader: {
       ...snapshots,
-      heads: relearningClock(snapshots.heads),
-      putSnapshot: relearningClock(snapshots.putSnapshot),
       ...bind(service, "useGrant"),
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
       ...bind(client, "decide"),
       closeLane: (lane: string): Promise<LaneMutation> => client.closeLane(names.lane(lane)),
-      createGroup: (group: GroupName): Promise<GroupMutation> => client.createGroup(names.resolve(group)),
-      updateGroup: (group: GroupName): Promise<GroupMutation> => client.updateGroup(names.resolve(group)),
+      ...groupMethods(client, names, service.storeAccess),
       deleteGroup: (group: GroupName): Promise<GroupMutation> => client.deleteGroup(names.resolve(group)),
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),

@@ -19,10 +19,10 @@ export class OwnAppends {
   /** The entries that earlier workers stored, by message id. It is read for the first retry. */
   #earlier: Promise<Map<string, bigint>> | undefined;
 
-  constructor(client: Client, context: ServiceContext, followsKeyStream: boolean) {
+  constructor(client: Client, context: ServiceContext, expectsKeys: boolean) {
     this.#client = client;
     this.#context = context;
-    this.#keyWait = followsKeyStream ? new KeyWait() : null;
+    this.#keyWait = expectsKeys ? new KeyWait() : null;
   }
 
   /** `isRetry` says that an earlier worker may have stored the record before it lost the database. */

@@ -12,15 +12,17 @@ import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
+import { type ConsumeOptions, handle } from "./consume.js";
 import { DEFAULT_GROUP, Delivery, GroupIterator, Groups } from "./group.js";
 import type {
   DeadLetterRecord,
+  DeliveryEvent,
   DeliveryStateEvent,
   GroupEvent,
   GroupMutation,
   GroupName,
   GroupSettings,
-  LeasedRecord,
+  GroupStatus,
   NewGroup,
   Redrive,
   Redriven,
@@ -35,7 +37,7 @@ import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
 import { VoidAppends } from "./void.js";
 import type { StreamMethods } from "./methods.js";
-import { invalid, toBytes, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toCount, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
 import { Setup } from "./setup.js";
@@ -92,6 +94,8 @@ export interface SubscribeOptions {
 export interface GroupOptions {
   /** Acknowledges a delivery that was not settled when the next one is asked for: what its loop did by then counts as done. Default false. */
   autoAck?: boolean;
+  /** How many deliveries to lease before they are asked for, at most 1,024. Their leases run while they wait. Default 0. */
+  prefetch?: number;
   /** Ends the iterator with its reason. */
   signal?: AbortSignal;
 }
@@ -120,7 +124,9 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   readonly #holdings: Holdings;
   /** Who iterates over which tail. */
   readonly #listeners = new Map<string, Set<PushListener<PaintedRecord>>>();
-  readonly #groups = new Groups();
+  readonly #groups = new Groups((key, wanted) => {
+    this.#worker.call("want", [key, wanted]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
+  });
   readonly #void: VoidAppends | null;
   /** How to end the iterators over groups, by key. */
   readonly #groupEnds = new Map<string, Set<(error: RemudaError | null) => void>>();
@@ -150,6 +156,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
       restarted: async () => {
         if (this.#ended.signal.aborted) this.#ended = new AbortController();
         await this.#holdings.renew();
+        this.#groups.announce(true);
         if (this.#tickets.size > 0) await this.#worker.call("watch", [[...this.#tickets.keys()]]);
         this.#holdings.wake();
       },
@@ -261,7 +268,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
 
   /**
    * Consumes a group of a standard stream (CIP-39 §11.2): each record is leased to one consumer at a time, until one acknowledges it. Iterators
-   * over one group, of all tabs, share its deliveries. Nothing happens before the first `next`.
+   * over one group, of all tabs, share its deliveries. Each `next` leases one record, so a busy worker holds back no job.
    *
    * Every receipt of the group is verified, and where its chain was left is kept in the database. A record that cannot be read is not handed
    * out: `undecryptable` tells what became of it.
@@ -270,20 +277,42 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * `protocol/…` or `provider/…` code, `provider/group-not-found` among them; `client/invalid-argument`; the reason of `signal`.
    */
   group(options: GroupName & GroupOptions): GroupIterator {
-    const { lane, group, signal, autoAck = false } = toOptions(options);
-    return new GroupIterator(
+    const { lane, group, signal, autoAck = false, prefetch = 0 } = toOptions(options);
+    const iterator: GroupIterator = new GroupIterator(
       {
         acquire: () => this.#holdings.acquire({ lane, group, verification: "group" }),
         release: (key) => this.#holdings.release(key),
         listen: (key, { pushed, ended }) => {
           if (this.#ended.signal.aborted) ended(this.#worker.halted);
-          const undo = [this.#groups.add(key, pushed), addTo(this.#groupEnds, key, ended)];
+          const undo = [this.#groups.add(key, { pushed, wants: () => iterator.wants }), addTo(this.#groupEnds, key, ended)];
           return () => undo.forEach((one) => one());
         },
       },
       autoAck,
       signal,
+      toCount(prefetch, "prefetch", 0),
+      () => this.#groups.announce(),
     );
+    return iterator;
+  }
+
+  /**
+   * Runs `handler` for each job of a group, at most `concurrency` at a time, and extends each lease while its handler runs.
+   * A handler that returns acknowledges its job. After one throws, the job is retried in a second, and each later wait is twice as long.
+   * A handler may also settle its delivery itself.
+   *
+   * It resolves when the client is closed. It rejects with the error that ends the subscription, or with the reason of `signal`.
+   * Either happens only after the running handlers have ended.
+   */
+  async consume(options: ConsumeOptions, handler: (delivery: Delivery) => unknown): Promise<void> {
+    const { concurrency = 1, onError = (error: unknown) => console.error(error) } = toOptions(options);
+    if (typeof handler !== "function") throw invalid("handler", "a function", handler);
+    const { lane, group, signal } = options;
+    const loops = Array.from({ length: toCount(concurrency, "concurrency", 1) }, async () => {
+      for await (const delivery of this.group({ lane, group, ...(signal && { signal }) })) await handle(delivery, handler, (ms) => this.wait(ms), onError);
+    });
+    await Promise.allSettled(loops);
+    await Promise.all(loops);
   }
 
   /**
@@ -300,16 +329,29 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   }
 
   /**
-   * Creates a group. The same configuration again is the same group, and the name of a group that was deleted is never used again:
-   * choose it at random. Throws as {@link createLane}.
+   * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.
+   * Throws `provider/idempotency-conflict` for other settings or the name of a deleted group, and `provider/verb-denied` without `GROUP_ADMIN`.
    */
   async createGroup(group: NewGroup | (GroupName & Partial<NewGroup>), options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
     return this.#worker.call("createGroup", [{ ...DEFAULT_GROUP, ...group }], options.signal);
   }
 
-  /** Changes a group; records that have entered it keep their terms. Throws as {@link createLane}. */
-  async updateGroup(group: GroupName & GroupSettings, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
-    return this.#worker.call("updateGroup", [group], options.signal);
+  /**
+   * Reads a group's settings and depth, or resolves to null if there is no such group. It needs Remuda's provider, and `CONSUME` or `GROUP_ADMIN`.
+   * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
+   */
+  async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
+    return this.#worker.call("readGroup", [toOptions(group)], options.signal);
+  }
+
+  /**
+   * Changes a group's settings. Missing ones are read first, as by {@link readGroup}, and stay. Records in the queue keep their earlier terms.
+   * Throws `provider/group-not-found`, `provider/group-config-invalid`, or `provider/verb-denied` without `GROUP_ADMIN`.
+   */
+  async updateGroup(group: (GroupName & GroupSettings) | (GroupName & Partial<GroupSettings>), options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
+    const given = Object.fromEntries(Object.entries(toOptions(group)).filter(([, value]) => value !== undefined)) as typeof group;
+    const found = Object.keys(DEFAULT_GROUP).every((name) => name in given) ? null : await this.readGroup(group, options);
+    return this.#worker.call("updateGroup", [{ ...DEFAULT_GROUP, ...found?.config, ...given }], options.signal);
   }
 
   /** Deletes a group for good: its leases are over. Throws as {@link createLane}. */
@@ -591,10 +633,10 @@ export class Remuda extends EventTarget implements AsyncDisposable {
     this.#emit(event.type, event);
   }
 
-  #deliver({ type: _, key, ...record }: LeasedRecord & { type: string; key: string }): void {
+  #deliver({ type: _, key, leaseMs, receivedAtMs, ...record }: DeliveryEvent): void {
     const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
       this.#worker.call("decide", [key, record.lease, decision], signal);
-    this.#groups.hand(key, new Delivery(record, decide));
+    this.#groups.hand(key, new Delivery(record, decide, Number(leaseMs ?? Infinity), receivedAtMs));
   }
 
   #endFailedGroups(): void {

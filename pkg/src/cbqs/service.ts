@@ -76,13 +76,16 @@ export class StreamService implements Service {
     this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
     this.names = new Names(client, context, options);
-    this.appends = new OwnAppends(client, context, Boolean(options.keyStream));
+    // A new key comes from the key stream, or with a renewed grant.
+    const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
+    this.appends = new OwnAppends(client, context, expectsKeys);
     this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
     this.storeAccess = {
       nodes: options.nodes,
       streamId: options.streamId,
       sign: (digest) => (options.key ? environment.sign(options.key, digest) : context.callPage("sign", digest)),
       nowMs: () => Date.now() + this.#status.clockOffsetMs,
+      relearnClock: () => client.readChain(),
     };
     this.methods = streamMethods(this);
   }
@@ -111,7 +114,10 @@ export class StreamService implements Service {
       case "data-key":
         return this.dataKeys.receive(message.generation, message.wrapped);
       case "subscribe":
-        if (isLeader) this.subscriptions.open(message.spec, from);
+        if (isLeader) this.subscriptions.open(message.spec, from, message.wanted);
+        return;
+      case "demand":
+        if (isLeader) this.subscriptions.demand.set(message.key, from, message.wanted);
         return;
       case "unsubscribe":
         return this.subscriptions.close(message.key, from);
@@ -158,6 +164,7 @@ export class StreamService implements Service {
     if (event.type === "failure" && this.context.recover(event.failure)) return;
     // The lane waits for the page's decision, so a blocked page must be noticed.
     if (event.type === "void") this.context.callPage("ping").catch((thrown: unknown) => this.context.report(thrown));
+    if (event.type === "undecryptable") this.subscriptions.demand.route(event.key, event.lease, false);
     if (event.type === "status") this.#setStatus(event.status);
     else if (event.type === "delivery") this.subscriptions.deliver(event);
     else if (event.type === "void") this.context.emit(event);

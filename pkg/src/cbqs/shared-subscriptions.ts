@@ -2,31 +2,50 @@
 import type { Client } from "../../generated/client/remuda_client.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { ServiceContext } from "../runtime/service.js";
+import { Demand, type Wanted } from "./demand.js";
 import type { TabMessage } from "./events.js";
 import type { DeliveryEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type { ExpectedGeneration, Hydrated } from "./snapshots.js";
 
+interface Own {
+  spec: AnySpec;
+  holders: number;
+  lastItem: bigint;
+  /** Used only for a group. */
+  wanted: Wanted;
+}
+
 export class SharedSubscriptions {
+  readonly demand: Demand;
   readonly #client: Client;
   readonly #context: ServiceContext;
-  readonly #own = new Map<string, { spec: AnySpec; holders: number; lastItem: bigint }>();
+  readonly #own = new Map<string, Own>();
   /** In the leader: the tabs and hydrations that hold each subscription open. */
   readonly #holders = new Map<string, Set<string | symbol>>();
-  #deliveries = 0;
 
   constructor(client: Client, context: ServiceContext) {
     this.#client = client;
     this.#context = context;
+    this.demand = new Demand(client);
   }
 
   /** Subscribing again restarts a subscription that has failed. */
   subscribe(spec: AnySpec): string {
     const key = "after" in spec ? spec.id : this.#client.key(spec);
-    const own = this.#own.get(key) ?? { spec, holders: 0, lastItem: -1n };
+    const own = this.#own.get(key) ?? { spec, holders: 0, lastItem: -1n, wanted: [0, ""] };
     this.#own.set(key, { ...own, holders: own.holders + 1 });
-    this.#request(spec);
+    this.#request({ ...own, spec });
     return key;
+  }
+
+  /** Sets how many leases of a group this tab is ready to take. */
+  want(key: string, wanted: Wanted): void {
+    const own = this.#own.get(key);
+    if (!own) return;
+    own.wanted = wanted;
+    if (this.#context.isLeader) this.demand.set(key, this.#context.tab, wanted);
+    else this.#context.broadcast({ type: "demand", key, wanted } satisfies TabMessage);
   }
 
   unsubscribe(key: string): void {
@@ -39,19 +58,21 @@ export class SharedSubscriptions {
 
   /** Tells a new leader, which may be this tab, what this tab wants. */
   announce(): void {
-    for (const { spec } of this.#own.values()) this.#request(spec);
+    for (const own of this.#own.values()) this.#request(own);
   }
 
-  open(spec: AnySpec, tab: string): void {
+  open(spec: AnySpec, tab: string, wanted?: Wanted): void {
     const key = "after" in spec ? spec.id : this.#client.key(spec);
     const isHydrating = [...(this.#holders.get(key) ?? [])].some((holder) => typeof holder === "symbol");
     this.#hold(key, tab);
     if ("after" in spec) this.#client.follow(spec);
     // A hydration subscribes by itself, and must not be overtaken.
     else if (!isHydrating) this.#client.subscribe(spec);
+    if ("verification" in spec && spec.verification === "group") this.demand.set(key, tab, wanted);
   }
 
   close(key: string, holder: string | symbol): void {
+    this.demand.close(key, holder);
     const holders = this.#holders.get(key);
     if (!holders?.delete(holder) || holders.size > 0) return;
     this.#holders.delete(key);
@@ -82,12 +103,12 @@ export class SharedSubscriptions {
     return this.#client.remove(key);
   }
 
-  /** Gives a leased record to the next tab that consumes its group. Without one, the lease expires. */
+  /** Gives a leased record to the next tab that is ready for it. Without one, the lease expires. */
   deliver(event: DeliveryEvent): void {
-    const tabs = [...(this.#holders.get(event.key) ?? [])];
-    const to = tabs[this.#deliveries++ % Math.max(tabs.length, 1)];
-    if (to === this.#context.tab) this.#context.emit(event);
-    else if (typeof to === "string") this.#context.broadcast(event, to);
+    const to = this.demand.route(event.key, event.lease, true);
+    const dated = { ...event, receivedAtMs: Date.now() };
+    if (to === this.#context.tab) this.#context.emit(dated);
+    else if (typeof to === "string") this.#context.broadcast(dated, to);
   }
 
   /** Tells the page of new items once, whether a message or a poll found them. */
@@ -109,8 +130,8 @@ export class SharedSubscriptions {
     this.#holders.set(key, (this.#holders.get(key) ?? new Set<string | symbol>()).add(holder));
   }
 
-  #request(spec: AnySpec): void {
-    if (this.#context.isLeader) this.open(spec, this.#context.tab);
-    else this.#context.broadcast({ type: "subscribe", spec } satisfies TabMessage);
+  #request({ spec, wanted }: Own): void {
+    if (this.#context.isLeader) this.open(spec, this.#context.tab, wanted);
+    else this.#context.broadcast({ type: "subscribe", spec, wanted } satisfies TabMessage);
   }
 }

@@ -26,6 +26,12 @@ export function toU64(value: bigint | number, name: string): bigint {
   return BigInt(value);
 }
 
+/** A whole number from `least` to 1,024. */
+export function toCount(value: number, name: string, least: number): number {
+  if (Number.isInteger(value) && value >= least && value <= 1024) return value;
+  throw invalid(name, `a whole number from ${least} to 1024`, value);
+}
+
 /** A size or a timeout for a 32-bit parameter. The generated glue would turn `Infinity` into 0. */
 export function toLimit<T extends number | undefined>(value: T): T {
   return (value === undefined || value === null ? value : Math.min(Math.max(Number(value), 0), 2 ** 32 - 1)) as T;

@@ -10,6 +10,8 @@ import { EMPTY } from "../verify/bytes.js";
 
 /** Room for the largest legal batch. Parts normally end long before this. */
 const MAX_RECORDING_BYTES = 320 << 20;
+/** In effect no limit, because the group's `maxInFlight` applies too. */
+const MAX_LEASES = 2 ** 30;
 
 export class Recorder {
   #isSubscribed = false;
@@ -37,6 +39,9 @@ export class Recorder {
       snapshot && worker.call("hydrate", [this.spec, snapshot]),
       worker.call("subscribe", [this.spec]),
     ]);
+    // A group sends its records only with leases.
+    if ("verification" in this.spec && this.spec.verification === "group")
+      await worker.call("want", [this.key, [MAX_LEASES, ""]]);
   }
 
   /** Ends one part and starts the next in one step. */

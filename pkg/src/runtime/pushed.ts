@@ -55,6 +55,9 @@ export class PushIterator<T> extends ReadableIterator<T> {
   /** Whoever asks for the next one is done with what was handed out. */
   protected async passed(): Promise<void> {}
 
+  /** Called when a `next` finds nothing and starts to wait. */
+  protected starved(): void {}
+
   /** What is handed out. */
   protected taken(value: T): T {
     return value;
@@ -89,6 +92,7 @@ export class PushIterator<T> extends ReadableIterator<T> {
         if (error !== null && error !== undefined) throw error;
         return { done: true, value: undefined };
       }
+      this.starved();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }

@@ -22,7 +22,7 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   keys: { blocks: ["docs-encryption-1"], more: ["--encrypted"] },
   snapshots: { blocks: ["docs-retention-1", "docs-retention-3"] },
   gap: { blocks: ["docs-retention-2"], more: ["--no-ranges"] },
-  groups: { blocks: ["docs-groups-1"], more: ["--class", "standard"] },
+  groups: { blocks: ["docs-groups-1", "docs-groups-2", "docs-groups-3"], more: ["--class", "standard"] },
   paging: { blocks: ["docs-history-1"], more: ["--class", "standard"] },
   deadLetters: { blocks: ["docs-dead-letters-1"], more: ["--class", "standard"] },
   audits: { blocks: ["docs-inspect-1"] },

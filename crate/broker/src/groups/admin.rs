@@ -28,11 +28,17 @@ impl Groups {
     pub fn create(&self, transaction: &Transaction<'_>, config: GroupConfig) -> Decided {
         let group = GroupId { lane_id: config.lane_id, group_id: config.group_id };
         if let Some(row) = GROUPS.get(transaction, group)? {
-            return if row.config == config && !row.deleted && row.updates > 0 {
-                first_update(transaction, &group)
+            // Only the first receipt can answer a creation (§13.2), and it names the first settings.
+            let first = first_update(transaction, &group)?;
+            if row.config == config && !row.deleted && first.config.as_ref() == Some(&config) {
+                return Ok(Ok(first));
+            }
+            let message = if row.deleted {
+                "a group of this name was deleted; choose another name"
             } else {
-                Ok(Err(Refusal::new(Code::IdempotencyConflict, "a group of this name exists or existed")))
+                "a group of this name has or had other settings; update it instead"
             };
+            return Ok(Err(Refusal::new(Code::IdempotencyConflict, message)));
         }
         if let Err(refusal) = self.check_config(&mutable_part(&config)).and(self.admit_in(transaction)?) {
             return Ok(Err(refusal));
@@ -172,9 +178,9 @@ impl Groups {
     }
 }
 
-fn first_update(transaction: &Transaction<'_>, group: &GroupId) -> Decided {
+fn first_update(transaction: &Transaction<'_>, group: &GroupId) -> anyhow::Result<GroupStateUpdate> {
     match Groups::update_in(transaction, group, 0)? {
-        ServerMessage::GroupState(update) => Ok(Ok(update)),
+        ServerMessage::GroupState(update) => Ok(update),
         _ => anyhow::bail!("a group begins with its creation"),
     }
 }

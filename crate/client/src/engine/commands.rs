@@ -243,8 +243,8 @@ impl Engine {
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);
         prepare(subscription, &mut request, range.as_ref(), session);
         subscription.consumer.awaits_credit = false;
-        if matches!(subscription.spec, SubscriptionSpec::Group(_)) && !subscription.consumer.is_wanted {
-            self.withhold_credit(subscription_id, now_ms);
+        if matches!(subscription.spec, SubscriptionSpec::Group(_)) {
+            self.channel.set_credit_target(subscription_id, subscription.consumer.credit(self.config.credit), now_ms);
         }
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.subscription(&request);

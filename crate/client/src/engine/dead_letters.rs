@@ -10,7 +10,6 @@
 use alloc::rc::Rc;
 
 use remuda_position::{DeliveredRecord, PositionKey};
-use remuda_session::CreditTarget;
 use remuda_wire::{Bytes32, Refusal};
 
 use super::apply::MAX_SEGMENT_RECORDS;
@@ -77,15 +76,14 @@ impl Engine {
         for subscription in self.subscriptions.values_mut() {
             let awaits_credit = core::mem::take(&mut subscription.consumer.awaits_credit);
             if let Some(subscription_id) = subscription.subscription_id.filter(|_| awaits_credit) {
-                self.channel.set_credit_target(subscription_id, self.config.credit, now_ms);
+                self.channel.set_credit_target(
+                    subscription_id,
+                    subscription.consumer.credit(self.config.credit),
+                    now_ms,
+                );
             }
         }
         self.handle_channel(now_ms);
-    }
-
-    /// Nothing is leased for a group that is only followed.
-    pub(super) fn withhold_credit(&mut self, subscription_id: Bytes32, now_ms: u64) {
-        self.channel.set_credit_target(subscription_id, CreditTarget::NONE, now_ms);
     }
 
     /// A subscription has ended: its group is not followed for it any more, or only for its dead letters.

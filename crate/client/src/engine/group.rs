@@ -22,6 +22,24 @@ use crate::work::{Told, Work};
 const MAX_WAITING_NEWS: usize = 1_024;
 
 impl Engine {
+    /// Leases `count` more records of a subscribed group, and no others. `last` is the last lease that the caller has seen.
+    /// Each call replaces the one before. Without any call, the group gets a full window of credit.
+    pub fn demand(&mut self, key: PositionKey, count: u32, last: Option<Bytes32>, now_ms: u64) {
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        let is_withdrawn = subscription.consumer.demand.set(count, last);
+        if subscription.subscription_id.is_none() {
+            return;
+        }
+        if is_withdrawn {
+            // CIP-39 cannot take credit back, but a new subscription starts without any.
+            subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+            self.leave(key, now_ms);
+        } else {
+            subscription.consumer.awaits_credit = true;
+            self.credit_consumers(now_ms);
+        }
+    }
+
     /// Decides what becomes of a lease: told once by [`GroupNews::Decided`]. It is sent until the group's chain shows what came
     /// of it, over any number of sessions.
     pub fn decide(&mut self, id: CommandId, key: PositionKey, lease_id: &Bytes32, decision: Decision, now_ms: u64) {

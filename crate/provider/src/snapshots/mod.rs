@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
+//! POST /snapshots/STREAM/group          CONSUME   or GROUP_ADMIN; a lane id and a group id in, JSON out: settings and depth
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
@@ -21,6 +22,7 @@ use axum::routing::post;
 use axum::{Json, Router};
 use remuda_broker::documents::{files, heads, history, parse_lane, Place};
 use remuda_broker::exchange::Exchange;
+use remuda_broker::groups::GroupId;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::Verb;
@@ -55,6 +57,9 @@ async fn request(
         if route == "range" {
             return range_request(endpoint, caller).await;
         }
+        if route == "group" {
+            return group_request(exchange, caller).await;
+        }
         if exchange.env.stream().delivery_class != DeliveryClass::Fast {
             return Err(Denied::new(StatusCode::NOT_FOUND, "no fast stream has this id; documents need one"));
         }
@@ -72,6 +77,17 @@ async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller) -> Resul
         Ok(endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(no_route)?.to_bytes().into_response())
     })
     .await
+}
+
+async fn group_request(exchange: Arc<Exchange>, mut caller: Caller) -> Result<Response, Denied> {
+    let group = GroupId::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
+    let grant = &caller.admitted.grant;
+    let verb = if grant.verbs.contains(Verb::GroupAdmin) { Verb::GroupAdmin } else { Verb::Consume };
+    caller.require(verb, Some(&group.lane_id))?;
+    if !grant.group_scope.contains(&group.group_id) {
+        return Err(Denied::new(StatusCode::FORBIDDEN, "the group is outside the grant"));
+    }
+    blocking(exchange, move |exchange| Ok(Json(exchange.groups.status(group)?).into_response())).await
 }
 
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {

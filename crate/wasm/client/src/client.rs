@@ -297,6 +297,16 @@ impl Client {
         self.ask(RequestBody::ListLanes(request)).await
     }
 
+    /// Leases `count` more records of a group. `last` is the last lease that the caller has seen, or empty.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`.
+    pub fn demand(&self, key: &str, count: u32, last: &str) -> Result<(), JsValue> {
+        let last = (!last.is_empty()).then(|| digest(last, "last")).transpose()?;
+        self.0.commands.send(Command::Demand(PositionKey(digest(key, "key")?), count, last));
+        Ok(())
+    }
+
     /// Decides what becomes of a lease; resolves with the state that it led to, once the group's chain shows it.
     ///
     /// # Errors

@@ -89,11 +89,15 @@ pub fn delivery(
     key: PositionKey,
     record: &RecordDelivery,
     lease: &DeliveryLease,
+    has_ended: bool,
     decided: Option<Decision>,
     keyring: Option<&Keyring>,
 ) -> JsValue {
     let object = match decided {
-        None => Builder::new().with("type", "delivery"),
+        None => {
+            let lease_ms = if has_ended { 0 } else { lease.expires_at_ms.saturating_sub(lease.issued_at_ms) };
+            Builder::new().with("type", "delivery").with("leaseMs", &lease_ms)
+        }
         Some(Decision::Reject { .. }) => Builder::new().with("type", "undecryptable").with("decided", "reject"),
         Some(_) => Builder::new().with("type", "undecryptable").with("decided", "nack"),
     };

@@ -39,7 +39,7 @@ impl Observer {
                 self.tell(&Builder::new().with("type", "status").with_value("status", &status).build());
             }
             Event::Hydrated { outcome: Ok(hydrated), .. } => self.tell_committed(hydrated.key, hydrated.last_item),
-            Event::Group { key, news } => news.iter().for_each(|news| self.tell_group(client, *key, news)),
+            Event::Group { key, news } => news.iter().for_each(|one| self.tell_group(client, *key, one, news)),
             Event::Batch { key, last_item, .. }
             | Event::Segment { key, last_item, .. }
             | Event::DeadLetters { key, last_item }
@@ -69,7 +69,7 @@ impl Observer {
         }
     }
 
-    fn tell_group(&self, client: &Client, key: PositionKey, news: &GroupNews) {
+    fn tell_group(&self, client: &Client, key: PositionKey, news: &GroupNews, batch: &[GroupNews]) {
         match news {
             GroupNews::Leased(record) => {
                 let Some(lease) = &record.lease else { return };
@@ -81,7 +81,10 @@ impl Observer {
                     let id = client.command_id();
                     client.commands.send(Command::Decide(id, key, lease.reference.lease_id, decision));
                 }
-                self.tell(&group::delivery(key, record, lease, decided, keyring.as_deref()));
+                // A suspended process reads a lease together with its end.
+                let lease_id = Some(lease.reference.lease_id);
+                let has_ended = batch.iter().any(|it| matches!(it, GroupNews::State(it) if it.lease_id == lease_id));
+                self.tell(&group::delivery(key, record, lease, has_ended, decided, keyring.as_deref()));
             }
             GroupNews::State(state) => {
                 let object = Builder::new().with("type", "delivery-state").with("key", &key.0);

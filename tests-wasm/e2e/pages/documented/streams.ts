@@ -139,20 +139,24 @@ export const streams = {
   },
 
   async groups(reader: Reader) {
-    const remuda = await reader.connect();
+    const remuda = await reader.connect({ ...reader.provider.options, laneNames: true });
     let count = 0;
     const handle = reader.noted("handle", () => {
       if (count++ === 0) throw new Error("not the first");
     });
     const [group, signal] = [crypto.getRandomValues(new Uint8Array(32)), new AbortController().signal];
-    const names = { remuda, signal, handle, lane: reader.lane, isMended: () => false };
-    reader.supply({ ...names, group: hex(group) });
+    reader.supply({ remuda, signal, handle, lane: reader.lane, group: hex(group) });
     remuda.addEventListener("delivery-state", ({ detail }) => reader.noted("state")(detail.action as never));
     reader.run("docs-groups-1");
-    await live(remuda);
-    for (const word of ["refused", "done"]) await reader.provider.write(reader.lane, word);
-    await reader.called("handle", (payload) => text(payload) === "done");
+    await reader.called("error", (error: Error) => error.message === "not the first");
     await reader.called("state", (action) => action === "ack");
+    await remuda.createGroup({ lane: reader.lane, group: hex(group) });
+    await reader.runs("docs-groups-3");
+    await reader.called("log", (maxAttempts, waiting) => maxAttempts === 3 && waiting === 0);
+    reader.run("docs-groups-2");
+    await reader.provider.write(reader.lane, "done");
+    await reader.called("handle", (payload) => text(payload) === "done");
+    while ((await remuda.readGroup({ lane: reader.lane, group: hex(group) }))?.leased);
   },
 
   async deadLetters(reader: Reader) {

@@ -1,0 +1,59 @@
+/** In the leader: creates, reads and updates groups. Reading is an extension of Remuda's provider. */
+import type { Client } from "../../generated/client/remuda_client.js";
+import { toId } from "../common/arguments.js";
+import { hexToBytes } from "../common/hex.js";
+import { WorkerError } from "../common/worker-error.js";
+import { request, type StoreAccess } from "../snapshots/http.js";
+import type { GroupMutation, GroupName, GroupSettings, GroupStatus, NewGroup } from "./group-types.js";
+import type { Names } from "./names.js";
+
+/** The provider's answer also has the settings of the group's creation, and the digest of that receipt. */
+type Answer = GroupStatus & { created: NewGroup; receipt: string };
+
+const LAST_DELAY_MS = 4_000;
+
+/** Repeats an idempotent call for eight seconds, while the client starts or reconnects. */
+async function retrying<T>(call: () => Promise<T>, delayMs = LAST_DELAY_MS / 64): Promise<T> {
+  try {
+    return await call();
+  } catch (thrown) {
+    if (delayMs > LAST_DELAY_MS || !/no-session|outcome-unknown/.test(WorkerError.from(thrown).code)) throw thrown;
+    await new Promise((resolve) => setTimeout(resolve, delayMs));
+    return retrying(call, 2 * delayMs);
+  }
+}
+
+export function groupMethods(client: Client, names: Names, given: Omit<StoreAccess, "grant">) {
+  const access: StoreAccess = { ...given, grant: async () => (await retrying(() => client.permissions())).grant };
+
+  async function read({ lane, group }: GroupName): Promise<Answer | null> {
+    const bytes = await request(access, "group", hexToBytes(toId(lane, "lane") + toId(group, "group")));
+    return JSON.parse(new TextDecoder().decode(bytes), (key, value) =>
+      value && /Ms$|^start$/.test(key) ? BigInt(value) : value,
+    );
+  }
+
+  return {
+    async createGroup(named: NewGroup): Promise<GroupMutation> {
+      const asked = names.resolve(named);
+      try {
+        return await retrying(() => client.createGroup(asked));
+      } catch (thrown) {
+        if (WorkerError.from(thrown).code !== "provider/idempotency-conflict") throw thrown;
+        // The conflict stands if the group cannot be read.
+        const found = await read(asked).catch(() => null);
+        const isAsked = (config: NewGroup): boolean =>
+          Object.entries(config).every(
+            ([key, value]) => /^(lane|group)$/.test(key) || `${value}` === `${asked[key as keyof NewGroup] ?? null}`,
+          );
+        if (!found || ![found.created, found.config].some(isAsked)) throw thrown;
+        return { config: found.config, receipt: found.receipt };
+      }
+    },
+    async readGroup(named: GroupName): Promise<GroupStatus | null> {
+      const found = await read(names.resolve(named));
+      return found && { config: found.config, waiting: found.waiting, leased: found.leased, dead: found.dead };
+    },
+    updateGroup: (group: GroupName & GroupSettings): Promise<GroupMutation> => client.updateGroup(names.resolve(group)),
+  };
+}

@@ -1,0 +1,118 @@
+/** A work queue on `remuda-provider`, through `connect(url)` with the default settings. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Delivery, Remuda } from "remuda";
+import { refusal, startHosted } from "../support/hosted.js";
+import { expect, type Programs, test } from "../support/programs.js";
+
+const GROUP = { lane: "jobs", group: "workers" };
+const VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
+
+const textOf = ({ record }) => new TextDecoder().decode(record.payload);
+
+async function startQueue(programs: Programs, jobs: number, settings = {}) {
+  const team = await startHosted(programs, { class: "standard" });
+  team.rights.operator = { verbs: VERBS };
+  const operator = await team.join("operator");
+  await operator.createGroup({ ...GROUP, ...settings });
+  const add = async (payload: string, lane = "jobs") => (await operator.append({ lane, payload })).durable;
+  await Promise.all(Array.from({ length: jobs }, (_, index) => add(`${index}`)));
+  const depth = async () => {
+    const { waiting, leased, dead } = await operator.readGroup(GROUP);
+    return { waiting, leased, dead };
+  };
+  return { team, operator, add, depth };
+}
+
+test("each worker leases only what it asks for, and leaving costs no attempt", async ({ programs }) => {
+  const { team, depth } = await startQueue(programs, 10);
+  const workers = await Promise.all(["a", "b", "c"].map((user) => team.join(user)));
+  const [a, b] = workers.slice(0, 2).map((worker) => worker.group(GROUP));
+  const taken = [await a.next(), await b.next(), await a.next()].map(({ value }) => value);
+  expect(await depth()).toEqual({ waiting: 7, leased: 3, dead: 0 });
+  await Promise.all(taken.map((delivery) => delivery.ack()));
+
+  const attempts = [];
+  while (attempts.length < 4) {
+    for await (const delivery of workers[2].group(GROUP)) {
+      attempts.push((await delivery.ack()).attempt);
+      break;
+    }
+  }
+  expect([attempts, await depth()]).toEqual([[1, 1, 1, 1], { waiting: 3, leased: 0, dead: 0 }]);
+  await workers[2].group({ ...GROUP, prefetch: 1 }).next();
+  await expect.poll(depth).toEqual({ waiting: 1, leased: 2, dead: 0 });
+});
+
+test("a request that was given up leases nothing", async ({ programs }) => {
+  const { team, add, depth } = await startQueue(programs, 1);
+  const worker = await team.join("a");
+  const { value: held } = await worker.group(GROUP).next();
+  const impatient = worker.group({ ...GROUP, signal: AbortSignal.timeout(1_000) });
+  expect(await refusal(impatient.next())).toMatch(/timeout/);
+  await held.extend(30_000n);
+  await add("late");
+  await held.ack();
+  expect(await depth()).toEqual({ waiting: 1, leased: 0, dead: 0 });
+});
+
+test("handlers run concurrently, outlast their leases, and are retried or rejected", async ({ programs }) => {
+  const { team, operator, depth } = await startQueue(programs, 6, { visibilityTimeoutMs: 3_000n });
+  const [runs, errors, end] = [[], [], new AbortController()];
+  let [running, most] = [0, 0];
+  async function handler(delivery: Delivery) {
+    const run = `${textOf(delivery)}/${delivery.record.attempt}`;
+    runs.push(run);
+    if (run === "4/1") throw new Error("try again");
+    if (run === "5/1") return delivery.reject("no such user: Zoë, who left long ago");
+    most = Math.max(most, ++running);
+    await sleep(run === "0/1" ? 7_000 : 500);
+    running -= 1;
+  }
+  const options = { ...GROUP, concurrency: 3, signal: end.signal, onError: ({ message }) => errors.push(message) };
+  const consuming = refusal((await team.join("a")).consume(options, handler));
+  await expect.poll(() => runs).toContain("4/2");
+  end.abort(new Error("shutdown"));
+  expect([await consuming, running, most, errors]).toEqual(["shutdown", 0, 3, ["try again"]]);
+  expect(runs.sort()).toEqual(["0/1", "1/1", "2/1", "3/1", "4/1", "4/2", "5/1"]);
+  expect(await depth()).toEqual({ waiting: 0, leased: 0, dead: 1 });
+  expect((await operator.deadLetters(GROUP).next()).value.reasonText).toBe("no such user: Zoë, who left lon");
+  expect(await refusal(operator.consume({ ...GROUP, concurrency: 0 }, handler))).toMatch(/`concurrency` must be/);
+});
+
+test("a busy group leaves the grant's leases to another group", async ({ programs }) => {
+  const { team, operator, add } = await startQueue(programs, 5);
+  const mail = { lane: "mail", group: "senders" };
+  await operator.createGroup(mail);
+  team.rights.a = { maxInFlight: 2 };
+  const worker = await team.join("a");
+  await worker.group(GROUP).next();
+  await add("hello", "mail");
+  expect(textOf((await worker.group(mail).next()).value)).toBe("hello");
+});
+
+test("createGroup is safe at every start, and updates keep the other settings", async ({ programs }) => {
+  const { team } = await startQueue(programs, 0, { maxInFlight: 8 });
+  const failures = [];
+  async function start(settings: object): Promise<number> {
+    const service: Remuda = await team.join("operator");
+    service.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+    const { config } = await service.createGroup({ ...GROUP, maxInFlight: 8, ...settings });
+    await service.close();
+    return config.maxAttempts;
+  }
+  await team.host.end();
+  await team.host.start();
+  expect(await start({})).toBe(10);
+  await team.admin.revokeGrants();
+  expect(await start({})).toBe(10);
+  const operator = await team.join("operator");
+  expect((await operator.updateGroup({ ...GROUP, maxAttempts: 3 })).config).toMatchObject({ maxInFlight: 8 });
+  expect([await start({}), await start({ maxAttempts: 3 }), failures]).toEqual([3, 3, []]);
+  expect(await refusal(start({ maxAttempts: 4 }))).toMatch(/^provider\/idempotency-conflict.*update/);
+
+  const missing = { lane: "jobs", group: "nobody" };
+  expect(await operator.readGroup(missing)).toBeNull();
+  expect(await refusal(operator.updateGroup({ ...missing, maxAttempts: 3 }))).toMatch(/^provider\/group-not-found/);
+  team.rights.outsider = { lanes: ["chat"] };
+  expect(await refusal((await team.join("outsider")).readGroup(GROUP))).toMatch(/outside the grant/);
+});
