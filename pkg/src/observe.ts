@@ -30,6 +30,7 @@ export interface MeterLike {
   };
 }
 
+/** Where `observe` reports besides its own counters: a meter, the profiler's timeline, or both. */
 export interface ObserveOptions {
   /** Counts there too, as `remuda.records`, `remuda.appends`, …; and records how long appends take, as `remuda.append.duration`. */
   meter?: MeterLike;
@@ -37,6 +38,7 @@ export interface ObserveOptions {
   marks?: boolean;
 }
 
+/** The running counters that `observe` returns. They stop changing after `stop`. */
 export interface Observation extends Disposable {
   readonly counters: Readonly<Counters>;
   /** Ends it. So does `using`. */

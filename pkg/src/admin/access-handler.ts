@@ -10,6 +10,7 @@ const MAX_BODY_BYTES = 4_096;
 
 type Decision = Admission | null | undefined | false;
 
+/** Options of `accessHandler`: the stream to serve, and the check that admits a caller. */
 export interface AccessHandlerOptions {
   /** The stream, or a function that picks it once the user is admitted. */
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);

@@ -27,6 +27,7 @@ const BLOCK_HEIGHT_OFFSET = 41 + 32;
 const GRANT_GENERATION_OFFSET = 41 + 32;
 const LANES_PER_QUERY = 1_024;
 
+/** The result of `StreamAdmin.rotateAdminKey`. */
 export interface AdminKeyRotation {
   /** The public key that the stream names now. */
   adminKey: string;

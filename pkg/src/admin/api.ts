@@ -17,8 +17,27 @@ import type { StreamAdmin } from "./stream.js";
 import type * as T from "./types.js";
 
 export interface AdminApi {
-  /** Creates the stream of this name, or opens it if it exists. */
+  /**
+   * Creates the stream of this name, or opens it if it exists. Call it at every start.
+   * A new stream is fast and unencrypted by default. `config` does not change an existing stream.
+   *
+   * Throws:
+   * - `admin/stream-exists` if the existing stream differs in `class` or `encrypted`.
+   * - `admin/stream-lost` if `state` shows that the stream was redirected and the provider lacks it.
+   * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
+   * - `admin/refused` if the provider refuses to create it.
+   * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
+   */
   createStream(options: CreateStreamOptions & Abortable): Promise<StreamAdmin>;
+  /**
+   * Opens an existing stream as its owner, by name or id. After a recovery, the name opens the successor.
+   *
+   * Throws:
+   * - `admin/no-stream` if the stream does not exist.
+   * - `admin/stream-quarantined` if the provider cannot read its files.
+   * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
+   * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
+   */
   openStream(options: OpenStreamOptions & Abortable): Promise<StreamAdmin>;
   /**
    * Moves a team to a successor stream with new keys, after a restore or the loss of its provider. It copies every
@@ -28,9 +47,16 @@ export interface AdminApi {
   recoverStream(options: RecoverOptions): Promise<Recovery>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
-  /** As `StreamAdmin.usage`, also for a stream that cannot be opened because it is quarantined. */
+  /**
+   * Reads the bytes that a stream holds on Remuda's provider, even if it is quarantined. It needs the operator token.
+   * Throws `admin/no-stream`, `admin/operator-token` if `token` is refused, or `admin/unreachable`.
+   */
   readUsage(options: LocateOptions & Abortable): Promise<StreamUsage>;
-  /** As `StreamAdmin.deleteStream`, also for a stream that cannot be opened because it is quarantined. */
+  /**
+   * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once.
+   * Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
+   * Throws `admin/no-stream`, `admin/operator-token` if `token` is refused, or `admin/unreachable`.
+   */
   deleteStream(options: LocateOptions & Abortable): Promise<void>;
   /** The usage of every stream on Remuda's provider. It needs the operator token and no owner keys. */
   listStreams(options: ChainOptions & Abortable): Promise<StreamUsage[]>;
@@ -49,19 +75,42 @@ export interface AdminApi {
     at: { context: string; stream: T.StreamRecord; nowMs?: T.Whole },
     options?: Abortable,
   ): Promise<T.StreamGrant>;
+  /**
+   * Computes a stream's id in hex from its chain, owner, and name or nonce. It does not use the network.
+   * A name gives the original stream's id, even after a recovery.
+   * Throws `client/invalid-argument` for an empty name, and `misuse/argument` for other malformed input.
+   */
   deriveStreamId(
     of: { context: string; owner: string } & ({ ownerNonce: T.Whole } | { name: string }),
     options?: Abortable,
   ): Promise<string>;
+  /**
+   * Computes the id of the key stream that carries an encrypted stream's data keys, in hex.
+   * Throws `misuse/argument` for malformed input.
+   */
   deriveKeyStreamId(streamId: string, options?: Abortable): Promise<string>;
+  /**
+   * Derives the secret 32-byte key that encrypts one generation of a stream's records. `root` is `keys.root`.
+   * Throws `misuse/argument` for malformed input.
+   */
   deriveDataKey(of: { root: string; streamId: string; generation: T.Whole }, options?: Abortable): Promise<Uint8Array>;
+  /**
+   * Derives the Ed25519 key that signs a stream's key batches. `root` is `keys.root`.
+   * Both results are in hex, and `seed` is secret.
+   * Throws `misuse/argument` for malformed input.
+   */
   deriveRotationKey(
     of: { root: string; streamId: string },
     options?: Abortable,
   ): Promise<{ seed: string; publicKey: string }>;
   /** The Ed25519 public key of a seed, such as `keys.adminSeed`. */
   derivePublicKey(seed: string, options?: Abortable): Promise<string>;
+  /**
+   * Encodes a chain instruction as canonical bytes. It neither signs nor submits them.
+   * Throws `misuse/argument` for a malformed field, or a `decode/…` code for a value that the format forbids.
+   */
   encodeInstruction(instruction: T.Instruction, options?: Abortable): Promise<Uint8Array>;
+  /** Decodes the bytes of a chain instruction. Throws a `decode/…` code if they are not canonical. */
   decodeInstruction(bytes: Uint8Array, options?: Abortable): Promise<T.Instruction>;
   /** The price of a configuration under the chain's base rates for its class (§4.5). */
   basePrice(
@@ -73,6 +122,16 @@ export interface AdminApi {
     of: { ratePerBlock: T.Whole; lastSettledBlock: T.Whole; height: T.Whole },
     options?: Abortable,
   ): Promise<bigint>;
+  /**
+   * Verifies that the provider signed a price quote for this request, and returns its price, last valid block and
+   * digest.
+   *
+   * Throws:
+   * - `verify/context-mismatch` for another chain, or `verify/stream-mismatch` for another stream, owner or provider.
+   * - `verify/signature` if the provider's quote key did not sign it.
+   * - `verify/result-binding` if it has expired, has other terms than the request, or is below the minimum rate.
+   * - A `decode/…` code or `misuse/argument` for malformed input.
+   */
   verifyPriceQuote(
     quote: Uint8Array,
     request: T.QuoteRequest,

@@ -21,6 +21,7 @@ export type Submit = (
   details: { instruction: Instruction; sender: string },
 ) => Promise<unknown>;
 
+/** How `remuda/admin` reaches a provider or chain node, and which provider it accepts. */
 export interface ChainOptions {
   /** The public base URL of the provider or chain node. Clients are sent to it too. */
   node: string | URL;

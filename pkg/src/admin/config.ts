@@ -1,6 +1,7 @@
 import { invalid } from "../common/arguments.js";
 import type { Loose, StreamClass, StreamConfig } from "./types.js";
 
+/** Stream settings to change. An omitted setting retains its value, or takes its default in a new stream. */
 export type ConfigChanges = Partial<Loose<StreamConfig>>;
 
 const DAY_MS = 86_400_000n;

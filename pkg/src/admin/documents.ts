@@ -15,6 +15,7 @@ import type { StreamRecord } from "./types.js";
  */
 export type DocumentName = string | { lane: string };
 
+/** The result of `StreamAdmin.deleteDocument`: the document's lanes, and when their records leave the disk. */
 export interface DeletedDocument {
   lanes: string[];
   /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. */

@@ -38,6 +38,7 @@ export interface Permissions {
   maxLaneCreatesPerMin?: number;
 }
 
+/** The client that a grant is for, and the rights that it gets. */
 export interface GrantRequest extends Permissions {
   /** The client's Ed25519 public key. */
   holderKey: string | Uint8Array;
@@ -47,6 +48,7 @@ export interface GrantRequest extends Permissions {
   user?: string;
 }
 
+/** The stream and the secrets that `issueGrant` needs to sign a grant without the network. */
 export interface Issuer {
   context: string;
   /** The stream's current record. */

@@ -19,6 +19,10 @@ export function randomHex(bytes: number): string {
   return bytesToHex(crypto.getRandomValues(new Uint8Array(bytes)));
 }
 
+/**
+ * Generates a random owner address, admin seed and root secret. It stores nothing.
+ * Store the result like a password: without it, nobody can be admitted to the owner's streams.
+ */
 export function generateOwnerKeys(): OwnerKeys {
   return { version: 1, owner: randomHex(20), adminSeed: randomHex(32), root: randomHex(32) };
 }

@@ -11,6 +11,7 @@ import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 import { succeed } from "./succession.js";
 
+/** Options of `migrateStream`: the two streams, and how clients and data move between them. */
 export interface MigrateOptions extends Abortable {
   from: StreamAdmin;
   /** A new stream that nobody uses yet. */

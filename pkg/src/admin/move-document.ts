@@ -11,6 +11,7 @@ import { closeOnce, withinRate } from "./copy-lanes.js";
 import { adminError } from "./error.js";
 import { whenOpen } from "./session.js";
 
+/** Options of `moveDocument`: the Yjs document, and a client of each stream. */
 export interface MoveDocumentOptions extends Abortable {
   /** A client of the document's stream that may close lanes, such as `await stream.connect()`. */
   from: Remuda;
@@ -26,6 +27,7 @@ export interface MoveDocumentOptions extends Abortable {
   redirect?(moved: MovedDocument): unknown;
 }
 
+/** Where `moveDocument` put the document. */
 export interface MovedDocument {
   /** The document's lane in the other stream. */
   lane: string;

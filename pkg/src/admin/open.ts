@@ -15,18 +15,21 @@ import { StreamAdmin } from "./stream.js";
 import { rediscover } from "./succession.js";
 import type { StreamClass, StreamRecord, Whole } from "./types.js";
 
+/** What an owner needs to manage a stream: the provider's address, the owner keys and a store for members. */
 export interface OwnerOptions extends ChainOptions {
   keys: OwnerKeys;
   /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
   state?: StateStore | string;
 }
 
+/** Options of `openStream`. After a recovery, `name` selects the successor. `streamId` always selects that stream. */
 export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
 
 /** A stream by its id, or by its owner's keys and its name. */
 export type LocateOptions = ChainOptions &
   ({ streamId: string } | { name: string; keys: OwnerKeys; state?: StateStore | string });
 
+/** Options of `createStream`. An existing stream of this name must have the same `class` and `encrypted`. */
 export interface CreateStreamOptions extends OwnerOptions {
   /** The owner nonce derives from it, so the same owner and name always give the same stream. */
   name: string;

@@ -30,6 +30,7 @@ export interface StreamUsage {
   sessions: number;
 }
 
+/** The result of `backUpProvider`. The copy is complete only if `skipped` is empty. */
 export interface Backup {
   /** The copy, as a path on the provider's machine. */
   folder: string;

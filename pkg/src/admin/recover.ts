@@ -25,6 +25,7 @@ import type { StreamAdmin } from "./stream.js";
 import { succeed, successorNonce } from "./succession.js";
 import type { StreamRecord } from "./types.js";
 
+/** Options of `recoverStream`: the stream's name, and corrections to its member list. */
 export interface RecoverOptions extends OwnerOptions, Abortable {
   name: string;
   /** The stream is gone or quarantined, and `node` may be a new provider. Documents then return from browsers alone. */
@@ -37,6 +38,7 @@ export interface RecoverOptions extends OwnerOptions, Abortable {
   confirm(plan: RecoveryPlan): boolean | Promise<boolean>;
 }
 
+/** The member list that `recoverStream` passes to `confirm` before it changes anything. */
 export interface RecoveryPlan {
   /** The users who get the new keys. */
   members: string[];
@@ -45,6 +47,7 @@ export interface RecoveryPlan {
   admitsNew: boolean;
 }
 
+/** The result of `recoverStream`: the successor stream, its members and the data that was copied. */
 export interface Recovery extends MigrationResult, RecoveryPlan {
   /** The successor. `openStream` and `createStream` now give it for the same name. */
   stream: StreamAdmin;

@@ -20,6 +20,7 @@ export interface StateStore {
   lock?<T>(key: string, task: () => Promise<T>): Promise<T>;
 }
 
+/** A user in the owner's state, as `StreamAdmin.members` lists it. */
 export interface Member {
   user: string;
   /** The X25519 public keys of the user's most recent devices. */
@@ -51,6 +52,7 @@ export interface StreamState extends NameState {
   redirection?: Redirection;
 }
 
+/** The data that a migration or recovery copied to the new stream. */
 export interface MigrationResult {
   /** Records that were copied, then read back and verified. Zero with a custom `copy`. */
   records: number;

@@ -6,8 +6,25 @@ export type Whole = bigint | number;
 /** `T` with `number` accepted for each `bigint` field. */
 export type Loose<T> = { [Field in keyof T]: T[Field] extends bigint ? Whole : T[Field] };
 
+/**
+ * A right in a grant.
+ *
+ * - `APPEND`: append records.
+ * - `CONSUME` and `REPLAY`: read records. A reader needs both.
+ * - `ACKNOWLEDGE`: settle the deliveries of a consumer group.
+ * - `GROUP_ADMIN`: create, update and delete groups.
+ * - `REDRIVE`: deliver a dead letter again.
+ * - `LANE_ADMIN`: create and close lanes.
+ */
 export type Verb = "APPEND" | "CONSUME" | "ACKNOWLEDGE" | "REPLAY" | "GROUP_ADMIN" | "REDRIVE" | "LANE_ADMIN";
+/**
+ * How a stream delivers records. It is fixed at creation.
+ *
+ * - `fast`: records are delivered before they are durable. A signed checkpoint then proves each batch.
+ * - `standard`: each record is durable and has a signed receipt before delivery. Consumer groups need this class.
+ */
 export type StreamClass = "fast" | "standard";
+/** The state of a provider's registration on the chain. */
 export type ProviderStatus = "active" | "draining" | "deregistered";
 
 /** `FinalizedViewV1` (§4). */
@@ -193,6 +210,7 @@ export type Instruction =
     }
   | { type: "SettleStreamRent" | "CloseStream"; streamId: string };
 
+/** The cost of a stream: its rent per block, and a one-time charge at creation. */
 export interface Price {
   ratePerBlock: bigint;
   /** Burned when the stream is created. */

@@ -16,7 +16,12 @@ export interface BpsApi {
    */
   openSubscriber(options: SubscriberOptions): Promise<Subscriber>;
 
-  /** Opens a publisher. Throws as `openSubscriber`. */
+  /**
+   * Opens a publisher: its database, and a worker that sends its updates.
+   *
+   * Throws `client/no-worker`, `client/no-locks`, `misuse/argument` for a malformed option, or a `store/…` code if the
+   * database cannot be opened.
+   */
   openPublisher(options: PublisherOptions): Promise<Publisher>;
 
   /** Judges an update as it was stored (`signed`): `null` when the owner signed it for its index, or the code of why not. */

@@ -46,18 +46,28 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
     return this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
   }
 
-  /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */
+  /**
+   * Deletes the oldest stored items and resolves to their count. The position stays.
+   * Throws `misuse/argument` without a limit, `client/closed`, a `store/…` code, or the reason of `signal`.
+   */
   async prune(options: Omit<PruneOptions, "olderThanMs">): Promise<number> {
     return this.#worker.call("prune", [retention(options)], options?.signal);
   }
 
-  /** Deletes its items and its position, and closes it. Throws `client/subscription-in-use` while another tab has it open, and as {@link read}. */
+  /**
+   * Deletes the stored items and the position, and closes the subscriber.
+   * Throws `client/subscription-in-use` while another tab has it open. Also throws `client/closed`, a `store/…` code,
+   * or the reason of `signal`.
+   */
   async remove(options: Abortable = {}): Promise<void> {
     await this.#worker.call("remove", [], options.signal);
     await this.close();
   }
 
-  /** What is stored. Throws as {@link read}. */
+  /**
+   * Counts the stored items and their bytes.
+   * Throws `client/closed`, a `store/…` code, or the reason of `signal`.
+   */
   usage(options: Abortable = {}): Promise<Usage> {
     return this.#worker.call("usage", [], options.signal);
   }

@@ -20,6 +20,7 @@ interface BrokerOptions extends StorageOptions, DialOptions {
   bridgeRevision?: 8 | 10;
 }
 
+/** Options of `openSubscriber`: the broker, and the owner and topic to follow. */
 export interface SubscriberOptions extends BrokerOptions, Cohort {
   /** Who we are on the stream, 40 hex digits: any address but the owner's. Default: random. */
   identity?: string;
@@ -30,6 +31,7 @@ export interface SubscriberOptions extends BrokerOptions, Cohort {
 /** An address signs as its owner: 65 bytes `r || s || v` over an Ethereum message of 32 bytes, as a wallet's `personal_sign`. */
 export type OwnerSigner = (message: Uint8Array) => Promise<Uint8Array>;
 
+/** Options of `openPublisher`: the broker, the topic and the key that signs updates. */
 export interface PublisherOptions extends BrokerOptions {
   topic: string;
   /** The owner's secret key, 32 bytes; or `owner` and a `signer` that has it. */
@@ -57,6 +59,7 @@ interface LineStatus extends CommonStatus {
   lastEnd: Failure | null;
 }
 
+/** The `status` of a BPS subscriber: its connection, its cursor, and counts of verified and dropped messages. */
 export interface SubscriberStatus extends LineStatus {
   /** The last index that was delivered. */
   cursor: bigint | null;
@@ -67,6 +70,7 @@ export interface SubscriberStatus extends LineStatus {
   claims: bigint;
 }
 
+/** The `status` of a BPS publisher: its connection, its queue and its next index. */
 export interface PublisherStatus extends LineStatus {
   /** Updates that wait to be sent. */
   queued: number;
@@ -74,6 +78,7 @@ export interface PublisherStatus extends LineStatus {
   nextIndex: bigint;
 }
 
+/** The stored position of a BPS subscriber or publisher, as `standing` returns it. */
 export interface CohortStanding extends SourceStanding {
   /** Of a subscriber the last stored index, of a publisher the lowest that was never used; null before the first. */
   index: bigint | null;

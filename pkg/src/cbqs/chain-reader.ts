@@ -4,6 +4,7 @@ import { callReader, readerBytes } from "../common/reader.js";
 /** A broker state is a few kilobytes. */
 export const MAX_BROKER_STATE_BYTES = 256 * 1024;
 
+/** The stream and block that a `ChainReader` is asked to read. */
 export interface ChainQuery {
   streamId: string;
   /** The finalized block to read at, or null for the latest. */

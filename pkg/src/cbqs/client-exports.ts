@@ -8,6 +8,7 @@ export { Delivery, GroupIterator, UNDECRYPTABLE } from "./group.js";
 export type * from "./group-types.js";
 export { generateHolderKey, holderKey } from "../keys/holder-key.js";
 export type { HolderKey } from "../keys/holder-key.js";
+/** The fixed limits of the protocol, such as the largest payload in bytes. A stream or grant may set lower ones. */
 export * as limits from "./limits.js";
 export { LiveIterator } from "./live.js";
 export type { LiveItem, WithdrawnRecord } from "./live.js";

@@ -29,7 +29,17 @@ export class DeadLetter {
     return decodeReason(this.record.reason);
   }
 
-  /** Brings it back: it is given to a consumer again, once, however often it is asked for. Throws as `Remuda.redrive`. */
+  /**
+   * Delivers the record to a consumer again. Repeated calls cause one new delivery cycle.
+   *
+   * Throws:
+   * - `provider/verb-denied` without `REDRIVE`, `provider/delivery-terminal` after the dead letter or its record has
+   *   expired, or another `provider/…` refusal.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
+   */
   redrive(options: { signal?: AbortSignal } = {}): Promise<Redriven> {
     return this.#redrive(options);
   }

@@ -27,6 +27,7 @@ export interface GroupSettings {
   retentionPinUntilMs: bigint;
 }
 
+/** The name, settings and first record of a consumer group, for `Remuda.createGroup`. */
 export interface NewGroup extends GroupName, GroupSettings {
   /** The sequence of the first record; absent or null for those that come from now on. It never changes. */
   start?: bigint | null;

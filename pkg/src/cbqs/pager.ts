@@ -5,6 +5,7 @@ import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
 import type { Remuda } from "./remuda.js";
 import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
 
+/** Options of `Remuda.subscribe` that choose the first record and the response to expired records. */
 export interface HistoryOptions {
   /**
    * Where the first subscription on this device starts. Later ones resume at the stored position.

@@ -84,6 +84,7 @@ export interface RemudaEvents {
   failure: CustomEvent<FailureEvent>;
 }
 
+/** Where an iterator starts among the stored items, and the signal that ends it. */
 export interface SubscribeOptions {
   /** Hand out items after this one. Default 0: everything that is stored, then what comes. */
   after?: bigint | number;
@@ -91,6 +92,7 @@ export interface SubscribeOptions {
   signal?: AbortSignal;
 }
 
+/** Options of `Remuda.group` that control when deliveries are leased and acknowledged. */
 export interface GroupOptions {
   /** Acknowledges a delivery that was not settled when the next one is asked for: what its loop did by then counts as done. Default false. */
   autoAck?: boolean;
@@ -320,7 +322,10 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * so `after` goes on behind the last that you are done with. Nothing is leased for it, and it needs CONSUME, as {@link group} does; to bring one
    * back needs REDRIVE.
    *
-   * Iterating ends and throws as {@link subscribe} does, `provider/group-not-found` included.
+   * Iterating ends when the client is closed. After the last stored item, `next` throws the error that ended the
+   * subscription: `provider/group-not-found`, or another `provider/…`, `verify/…`, `protocol/…`, `decode/…`,
+   * `admission/…` or `evidence/…` code. It also throws a `store/…` code, `client/invalid-argument`, or the reason of
+   * `signal`.
    */
   deadLetters(options: GroupName & SubscribeOptions): ItemIterator<DeadLetter> {
     const { lane, group, after = 0n, signal } = toOptions(options);
@@ -354,14 +359,31 @@ export class Remuda extends EventTarget implements AsyncDisposable {
     return this.#worker.call("updateGroup", [{ ...DEFAULT_GROUP, ...found?.config, ...given }], options.signal);
   }
 
-  /** Deletes a group for good: its leases are over. Throws as {@link createLane}. */
+  /**
+   * Deletes a group permanently and ends its leases.
+   *
+   * Throws:
+   * - `provider/verb-denied` without `GROUP_ADMIN`, or another `provider/…` refusal.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
+   */
   async deleteGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
     return this.#worker.call("deleteGroup", [group], options.signal);
   }
 
   /**
-   * Brings back a record whose cycle is over, a dead letter as long as it is kept: it is given again in a new cycle, once, however often it is
-   * asked for. `sequence` and `cycle` are those of its `delivery-state`. Throws as {@link createLane}.
+   * Delivers a record again in a new cycle, after its last cycle ended. Repeated calls cause one new cycle.
+   * Take `sequence` and `cycle` from the dead letter or from its `delivery-state` event.
+   *
+   * Throws:
+   * - `provider/verb-denied` without `REDRIVE`, `provider/delivery-terminal` after the dead letter or its record has
+   *   expired, or another `provider/…` refusal.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
    */
   async redrive(over: Redrive, options: { signal?: AbortSignal } = {}): Promise<Redriven> {
     return this.#worker.call("redrive", [over], options.signal);
@@ -389,10 +411,18 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   }
 
   /**
-   * Appends a record now and once, without the outbox: nothing of it is kept, and nobody sends it again. For what the next one supersedes, as
-   * cursors and presence, best with an `expiresAtMs`. Resolves with its place once the provider has taken it.
+   * Appends a record once, without the outbox. The client neither stores nor resends it.
+   * Use it for data that the next record supersedes, such as cursors and presence, preferably with `expiresAtMs`.
+   * Resolves to the record's place after the provider accepts it.
    *
-   * Throws as {@link createLane}, an `encryption/…`, and `client/no-session` while there is no connection: it was not sent.
+   * Throws:
+   * - `client/no-session` while there is no connection. The record was not sent.
+   * - An `encryption/…` code if the record cannot be encrypted.
+   * - A `provider/…` refusal, such as `provider/message-too-large`.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
    */
   async send(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
     return this.#worker.call("send", [this.setup.record(record)], options.signal);
@@ -445,12 +475,32 @@ export class Remuda extends EventTarget implements AsyncDisposable {
     return this.#worker.call("lane", [this.setup.lane(name)], options.signal);
   }
 
-  /** Closes a lane for good. Throws as {@link createLane}. */
+  /**
+   * Closes a lane permanently. Later appends to it fail with `provider/lane-closed`.
+   *
+   * Throws:
+   * - `provider/verb-denied` without `LANE_ADMIN`, `provider/lane-scope-denied` outside the grant's lanes, or another
+   *   `provider/…` refusal.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
+   */
   async closeLane(lane: string, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
     return this.#worker.call("closeLane", [this.setup.lane(lane)], options.signal);
   }
 
-  /** Every lane, ascending by id, one page after the other. Throws as {@link createLane}. */
+  /**
+   * Yields the lanes that the grant covers, ascending by id, and fetches them in pages of `pageSize`.
+   * The default lane is not listed.
+   *
+   * Throws:
+   * - `provider/verb-denied` unless the grant has `CONSUME`, `REPLAY` or `LANE_ADMIN`, or another `provider/…` refusal.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`.
+   */
   async *lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
     const { signal, pageSize: limit = LANES_A_PAGE } = options;
     if (!(limit >= 1)) throw invalid("pageSize", "at least 1", limit);
@@ -479,8 +529,15 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * the stream's owner activates a next generation with. It is sent as the same bytes until then, however often the connection breaks. The
    * grant of `keyStream` has APPEND for it. Where another tab holds the connection, that one publishes, and is given the data key.
    *
-   * Throws as {@link createLane}, and `encryption/empty-rotation`, `encryption/membership-too-large`, `encryption/membership-unknown`;
-   * `verify/key-generation`, `verify/signature` when the rotation key is not the stream's, `verify/envelope-root` when the provider committed something else.
+   * Throws:
+   * - `encryption/empty-rotation`, `encryption/membership-too-large` or `encryption/membership-unknown`.
+   * - `verify/key-generation`, or `verify/signature` if the rotation key is not the stream's.
+   * - `verify/envelope-root` if the provider committed another batch.
+   * - A `provider/…` refusal, such as `provider/invalid-key-batch`.
+   * - `client/owner-unreachable` if the request was not sent.
+   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
+   * - `client/invalid-argument` or `client/closed`.
+   * - The reason of `signal`. The request may still take effect.
    */
   async publishKeyBatch(batch: KeyBatch, options: { signal?: AbortSignal } = {}): Promise<Uint8Array> {
     return this.#worker.call("publishKeyBatch", [batch], options.signal);

@@ -75,7 +75,10 @@ export class Subscription implements AsyncIterable<Item> {
     return this.#held(signal, (key) => this.#source.caughtUp(key, signal));
   }
 
-  /** Its key, the same in every tab: what `status` and the events name it by. Throws as {@link boundary} does. */
+  /**
+   * The key that identifies this subscription in `status` and in events. It is the same in every tab.
+   * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, or the reason of `signal`.
+   */
   key(options: { signal?: AbortSignal } = {}): Promise<string> {
     return this.#worker.call("key", [this.#owner.spec], options.signal);
   }
@@ -93,9 +96,16 @@ export class Subscription implements AsyncIterable<Item> {
    * what follows is complete from there. Hydrate from `contents`, then iterate with `after: lastItem`. To begin a new database with snapshots, call
    * this before anything iterates: what was verified already is never taken back.
    *
-   * Throws `RemudaError`, with nothing changed: an `admission/…`, `verify/…` or `decode/…` of the snapshots; `client/snapshot-rollback` when the
-   * position is there or further along; `client/hydrating`; a `store/…`; what a read of the chain failed with; and as `createLane`. A database that was
-   * to begin with them begins nowhere else by itself: its subscription has failed, and goes on when somebody subscribes or hydrates again.
+   * Throws:
+   * - An `admission/…`, `verify/…` or `decode/…` code if a snapshot is refused.
+   * - `client/snapshot-rollback` if the position is already at or after the snapshots.
+   * - `client/hydrating`, a `store/…` code, or the error of a failed chain read.
+   * - `client/owner-unreachable`, `client/owner-lost` or `client/trap` if the tab or worker that holds the connection
+   *   fails.
+   * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
+   *
+   * A refusal changes nothing. A new database then does not start elsewhere by itself.
+   * Its subscription has failed, and resumes at the next `subscribe` or `hydrate`.
    */
   hydrate(generation: ExpectedGeneration, options: { signal?: AbortSignal } = {}): Promise<Hydrated> {
     const { from } = this.#source.spec;
@@ -108,8 +118,12 @@ export class Subscription implements AsyncIterable<Item> {
    * Keep the replica to what this subscription brings, so that nothing provisional is ever in a snapshot. Store `bytes` first, and promote the
    * generation only once all of it is stored.
    *
-   * Throws `RemudaError`: `client/snapshot-place` when no receipt of late ends with `lastItem`, since it is within a batch or too far back;
-   * `client/snapshot-scope`; and as `createLane`.
+   * Throws:
+   * - `client/snapshot-place` if no recent receipt ends with `lastItem`, because it is within a batch or too old.
+   * - `client/snapshot-scope`.
+   * - `client/owner-unreachable`, `client/owner-lost` or `client/trap` if the tab or worker that holds the connection
+   *   fails.
+   * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
    */
   publishSnapshots(
     lastItem: bigint,
@@ -124,7 +138,13 @@ export class Subscription implements AsyncIterable<Item> {
 
   /**
    * Goes on from the signed floor that this subscription failed behind: a `gap` item says what is missing, and what follows is complete from there.
-   * Where a snapshot can be had, `hydrate` instead. Throws `client/no-floor` where there is none, and as `createLane`.
+   * If a snapshot is available, call `hydrate` instead.
+   *
+   * Throws:
+   * - `client/no-floor` if the subscription did not fail behind a floor.
+   * - `client/owner-unreachable`, `client/owner-lost` or `client/trap` if the tab or worker that holds the connection
+   *   fails.
+   * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
    */
   acceptGap({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
     return this.#held(signal, (key) =>
@@ -139,8 +159,14 @@ export class Subscription implements AsyncIterable<Item> {
   /**
    * Records what this subscription is sent from here on, until the function that it resolves to is called: that ends the recording and gives it.
    * The subscription starts again at its durable position, also one that has failed: a `failure` that is told from here on is of what is recorded. A
-   * client makes one recording at a time: a second one takes the place of the first. Throws as `createLane`; the end throws `client/no-recording` when
-   * the connection went to another tab meanwhile.
+   * client makes one recording at a time: a second one takes the place of the first.
+   *
+   * Throws:
+   * - `client/owner-unreachable`, `client/owner-lost` or `client/trap` if the tab or worker that holds the connection
+   *   fails.
+   * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
+   *
+   * The returned function throws `client/no-recording` if the connection moved to another tab during the recording.
    */
   async record({ maxBytes = RECORDING_BYTES, signal }: { maxBytes?: number; signal?: AbortSignal } = {}): Promise<() => Promise<Recording>> {
     const key = await this.#source.acquire();
@@ -163,20 +189,29 @@ export class Subscription implements AsyncIterable<Item> {
     };
   }
 
-  /** Committed items after one, ascending, about `maxBytes` of them; none when there are none. Throws as {@link boundary} does. */
+  /**
+   * Reads about `maxBytes` of stored items after the item number `after`, ascending. The list is empty if there are
+   * none.
+   * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
+   */
   async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
     return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)], signal).then(unpack);
   }
 
   /**
    * Deletes the oldest stored items and resolves to their count. The position, unsent appends and the items of other subscriptions stay.
-   * An iterator that had not reached the deleted items throws `client/items-pruned`. Throws as {@link boundary} does.
+   * An iterator that had not reached the deleted items throws `client/items-pruned`.
+   * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
    */
   async prune(options: PruneOptions): Promise<number> {
     return Number(await this.#worker.call("prune", [await this.#key(options?.signal), retention(options)], options?.signal));
   }
 
-  /** Deletes its items and its position. Throws `client/subscription-in-use` while any tab iterates it, and as {@link boundary} does. */
+  /**
+   * Deletes this subscription's stored items and position.
+   * Throws `client/subscription-in-use` while any tab iterates it. Also throws `client/closed`,
+   * `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
+   */
   async remove({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
     await this.#worker.call("remove", [await this.#key(signal)], signal);
   }

@@ -93,6 +93,7 @@ export interface SnapshotItem {
   assurance: "snapshot";
 }
 
+/** An entry that a subscription stores and yields: a record, an epoch transition, a gap or a snapshot. Check `kind`. */
 export type Item = RecordItem | StandardRecordItem | TransitionItem | GapItem | SnapshotItem;
 
 /** The durable position of a subscription: it moves in the same transaction as its rows, or not at all. */
@@ -214,6 +215,7 @@ export interface NewLane {
   metadataHash?: string;
 }
 
+/** A lane of a stream, as the provider reports it. `lane` is its id in hex. */
 export interface Lane {
   lane: string;
   metadataHash: string;
@@ -249,6 +251,7 @@ export interface Failure {
   atMs: number;
 }
 
+/** The state and progress of one subscription in `Status.subscriptions`. */
 export interface SubscriptionStatus {
   key: string;
   lanes: readonly string[] | "all";
@@ -269,6 +272,7 @@ export interface SubscriptionStatus {
   failure: Failure | null;
 }
 
+/** The state of a client's connection, storage, subscriptions and outbox, as `Remuda.status` returns it. */
 export interface Status {
   connection: "idle" | "connecting" | "open" | "waiting" | "closed";
   /** What frames travel over, while `connection` is `open`. */
@@ -305,6 +309,7 @@ export interface StorageUsage {
   outbox: { items: number; bytes: number };
 }
 
+/** The number of outbox entries in each state. */
 export interface OutboxStatus {
   queued: number;
   sent: number;
@@ -378,6 +383,7 @@ export interface ReceiptsEvent {
   lastItem: bigint;
 }
 
+/** Reports an error. `key` names the subscription, and is null if the error concerns none. */
 export interface FailureEvent {
   type: "failure";
   key: string | null;
@@ -417,6 +423,7 @@ export type Role = "owner" | "follower";
 /** Signs 32-byte digests as the holder of the grant: a non-extractable WebCrypto key, or a function of your own. */
 export type Signer = CryptoKey | ((digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>);
 
+/** The member key and grant with which a client receives an encrypted stream's data keys from its key stream. */
 export interface KeyStreamOptions {
   memberKey: MemberKey;
   /** `StreamGrantV1` of the key stream, canonical bytes. */
@@ -425,6 +432,10 @@ export interface KeyStreamOptions {
   renewGrant?: () => Promise<Uint8Array>;
 }
 
+/**
+ * Options of `connect` for an application that supplies its own grant and keys.
+ * With an access endpoint, call `connect(url)` instead.
+ */
 export interface ConnectOptions {
   /** The base URL of the chain node that the stream and the provider are read from; or of several, which must agree. */
   node: string | URL | readonly (string | URL)[];

@@ -25,12 +25,14 @@ export type ItemKind =
   | "held-floor"
   | "held-key-batch";
 
+/** The stream's record at one block, as the head of an audit file states it. It is not verified. */
 export interface ChainRead {
   height: bigint;
   block: string;
   stream: { class: "Standard" | "Fast"; status: string; purpose: string; encrypted: boolean; provider: string; providerKey: string } | null;
 }
 
+/** The head of an audit file: its chain, its stream, its chain reads and the number of items that it declares. */
 export interface OutlineHead {
   chainId: bigint;
   chainInstance: string;
@@ -53,6 +55,7 @@ interface Link {
   height: bigint;
 }
 
+/** A checkpoint of a fast stream in an outline's timeline. It covers the sequences `first` to `last`. */
 export interface CheckpointLink extends Link {
   kind: "checkpoint";
   epoch: bigint;
@@ -63,6 +66,7 @@ export interface CheckpointLink extends Link {
   subscription: string | null;
 }
 
+/** The start of a broker epoch in an outline's timeline. A `void` transition discards records that were not durable. */
 export interface TransitionLink extends Link {
   kind: "transition";
   transition: "clean" | "void";
@@ -85,6 +89,7 @@ export interface FloorLink extends Link {
   group: string | null;
 }
 
+/** An entry of `Outline.timeline`: a checkpoint, an epoch transition or a retention floor. Check `kind`. */
 export type TimelineLink = CheckpointLink | TransitionLink | FloorLink;
 
 /** An append receipt of a standard stream: a link of two chains. */
@@ -99,6 +104,7 @@ export interface ReceiptRow {
   atMs: bigint;
 }
 
+/** One group receipt in an audit file. `previous` is the digest of the receipt that it claims to follow. */
 export interface GroupReceiptRow {
   item: number;
   digest: string;
@@ -110,12 +116,14 @@ export interface GroupReceiptRow {
   atMs: bigint;
 }
 
+/** The receipts of one consumer group that an audit file contains. */
 export interface GroupHistory {
   lane: string;
   group: string;
   receipts: Listed<GroupReceiptRow>;
 }
 
+/** The counts of one lane's records and proofs in an audit file. */
 export interface LaneRow {
   lane: string;
   /** Deliveries that name it. */
@@ -127,6 +135,7 @@ export interface LaneRow {
   absent: number;
 }
 
+/** One subscription that an audit file records, with its source, verification mode and start. */
 export interface SubscriptionRow {
   item: number;
   subscription: string;
@@ -137,6 +146,7 @@ export interface SubscriptionRow {
   after: bigint | null;
 }
 
+/** One snapshot in an audit file, with the claims of its manifest beside the values computed from the file. */
 export interface SnapshotRow {
   item: number;
   /** Null for a snapshot of the whole stream. */
@@ -156,6 +166,7 @@ export interface SnapshotRow {
   signer: string;
 }
 
+/** The summary of an audit file that `outline` returns. It repeats the file's claims and verifies none of them. */
 export interface Outline {
   /** Null where not even the head can be read. */
   head: OutlineHead | null;
@@ -212,6 +223,7 @@ export interface LaneProof {
   isSigned: boolean;
 }
 
+/** One item of an audit file, decoded by `describe`. It is not verified. */
 export interface Description {
   kind: ItemKind;
   /** Field by field, in the names of the specification, at most 16,384 characters. */
@@ -223,6 +235,7 @@ export interface Description {
   proofs: LaneProof[];
 }
 
+/** Options of `outline`, to cancel it and to follow its progress. */
 export interface OutlineOptions {
   signal?: AbortSignal;
   /** Called after each chunk, at most 1 MiB. */

@@ -5,6 +5,9 @@ import { unwrap } from "./wrapping.js";
 /** What a wrapped secret is for: it opens for nothing else. */
 export const MEMBER_KEY = "remuda/member-key";
 
+/**
+ * An X25519 key pair that opens the data keys of an encrypted stream. Get one from `memberKey` or `generateMemberKey`.
+ */
 export interface MemberKey {
   /** 32 bytes: what a grant binds as its HPKE key, and what envelopes name. */
   publicKey: Uint8Array;

@@ -5,6 +5,7 @@ import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 
+/** An Ed25519 key pair that proves a client holds its grant. Get one from `holderKey` or `generateHolderKey`. */
 export interface HolderKey {
   /** Not extractable: it signs, and no script can read it. */
   privateKey: CryptoKey;
@@ -53,7 +54,7 @@ async function newHolderKey(): Promise<HolderKey> {
  *
  * Browsers have lost keys that they said they stored, so what comes back is tried: it has to make a signature that its public key verifies.
  *
- * @throws {RemudaError} `client/no-ed25519` as {@link generateHolderKey}; `client/key-not-kept` when the stored key is gone or does not sign;
+ * @throws {RemudaError} `client/no-ed25519` if the browser lacks Ed25519; `client/key-not-kept` when the stored key is gone or does not sign;
  *   `client/key-store` when IndexedDB refuses; the reason of `signal`.
  */
 export function holderKey(name = "default", options: Abortable = {}): Promise<HolderKey> {

@@ -46,7 +46,7 @@ export async function openKeyStore(databaseName: string): Promise<KeyStore> {
   };
 }
 
-/** Deletes entries of the store of that name. Throws as {@link openKeyStore}. */
+/** Deletes entries of the store of that name. Throws `client/key-store` if IndexedDB refuses or does not answer. */
 export async function deleteKeys(databaseName: string, ...names: (string | IDBKeyRange)[]): Promise<void> {
   const store = await openKeyStore(databaseName);
   await Promise.all(names.map(store.delete)).finally(store.close);

@@ -11,6 +11,7 @@ import { type ChainNode, describeRead, nodeName, readNode, type StreamName } fro
 import { appearsToBe } from "../verify/file-kind.js";
 import { Trust, type TrustReport, type TrustRoot } from "../verify/trust.js";
 
+/** How a monitor gets access to a stream: through an access endpoint, or with its own grant and key. */
 export interface StreamAccess {
   /** For an access endpoint. */
   token?: string | (() => Promise<string>) | undefined;

@@ -18,6 +18,7 @@ import {
   toReceipt,
 } from "./receipts.js";
 
+/** The result of comparing a teammate's checkpoint with the history that this client verified. */
 export interface Comparison {
   /**
    * - `agree`: the teammate's checkpoint is part of this client's history.
@@ -35,11 +36,13 @@ export interface Comparison {
   reply: string | null;
 }
 
+/** Options of `checkpointExchange`. Without `state`, a reload loses the remembered checkpoints. */
 export interface ExchangeOptions {
   /** Keeps the newest checkpoints over a reload. */
   state?: MonitorState;
 }
 
+/** The events that a `CheckpointExchange` emits, by name. */
 export interface ExchangeEvents {
   comparison: CustomEvent<Comparison>;
   /** Loading the verifier or using `state` failed. */

@@ -16,6 +16,7 @@ export type WatchEvent = { message: string } & (
   | { type: "rollback" | "violation"; code: string; isSigned: boolean; position: Uint8Array<ArrayBuffer> | null }
 );
 
+/** Options of `watch`: access to the stream, callbacks, stored state and time limits in milliseconds. */
 export interface WatchOptions extends StreamAccess {
   /** It is awaited. If it throws, the watch ends with that error and the position stays. */
   onEvent?: (event: WatchEvent) => unknown;
@@ -35,6 +36,7 @@ export interface WatchOptions extends StreamAccess {
   durationMs?: number | undefined;
 }
 
+/** The result that `watch` resolves to after it ends. */
 export interface WatchSummary {
   result: AuditResult;
   /** Verified records in this run's recordings. Records next to a resumed position may be counted again. */

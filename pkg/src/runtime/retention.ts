@@ -12,6 +12,7 @@ export interface PruneOptions extends Abortable {
   maxBytes?: number;
 }
 
+/** The number and size in bytes of the items in local storage. */
 export interface Usage {
   items: number;
   /** Encoded size. The browser adds its own overhead. */

@@ -34,6 +34,7 @@ export interface SourceStanding {
   lastItem: bigint;
 }
 
+/** Where an iterator over a feed or BPS subscriber starts among the stored items, and the signal that ends it. */
 export interface ItemsOptions {
   /** Hand out items after this one. Default 0: everything that is stored, then what comes. */
   after?: bigint | number;

@@ -73,6 +73,10 @@ export interface Prepared {
   followUp?: Uint8Array[];
 }
 
+/**
+ * The application's handlers for incoming envelopes and outgoing messages. Pass them to `serveTopics` in the worker.
+ * Both handlers are synchronous.
+ */
 export interface TopicProcessor {
   /** Applies one envelope. One that throws waits, is told as `processor/failed`, and is attempted again. */
   process(envelope: Envelope): Outcome;

@@ -5,8 +5,10 @@ import type { CommonStatus, DialOptions, StorageOptions } from "../runtime/sourc
 /** A topic in lower-case hex: a kind byte, then an identifier. `topicOf` makes one. */
 export type Topic = string;
 
+/** The content of a topic: a group's messages, an installation's welcomes, or an inbox's identity updates. */
 export type TopicKind = "group" | "welcome" | "identity";
 
+/** Options of `openTopics`: the backend, the local storage and the worker that processes envelopes. */
 export interface TopicsOptions extends StorageOptions, DialOptions {
   /** Makes the application's worker, which calls `serveTopics` of `remuda/streaming/worker`. */
   worker: () => Worker;
@@ -63,6 +65,7 @@ interface Progress {
   processed: bigint | null;
 }
 
+/** How far one topic has been received and processed, and what blocks it. */
 export interface TopicProgress extends Progress {
   registration: "pending" | "active" | "removed";
   processing: "pending" | "complete" | "blocked" | "cancelled";
@@ -102,6 +105,7 @@ export interface DeliveryCursor {
   deliverySequence: bigint;
 }
 
+/** A message that the processor produced from an envelope, as `Topics.messages` and `Topics.replay` yield it. */
 export interface Message {
   /** The same if it is ever delivered again. */
   id: string;
@@ -113,6 +117,7 @@ export interface Message {
   deliveryCursor: DeliveryCursor;
 }
 
+/** Selects the messages that `Topics.messages` yields. */
 export interface MessagesOptions {
   /** Messages of these groups alone; the progress of the others stays. Default: every group, new ones included. */
   groups?: readonly Topic[];
@@ -121,6 +126,7 @@ export interface MessagesOptions {
   signal?: AbortSignal;
 }
 
+/** Selects the stored messages that `Topics.replay` yields, and where it starts. */
 export interface ReplayOptions extends MessagesOptions {
   /** Where to begin. Default: with the first message that is retained. */
   from?: DeliveryCursor;

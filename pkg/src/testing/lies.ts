@@ -34,4 +34,7 @@ export const LIES = {
   "foreign-batch": "verify/stream-mismatch",
 } as const;
 
+/**
+ * The name of a protocol violation that a test provider can commit. `LIES` gives the error code that each one causes.
+ */
 export type Lie = keyof typeof LIES;

@@ -23,6 +23,7 @@ export async function memoryProvider(options: ProviderOptions = {}): Promise<Mem
   return new MemoryProvider(network, await meet((method, path, body) => network.ask(method, path, body), { node: `https://${host}`, worker }));
 }
 
+/** A test provider that runs in WebAssembly and stores its data in memory. Create one with `memoryProvider`. */
 export class MemoryProvider extends Provider {
   readonly #network: Network;
 

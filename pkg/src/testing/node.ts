@@ -21,6 +21,7 @@ export type * from "./types.js";
 
 const LISTENING = " listening on ";
 
+/** Options of `startProvider`: the stream's settings, the program to run and the pages to serve. */
 export interface StartOptions extends ProviderOptions {
   /** The native program. Defaults to `REMUDA_DEV_PROVIDER`, then `remuda-dev-provider` on PATH. Without one, `remuda dev` runs, with the platform package if that is installed. */
   program?: string;
@@ -49,6 +50,9 @@ function onPath(name: string): string | undefined {
   return process.env["PATH"]?.split(delimiter).flatMap((folder) => [join(folder, name), join(folder, `${name}.exe`)]).find(existsSync);
 }
 
+/**
+ * A test provider in a child process, reachable at `url`. Start one with `startProvider`, and `close` it afterwards.
+ */
 export class ProviderProcess extends Provider {
   /** Where its pages and routes are, without a slash at the end. It stays over restarts. */
   readonly url: string;

@@ -5,6 +5,7 @@ import { startProvider } from "./node.js";
 
 export { expect } from "@playwright/test";
 
+/** The Playwright fixtures that `test` adds. */
 export interface ProviderFixtures {
   /** Set it with `test.use({ providerOptions })`. */
   providerOptions: StartOptions;
@@ -12,6 +13,10 @@ export interface ProviderFixtures {
   provider: ProviderProcess;
 }
 
+/**
+ * Playwright's `test` with a `provider` fixture. Each test that uses the fixture gets its own provider process.
+ * The provider and its data are removed after the test.
+ */
 export const test: ReturnType<typeof base.extend<ProviderFixtures>> = base.extend<ProviderFixtures>({
   providerOptions: [{}, { option: true }],
   provider: async ({ providerOptions }, use, testInfo) => {

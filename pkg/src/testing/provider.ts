@@ -31,6 +31,10 @@ export function argumentsOf(options: ProviderOptions): string[] {
   ];
 }
 
+/**
+ * The controls that all test providers share: options for new clients, faults, lies and chain operations.
+ * Get one from `memoryProvider` or `startProvider`.
+ */
 export class Provider {
   readonly #ask: Ask;
   readonly #info: Info;

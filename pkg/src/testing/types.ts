@@ -68,6 +68,7 @@ export interface Step {
   restart?: true;
 }
 
+/** A lane that a test provider creates at its start. */
 export interface Lane {
   id: string;
   name: string;

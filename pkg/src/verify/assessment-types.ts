@@ -13,6 +13,7 @@ export interface CoveredRange {
   last: string;
 }
 
+/** The chain, stream and provider key that an audit file claims to be about. Only a trust root confirms them. */
 export interface AuditSubject {
   chain_id: string;
   context: string;
@@ -30,6 +31,7 @@ export interface AuditBlame {
   unattributed: AuditFinding[];
 }
 
+/** The conclusions that `audit` adds to its report: the result, the trust in the signer, the blame and the coverage. */
 export interface AuditAssessment {
   result: AuditResult;
   /** Null if the file's header cannot be read. */
@@ -51,6 +53,7 @@ export interface SplitView extends AuditEvidence {
   files: [number, number];
 }
 
+/** The result of `auditTogether`: a report for each file, and the forks between the files. */
 export interface JointReport {
   verdict: AuditVerdict;
   /** The worst of the files' results, or `violations` for a split view. */

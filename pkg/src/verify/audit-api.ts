@@ -20,7 +20,12 @@ export interface VerifyApi {
    */
   audit(source: AuditSource, options?: AuditOptions): Promise<AuditReport & AuditAssessment>;
 
-  /** Audits each file, and finds forks between files of one chain, stream and key. Progress restarts with each file. Throws as `audit`. */
+  /**
+   * Audits each file, and finds forks between files of one chain, stream and key. Progress restarts with each file.
+   *
+   * @throws `client/invalid-argument`, `client/trap` or `client/unexpected`; the signal's reason; the error of a source
+   * stream.
+   */
   auditTogether(sources: readonly AuditSource[], options?: AuditOptions): Promise<JointReport>;
 
   /**
@@ -31,10 +36,20 @@ export interface VerifyApi {
    */
   verifyReceipt(receipt: Encoded, trust: SnapshotTrustRoot, options?: ObjectOptions): Promise<ObjectReport>;
 
-  /** Verifies a checkpoint, and that its lane proofs fold into its signed root. Throws as `verifyReceipt`. */
+  /**
+   * Verifies a checkpoint, and that its lane proofs fold into its signed root.
+   * A forgery is a `result`, not an error.
+   *
+   * @throws `client/invalid-argument` if the proof or the trust root cannot be read; the signal's reason.
+   */
   verifyLaneProof(proof: LaneProofInput, trust: TrustRoot, options?: ObjectOptions): Promise<ObjectReport>;
 
-  /** Verifies that a snapshot's manifest is signed and bound to an authentic receipt (CIP-39 §15). Throws as `verifyReceipt`. */
+  /**
+   * Verifies that a snapshot's manifest is signed and bound to an authentic receipt (CIP-39 §15).
+   * A forgery is a `result`, not an error.
+   *
+   * @throws `client/invalid-argument` if the snapshot or the trust root cannot be read; the signal's reason.
+   */
   verifySnapshotAnchor(snapshot: SnapshotAnchorInput, trust: SnapshotTrustRoot, options?: ObjectOptions): Promise<ObjectReport>;
 
   /**

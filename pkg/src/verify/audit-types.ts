@@ -32,6 +32,7 @@ export interface AuditAssurance {
   unverified: number;
 }
 
+/** The findings of an audit about a file's own consistency. `AuditAssessment` says whether the signer is confirmed. */
 export interface AuditReport {
   verdict: AuditVerdict;
   items: number;
@@ -46,6 +47,7 @@ export interface AuditReport {
   not_checked: string[];
 }
 
+/** How much of the current file an audit has read, as passed to `onProgress`. */
 export interface AuditProgress {
   /** Bytes judged, or waiting for the rest of their item. */
   bytes: bigint;
@@ -56,6 +58,7 @@ export interface AuditProgress {
   declaredItems: number | null;
 }
 
+/** Options of `audit` and `auditTogether`. Pass `trust` to confirm who signed the file. */
 export interface AuditOptions extends DecodeOptions {
   /** Without it the result is at best `unconfirmed`. */
   trust?: TrustRoot | undefined;

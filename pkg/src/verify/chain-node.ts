@@ -6,6 +6,7 @@ import { hexToBytes } from "../common/hex.js";
 import { readBounded } from "../common/http.js";
 import { described, type Verifier } from "./audit-glue.js";
 
+/** A source of a stream's chain record: the base URL of a chain node, or a function that reads the chain. */
 export type ChainNode = string | URL | ChainReader;
 
 export interface StreamName {

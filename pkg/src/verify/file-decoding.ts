@@ -7,14 +7,17 @@ import { BASE64_SEPARATORS, EMPTY, HEX_SEPARATORS, invalid, unbase64 } from "./b
 import { appearsToBe, type FileFormat, formatOf, HEAD_BYTES, isGzip, textDecoder } from "./file-kind.js";
 
 type Chunks = AsyncGenerator<Uint8Array, void, void>;
+/** A wrapper that is removed before a file is read. `bom` is a byte order mark. */
 export type FileEncoding = "gzip" | "hex" | "base64" | "bom";
 
+/** Cancels or limits the decoding of a gzip, hex or base64 file. */
 export interface DecodeOptions {
   signal?: AbortSignal;
   /** Decompression stops after this many bytes. Default 1 GiB. */
   maxDecompressedBytes?: number;
 }
 
+/** The detected format of a file, and the encodings around it. */
 export interface FileDescription {
   format: FileFormat;
   /** The wrappers that were removed, outermost first. */

@@ -45,11 +45,13 @@ export interface ObjectReport extends ObjectDescription {
   tool: AuditAssessment["tool"];
 }
 
+/** A trust root that can also name the application key that signs snapshots. */
 export interface SnapshotTrustRoot extends TrustRoot {
   /** The key that may sign snapshots. Without it a snapshot is at best `unconfirmed`. */
   applicationKey?: Encoded | undefined;
 }
 
+/** Options of `verifyReceipt`, `verifyLaneProof` and `verifySnapshotAnchor`. */
 export interface ObjectOptions extends Abortable {
   /** The lane that the object must be about. */
   lane?: Encoded | undefined;

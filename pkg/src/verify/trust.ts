@@ -19,6 +19,7 @@ export interface TrustRoot {
   node?: ChainNode | readonly ChainNode[] | undefined;
 }
 
+/** The result of comparing the claimed chain, stream and provider key with the trust root. */
 export interface TrustReport {
   /** What confirmed the signer. Empty if anything mismatches or a node failed. */
   confirmed_by: string[];

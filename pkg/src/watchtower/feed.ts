@@ -70,23 +70,36 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
     return this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
   }
 
-  /** Deletes the oldest stored items and resolves to their count. The position stays. Throws as {@link read}. */
+  /**
+   * Deletes the oldest stored items and resolves to their count. The position stays.
+   * Throws `misuse/argument` without a limit, `client/closed`, a `store/…` code, or the reason of `signal`.
+   */
   async prune(options: PruneOptions): Promise<number> {
     return this.#worker.call("prune", [retention(options)], options?.signal);
   }
 
-  /** Deletes its items and its position, and closes it. Throws `client/subscription-in-use` while another tab has it open, and as {@link read}. */
+  /**
+   * Deletes the stored items and the position, and closes the feed.
+   * Throws `client/subscription-in-use` while another tab has it open. Also throws `client/closed`, a `store/…` code,
+   * or the reason of `signal`.
+   */
   async remove(options: Abortable = {}): Promise<void> {
     await this.#worker.call("remove", [], options.signal);
     await this.close();
   }
 
-  /** What is stored. Throws as {@link read}. */
+  /**
+   * Counts the stored items and their bytes.
+   * Throws `client/closed`, a `store/…` code, or the reason of `signal`.
+   */
   usage(options: Abortable = {}): Promise<Usage> {
     return this.#worker.call("usage", [], options.signal);
   }
 
-  /** Where it durably stands. Throws as {@link read}. */
+  /**
+   * Reads the feed's stored position.
+   * Throws `client/closed`, a `store/…` code, or the reason of `signal`.
+   */
   standing(options: Abortable = {}): Promise<FeedStanding> {
     return this.#worker.call("standing", [], options.signal);
   }

@@ -24,6 +24,7 @@ interface FeedAnswer {
 /** A call that throws is retried. */
 export type FeedReader = (query: FeedQuery & { signal: AbortSignal }) => Promise<FeedAnswer>;
 
+/** Options of `openFeed` for an application that fetches the feed itself. `read` replaces `endpoint`. */
 export type CustomFeedOptions = Omit<FeedOptions, "endpoint"> & { read: FeedReader };
 
 export function readFeed(read: FeedReader, query: FeedQuery): Promise<FeedAnswer> {

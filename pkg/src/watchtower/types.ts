@@ -33,6 +33,7 @@ export interface ContentKey {
 /** What to do where the position is no longer retained: go on with the oldest message, or at the head. */
 export type TooOldChoice = "resume" | "reattach";
 
+/** Options of `openFeed`: the stream to follow, its trusted keys, the start position and the polling intervals. */
 export interface FeedOptions extends StorageOptions, DialOptions {
   stream: Stream;
   /** Where to begin when nothing is stored: the oldest that is retained (default), only what is new, or after a sequence. */
@@ -78,6 +79,7 @@ export interface FeedGap {
   last: bigint;
 }
 
+/** An entry that a feed stores and yields: a verified message, or a gap of lost messages. */
 export type FeedItem = FeedMessage | FeedGap;
 
 /** Both by the actor's word. */
@@ -86,6 +88,7 @@ export interface CursorTooOld {
   headSequence: bigint;
 }
 
+/** The `status` of a feed: its state, its counters and the content keys that it lacks. */
 export interface FeedStatus extends CommonStatus {
   /** `idle`: another tab follows it. `awaiting-key`: messages wait for a content key, in order. */
   state: "idle" | "following" | "awaiting-key" | "cursor-too-old" | "failed" | "closed";
@@ -107,6 +110,7 @@ export interface FeedStatus extends CommonStatus {
   cursorTooOld: CursorTooOld | null;
 }
 
+/** The stored position of a feed, as `Feed.standing` returns it. */
 export interface FeedStanding extends SourceStanding {
   /** The last sequence behind which everything is stored, reported lost or filtered; null before the first. */
   lastSequence: bigint | null;
@@ -135,6 +139,7 @@ export interface Published {
 /** An Ed25519 key of WebCrypto, or a function that signs with pure Ed25519: 64 bytes. */
 export type MessageSigner = CryptoKey | ((bytes: Uint8Array) => Promise<Uint8Array>);
 
+/** Options of `feedPublisher`: the stream, its last published sequence and the signing key. */
 export interface FeedPublisherOptions {
   stream: Stream;
   /** The last sequence that is published; 0 before the first. */

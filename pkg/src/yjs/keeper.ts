@@ -7,6 +7,7 @@ import { REFUSED_MS } from "./publisher.js";
 import { RowStore } from "./row-store.js";
 import { inParallel } from "./scheduling.js";
 
+/** Options of `keepDocuments`: the interval between rounds in milliseconds, and callbacks for their results. */
 export interface KeeperOptions extends Abortable {
   /** The time between two rounds. Default 10,000. */
   intervalMs?: number;

@@ -114,7 +114,10 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this.#whenLoaded;
   }
 
-  /** Resolves when `synced` first becomes true. Rejects as `whenLoaded`, or with the error that halted the client. */
+  /**
+   * Resolves when `synced` first becomes true.
+   * Rejects with a startup error that retrying cannot fix, or with the error that halted the client.
+   */
   get whenSynced(): Promise<void> {
     this.#whenSynced ??= this.#when(
       () => this.#hasSynced || this.synced,
@@ -262,7 +265,10 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     await Promise.all([durable, ...this.#children.map((child) => child.whenDurable(options))]);
   }
 
-  /** Publishes a snapshot, and resolves when one has every edit up to now. Rejects as `whenDurable`, or with what prevents a snapshot. */
+  /**
+   * Publishes a snapshot, and resolves when one has every edit up to now.
+   * Rejects if the provider refuses the edits, if the client ends, or with the error that prevents a snapshot.
+   */
   async whenArchived(options: Abortable = {}): Promise<void> {
     const { history, publisher, replica, edits } = this.#document;
     const obstacle = (): unknown =>

@@ -29,6 +29,7 @@ export interface Unreadable {
   code: string;
 }
 
+/** The result of `restoreDocument`: the data that was merged, and whether content may be lost. */
 export interface RestoredDocument {
   /** The document's lane. */
   lane: string;

@@ -11,6 +11,7 @@ import type { RemudaProvider } from "./provider.js";
  */
 export type Room = string | { document: string; awareness: string } | { name: string; awareness: string };
 
+/** Options of the `RemudaProvider` constructor. By default it connects at once and shares presence and subdocuments. */
 export interface ProviderOptions {
   /** Default: a new one. */
   awareness?: Awareness;

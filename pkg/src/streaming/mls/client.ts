@@ -96,7 +96,14 @@ export class MlsClient implements AsyncDisposable {
     return this.removeMembers(group, [], options);
   }
 
-  /** Waits until a send is applied and its welcomes are published. Throws as `Topics.confirmed`. */
+  /**
+   * Waits until a send is applied and its welcomes are published.
+   *
+   * Throws:
+   * - `send/published-unconfirmed` or `send/unconfirmed` after `timeoutMs`. The send itself continues.
+   * - `send/backend-refused` or `send/processor-refused` if the send was refused.
+   * - `misuse/argument` for a number that no send returned.
+   */
   confirmed(group: Topic, number: bigint, options: { timeoutMs?: number } & Abortable = {}): Promise<void> {
     return this.topics.confirmed(group, number, options);
   }
@@ -129,7 +136,13 @@ export class MlsClient implements AsyncDisposable {
   }
 }
 
-/** Opens an installation, and creates it on first use. Throws as `openTopics`, and `processor/identity-changed`. */
+/**
+ * Opens an installation, and creates it on first use.
+ *
+ * Throws `client/no-worker`, `client/no-locks`, `misuse/argument` for a malformed option, or a `store/…` code if the
+ * database cannot be opened.
+ * Throws `processor/identity-changed` if the database belongs to another identity.
+ */
 export async function openMls(given: MlsOptions): Promise<MlsClient> {
   const { identity, ...options } = toOptions(given);
   const check = (value: unknown): Uint8Array => toBytes(value, "identity", MAX_IDENTITY_BYTES);

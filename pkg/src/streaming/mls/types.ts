@@ -1,6 +1,7 @@
 import type { Abortable } from "../../common/abort.js";
 import type { DeliveryCursor, Topic, TopicsOptions } from "../types.js";
 
+/** Options of `openMls`: those of `openTopics`, with an MLS worker and this installation's identity. */
 export interface MlsOptions extends TopicsOptions {
   /** Makes the application's worker, which calls `serveMls` of `remuda/streaming/mls/worker`. */
   worker: () => Worker;
@@ -11,6 +12,7 @@ export interface MlsOptions extends TopicsOptions {
   identity: Identity | ((installation: string) => Identity | Promise<Identity>);
 }
 
+/** The content of an MLS basic credential, such as a user id. Text is encoded as UTF-8. */
 export type Identity = string | Uint8Array;
 
 /** One device in a group. */
@@ -21,6 +23,7 @@ export interface Member {
   identity: Uint8Array;
 }
 
+/** The members that a commit adds and removes, for `MlsPolicy.checkChange` to accept or refuse. */
 export interface MembershipChange {
   group: Topic;
   sender: Member;
@@ -39,6 +42,7 @@ export interface MlsPolicy {
   checkChange?(change: MembershipChange): boolean;
 }
 
+/** The epoch and members of an MLS group as this installation knows them, from `MlsClient.groupInfo`. */
 export interface GroupInfo {
   group: Topic;
   epoch: bigint;
@@ -53,6 +57,7 @@ export type MlsMessage = { id: string; group: Topic; sender: Member; deliveryCur
   | { kind: "membership-change"; added: Member[]; removed: Member[] }
 );
 
+/** Selects the groups that `MlsClient.messages` and `MlsClient.replay` read. */
 export interface MlsMessagesOptions extends Abortable {
   /** Default: every group, including those joined later. */
   groups?: readonly Topic[];
