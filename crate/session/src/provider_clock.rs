@@ -38,6 +38,12 @@ impl ProviderClock {
         self.set_back_ms = total_ms;
     }
 
+    /// This clock with the estimate of a session. The session's copy may predate a step of the device's clock, which nothing would repeat.
+    #[must_use]
+    pub const fn with_offset_of(self, session: Self) -> Self {
+        Self { offset_ms: session.offset_ms, ..self }
+    }
+
     /// Takes the time that the provider stated between `asked_at_ms` and `now_ms` of our clock.
     /// Returns false if that needs a correction of more than a day.
     pub fn stated(&mut self, at_ms: u64, asked_at_ms: u64, now_ms: u64) -> bool {

@@ -346,11 +346,11 @@ impl Engine {
             SessionOutput::Opened { .. } if self.channel.is_closed() => {}
             // Subscriptions live in the other session. A provider that restarted may be met by either first.
             SessionOutput::Opened { clock, .. } if slot == Slot::Command => {
-                self.set_clock(clock, now_ms);
+                self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.outbox.session_opened();
             }
             SessionOutput::Opened { clock, .. } => {
-                self.set_clock(clock, now_ms);
+                self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.in_session = true;
                 self.outbox.is_long_poll = slot != Slot::Socket;
                 self.sessions = self.sessions.saturating_add(1);
