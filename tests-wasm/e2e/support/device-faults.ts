@@ -8,7 +8,7 @@ import type { Page } from "@playwright/test";
 export type StorageFault = "throws" | "closes" | "aborts" | "hangs" | "hides-commits";
 
 /** Kills the open IndexedDB connections of this thread. New ones work. */
-function killConnections(fault: StorageFault): void {
+export function killConnections(fault: StorageFault): void {
   const fresh = new WeakSet<IDBDatabase>();
   const { open } = IDBFactory.prototype;
   const { transaction } = IDBDatabase.prototype;
@@ -34,7 +34,7 @@ function killConnections(fault: StorageFault): void {
   };
 }
 
-function shiftClock(aheadMs: number): void {
+export function shiftClock(aheadMs: number): void {
   const scope = globalThis as { trueNow?: () => number };
   const trueNow = scope.trueNow ?? Date.now;
   scope.trueNow = trueNow;

@@ -1,7 +1,7 @@
 /** `connect(url)`, `remuda/admin` and custom readers in a browser. */
 import type { BrowserContext } from "@playwright/test";
 import { createStream } from "remuda/admin";
-import { follow, startHosted } from "../support/hosted.js";
+import { follow, put, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
 import { expect, test } from "../support/programs.js";
 
@@ -131,4 +131,19 @@ test("an application supplies its own chain and Watchtower readers", async ({ pa
     return failures;
   });
   expect(result[0]).toContain("`readChain`: Error: node is down");
+});
+
+test("an append waits for the key that a slow renewal brings", async ({ programs }) => {
+  const team = await startHosted(programs, KIND);
+  let delayMs = 0;
+  const token = () => new Promise((resolve) => setTimeout(resolve, delayMs, "alice"));
+  const alice = await team.join("alice", { token });
+  await put(alice, "before");
+  delayMs = 2_000;
+  await team.admin.removeMember("bob");
+  for (let count = 0; count < 10; count++) {
+    await alice.append({ lane: "chat", payload: "during" });
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  expect(await put(alice, "after")).toMatchObject({ durable: true });
 });
