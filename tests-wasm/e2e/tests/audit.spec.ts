@@ -4,6 +4,7 @@ import type { Page } from "@playwright/test";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { audit } from "remuda/verify";
+import { FULL } from "../../support/machine.mjs";
 import { longFile } from "../support/long-file.js";
 import type { Provider } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
@@ -252,6 +253,7 @@ test("it is used by the keyboard alone", async ({ page, provide }) => {
 
 for (const scheme of ["light", "dark"] as const) {
   test(`nothing is in the way of anybody, ${scheme}, wide and on a phone`, async ({ browser, provide, watch }) => {
+    test.skip(scheme === "dark" && !FULL, "runs with --full");
     test.setTimeout(180_000);
     const provider = await provide({ writer: 0 });
     for (const viewport of VIEWPORTS) {

@@ -2,6 +2,7 @@
 import type { Page } from "@playwright/test";
 import { join } from "node:path";
 import type * as Package from "remuda";
+import { FULL } from "../../support/machine.mjs";
 import type { Provider } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
 import { expect, test } from "../support/test.js";
@@ -171,6 +172,7 @@ test("dead letters are read by a page that consumes nothing, kept, and brought b
 });
 
 test("what a page cannot open is given back or rejected, and told, and never handed out", async ({ page, context, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide({ writer: 0, pages: join(ROOT, "pkg"), more: ["--class", "standard", "--encrypted"] });
   const key = { generation: GENERATION, byte: 5 };
   await open(page, provider, { dataKeys: [key] });

@@ -1,4 +1,5 @@
 /** The wiki on its own server and a self-hosted provider. */
+import { FULL } from "../../support/machine.mjs";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
@@ -79,6 +80,7 @@ test("only invited people get in, and a removed member gets nothing new", async 
 });
 
 test("pages written offline stay apart, survive a reload, and open from their links", async ({ team }) => {
+  test.skip(!FULL, "runs with --full");
   const ada = await team.join("Ada", team.ownerLink);
   const ben = await team.join("Ben", await ada.invite());
   await ben.addPage("Welcome");
@@ -112,7 +114,7 @@ test("pages written offline stay apart, survive a reload, and open from their li
 });
 
 test("after a restore from before a removal, the recovered wiki has the newest text", async ({ team, programs }) => {
-  test.skip(!process.env.REMUDA_FULL, "three browsers and two restarts; recovery.spec.ts covers the flow");
+  test.skip(!FULL, "three browsers and two restarts; recovery.spec.ts covers the flow");
   const ada = await team.join("Ada", team.ownerLink);
   await ada.addPage("Handbook", "Before the backup.");
   await ada.verified();

@@ -1,6 +1,7 @@
 /** The wiki, by several members at once: whatever the provider does, nothing that somebody wrote is lost, and the badge says how it stands. */
 import { readFileSync } from "node:fs";
 import AxeBuilder from "@axe-core/playwright";
+import { FULL } from "../../support/machine.mjs";
 import { joinWithoutBrowser } from "../support/member.js";
 import { SCREENS, expect } from "../support/test.js";
 import { Member, WIKI, test } from "../support/wiki.js";
@@ -117,6 +118,7 @@ test("comparing with a teammate exposes a provider that shows each another histo
 });
 
 test("whoever is taken out keeps what they read and gets nothing new; who comes later reads everything", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
   const ada = await join(provider, "Ada");
   const grace = await join(provider, "Grace");
@@ -145,6 +147,7 @@ test("whoever is taken out keeps what they read and gets nothing new; who comes 
 });
 
 test("a newcomer finds everything behind the provider's floor, with nobody there to help: it begins with snapshots", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
   const snapshots = async () => (await fetch(`${provider.url}/app/values/snapshots`)).text();
   const ada = await join(provider, "Ada");
@@ -239,6 +242,7 @@ test("a page moves to a stream of its own, and its old lane is closed", async ({
 });
 
 test("nothing is in the way of anybody: no rule of axe is broken, light and dark, wide and on a phone", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
   const { page } = await join(provider, "Ada Lovelace");
   const part = (id: string) => page.getByTestId(id);

@@ -1,9 +1,11 @@
 /** `remuda/yjs` behind the bindings of four editors: what one browser types, the other one shows. */
+import { FULL } from "../../support/machine.mjs";
 import { PAGES } from "../support/pages.js";
 import { expect, test } from "../support/test.js";
 
 for (const editor of ["prosemirror", "tiptap", "codemirror", "lexical"]) {
   test(`two browsers type into ${editor}`, async ({ browser, provide, watch }) => {
+    test.skip(editor === "tiptap" && !FULL, "runs with --full");
     const provider = await provide({ writer: 0, pages: PAGES });
     const open = async (name: string) => {
       // Editors write style elements into their page, which the policy of these pages forbids.

@@ -1,4 +1,5 @@
 /** 1,000 random operations of a changing team on two documents of an encrypted stream. `REMUDA_SEED` picks the run. */
+import { FULL } from "../../support/machine.mjs";
 import { randomness } from "../support/random.js";
 import { type Teammate, test } from "../support/team.js";
 import { expect } from "../support/test.js";
@@ -41,8 +42,9 @@ function editInPage({ mark, where, bytes }: { mark: string; where: number; bytes
   return room;
 }
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + (process.env.REMUDA_FULL ? 10 : 1); seed++) {
+for (let seed = FIRST_SEED; seed < FIRST_SEED + 10; seed++) {
   test(`seed ${seed}: no edit is lost, and no incomplete document is synced`, async ({ startTeam }) => {
+    test.skip(!FULL, "runs with --full");
     test.setTimeout(300_000);
     const { join, expire, crash, provider } = await startTeam("--encrypted");
     const random = randomness(seed);
