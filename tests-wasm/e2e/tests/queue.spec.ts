@@ -1,6 +1,6 @@
 /** A work queue on `remuda-provider`, through `connect(url)` with the default settings. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Delivery, Remuda } from "remuda";
+import { connect, type Delivery, type Remuda } from "remuda";
 import { refusal, startHosted } from "../support/hosted.js";
 import { expect, type Programs, test } from "../support/programs.js";
 
@@ -114,5 +114,23 @@ test("createGroup is safe at every start, and updates keep the other settings", 
   expect(await operator.readGroup(missing)).toBeNull();
   expect(await refusal(operator.updateGroup({ ...missing, maxAttempts: 3 }))).toMatch(/^provider\/group-not-found/);
   team.rights.outsider = { lanes: ["chat"] };
-  expect(await refusal((await team.join("outsider")).readGroup(GROUP))).toMatch(/outside the grant/);
+  expect(await refusal((await team.join("outsider")).readGroup(GROUP))).toMatch(/does not cover lane/);
+});
+
+test("over long-poll, a request does not wait for a held poll", async ({ programs }) => {
+  const { team, depth } = await startQueue(programs, 6);
+  const { context, streamId, nodes, grant, key } = (await team.join("a")).setup.options;
+  const endpoint = `${team.host.url}/streams/${streamId}/cbqs`;
+  const options = { context, streamId, node: nodes, endpoint, grant, signer: key };
+  const worker = await programs.own(connect({ ...options, allowLoopback: true, laneNames: true }));
+  // The provider holds a poll for longer than this.
+  const deliveries = worker.group({ ...GROUP, signal: AbortSignal.timeout(15_000) });
+  const taken = [];
+  for (const pauseMs of [0, 0, 500, 500]) {
+    await sleep(pauseMs);
+    taken.push((await deliveries.next()).value);
+    if (pauseMs === 0) await taken.at(-1).ack();
+  }
+  expect(taken.map(({ record }) => record.attempt)).toEqual([1, 1, 1, 1]);
+  expect([worker.status.transport, await depth()]).toEqual(["long-poll", { waiting: 2, leased: 2, dead: 0 }]);
 });
