@@ -36,7 +36,7 @@ export async function follow(following: Following): Promise<void> {
   });
   if (!cache) return;
   const carryFrom = async (old: FormerAnswer): Promise<void> => {
-    const isSigned = await isRedirected(old, answer);
+    const isSigned = await isRedirected(remuda, old, answer);
     if (isSigned) {
       const documents = new StoredDocuments(remuda, old);
       sources.push({ old, documents });

@@ -1,4 +1,5 @@
 /** The owner's signed statement that a stream succeeds others. */
+import type { Remuda } from "../cbqs/remuda.js";
 import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
 import { keccak256 } from "./keccak.js";
@@ -16,7 +17,7 @@ export function redirectionMessage(
 }
 
 /** Whether the key that signed the grant of `old` has also signed the change from that stream to the one of `now`. */
-export async function isRedirected(old: AccessAnswer, now: AccessAnswer): Promise<boolean> {
+export async function isRedirected(remuda: Remuda, old: AccessAnswer, now: AccessAnswer): Promise<boolean> {
   const { redirection } = now;
   if (!redirection) return false;
   const ids = redirection.predecessors.map(({ streamId }) => streamId);
@@ -30,9 +31,10 @@ export async function isRedirected(old: AccessAnswer, now: AccessAnswer): Promis
     concatenate([new TextEncoder().encode("cbqs/stream-grant/v1"), grant.subarray(0, -SIGNATURE_BYTES)]),
   );
   for (const { adminKey, signature } of redirection.signatures) {
-    const key = await crypto.subtle.importKey("raw", hexToBytes(adminKey), "Ed25519", false, ["verify"]);
-    if (await crypto.subtle.verify("Ed25519", key, grant.slice(-SIGNATURE_BYTES), digest))
-      return crypto.subtle.verify("Ed25519", key, hexToBytes(signature), redirectionMessage(now, redirection));
+    const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
+      remuda.worker.call("verifySignature", [hexToBytes(adminKey), message, signed]);
+    if (await verify(digest, grant.slice(-SIGNATURE_BYTES)))
+      return verify(redirectionMessage(now, redirection), hexToBytes(signature));
   }
   return false;
 }

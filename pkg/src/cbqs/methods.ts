@@ -18,7 +18,7 @@ export function streamMethods(service: StreamService) {
   const snapshots = snapshotMethods(client, service.storeAccess);
   return {
     idempotent: {
-      ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage"),
+      ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage", "verifySignature"),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),

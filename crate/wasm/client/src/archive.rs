@@ -70,6 +70,13 @@ impl Client {
             .build())
     }
 
+    /// Whether an Ed25519 signature passes strict verification. It works in every tab.
+    #[wasm_bindgen(js_name = verifySignature)]
+    pub fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> bool {
+        let (Ok(key), Ok(signature)) = (object(key), object(signature)) else { return false };
+        remuda_verify::signature::verify_signature(&key, message, &signature).is_ok()
+    }
+
     /// Authenticates a checkpoint receipt.
     ///
     /// # Errors
