@@ -10,7 +10,13 @@ const GROUP = { lane: "jobs", group: "workers" };
 const textOf = ({ payload }) => new TextDecoder().decode(payload);
 const describe = (client) => {
   const { connection, halted, subscriptions, outbox, clockOffsetMs } = client.status;
-  return { connection, clockOffsetMs, halted: halted?.code, subscriptions: subscriptions.map(({ state }) => state), outbox };
+  return {
+    connection,
+    clockOffsetMs,
+    halted: halted?.code,
+    subscriptions: subscriptions.map(({ state }) => state),
+    outbox,
+  };
 };
 
 /** A member's device, with the documents and one chat on each stream. */

@@ -38,23 +38,26 @@ for (const [verification, flags] of [
   });
 }
 
-for (const [flags, first] of [
-  [[], "missed"],
-  [["--no-ranges"], "gap"],
-])
-  test(`a subscription that returns without ever having seen a checkpoint gets "${first}"`, async ({ site }) => {
-    await site.stream(...flags);
-    const texts = await (await site.tab()).evaluate(async () => {
-      const a = await app.open();
-      await (await a.follow().live()).stop();
-      await (await app.open({ name: "b" })).put("missed");
-      const reader = await a.follow().live();
-      await a.write("next");
-      await reader.sees("next");
-      return reader.texts();
-    });
-    expect(texts).toEqual([first, "next"]);
+async function returnWithoutCheckpoint(site, ...flags) {
+  await site.stream(...flags);
+  return (await site.tab()).evaluate(async () => {
+    const a = await app.open();
+    await (await a.follow().live()).stop();
+    await (await app.open({ name: "b" })).put("missed");
+    const reader = await a.follow().live();
+    await a.write("next");
+    await reader.sees("next");
+    return reader.texts();
   });
+}
+
+test("a subscription that returns without ever having seen a checkpoint reports a gap", async ({ site }) => {
+  expect(await returnWithoutCheckpoint(site, "--no-ranges")).toEqual(["gap", "next"]);
+});
+
+test("with range reads, such a subscription misses nothing", async ({ site }) => {
+  expect(await returnWithoutCheckpoint(site)).toEqual(["missed", "next"]);
+});
 
 test("pruning by item, age and size leaves the position", async ({ site }) => {
   await site.stream("--feed-backlog", "5");
