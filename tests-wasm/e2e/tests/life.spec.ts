@@ -6,7 +6,7 @@ import { ROOT } from "../support/root.js";
 import { Lanes, expect, test } from "../support/test.js";
 
 /** Longer than the lease of an owner that is silent. */
-const FROZEN_MS = 14_000;
+const FROZEN_MS = 18_000;
 
 test("an owner that is closed is replaced at once, and one that is frozen within its lease; it follows when it wakes", async ({ context, provide }) => {
   test.setTimeout(90_000);
@@ -27,7 +27,17 @@ test("an owner that is closed is replaced at once, and one that is frozen within
   const other = await Lanes.open(third, provider);
   await expect(other.part("role")).toHaveAttribute("data-state", "follower");
   // Its worker stands still and keeps its lock, as in a page that the system put to sleep.
-  const asleep = Promise.all(second.workers().map((worker) => worker.evaluate((ms) => {
+  const asleep = Promise.all(second.workers().map((worker) => worker.evaluate(async (ms) => {
+    // An open transaction would lock the database for every tab, so the worker stops between two.
+    const { transaction } = IDBDatabase.prototype;
+    let [begun, ended] = [0, 0];
+    IDBDatabase.prototype.transaction = function (...args) {
+      const made = transaction.apply(this, args);
+      begun += 1;
+      for (const type of ["complete", "abort"]) made.addEventListener(type, () => (ended += 1));
+      return made;
+    };
+    while (ended < 2 || ended < begun) await new Promise((resolve) => setTimeout(resolve, 1));
     const { buffer } = new WebAssembly.Memory({ initial: 1, maximum: 1, shared: true });
     Atomics.wait(new Int32Array(buffer), 0, 0, ms);
   }, FROZEN_MS).catch(() => undefined)));
