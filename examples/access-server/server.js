@@ -11,6 +11,7 @@ const stream = await createStream({
   state: ".remuda-state",
   name: "team",
   encrypted: true,
+  authors: true,
 });
 
 // Replace these one-run tokens with your application's own sign-in.

@@ -3,6 +3,6 @@ export { RemudaProvider } from "./yjs/provider.js";
 export { Joiner as UpdateReader } from "./yjs/message.js";
 export { lanesOf } from "./yjs/lanes.js";
 export type { Lanes } from "./yjs/lanes.js";
-export type { Completeness, DurablePlace, ProviderEvents, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";
+export type { Completeness, DocumentAuthor, DurablePlace, ProviderEvents, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";
 export { httpSnapshotStore } from "./snapshots/store.js";
 export type { SnapshotStore } from "./snapshots/types.js";

@@ -267,7 +267,7 @@ test("a large update goes in parts, whatever comes between and twice", () => {
 });
 
 async function bundleOwnCode() {
-  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\//.test(id);
+  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\/|authors\//.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   return (await bundle.generate({ format: "esm", minify: true })).output[0];

@@ -42,8 +42,8 @@ export class StoredDocuments {
     const joiner = new Joiner();
     const verified = states.flatMap(({ bytes }) => unpack(bytes)).flatMap((entry) => joiner.take(...entry) ?? []);
     const rows = [
-      ...verified.map((update) => edit(update)),
-      ...edits.map(({ bytes, isPainted }) => edit(bytes, isPainted)),
+      ...verified.map((update) => ({ ...edit(update), isCarried: true })),
+      ...edits.map((row) => ({ ...edit(row.bytes, row.isPainted), isCarried: Boolean(row.isLost || row.isCarried) })),
       ...unloaded.map(({ bytes }) => edit(bytes)),
     ];
     await RowStore.of(this.remuda).write(laneId(this.remuda.setup.options.streamId, nonce), rows);

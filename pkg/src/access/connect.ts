@@ -1,4 +1,5 @@
 /** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
+import type { Endpoint } from "../authors/member.js";
 import type { ClientApi } from "../cbqs/entry.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions, KeyEvent } from "../cbqs/types.js";
@@ -26,9 +27,18 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
     isDurable ? [holderKey(keyName), api.memberKey(keyName)] : [generateHolderKey(), api.generateMemberKey()],
   );
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
-  const request = (timeoutMs = TIMEOUT_MS): Promise<AccessAnswer> => requestAccess(url, keys, options, timeoutMs);
-  const open = (answer: AccessAnswer, more: Partial<ConnectOptions>): Promise<Remuda> =>
-    api.connect({ ...streamOptions(url, answer, options), signer: holder.privateKey, ...more });
+  const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
+    requestAccess(url, { ...keys, ...more }, options, timeoutMs);
+  const open = async (answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> => {
+    const authors =
+      answer.authors &&
+      (await import("../authors/member.js").catch((thrown: unknown) => {
+        throw RemudaError.client("client/no-worker", String(thrown), thrown);
+      }));
+    const remuda = await api.connect({ ...streamOptions(url, answer, options), signer: holder.privateKey, ...more });
+    authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
+    return remuda;
+  };
   const openOffline = (answer: AccessAnswer): Promise<Remuda> =>
     open(answer, { readChain: () => Promise.reject(new Error("This client was opened with `offline`.")) });
 
@@ -69,13 +79,17 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
     known = next;
     return hexToBytes(next[name] ?? "");
   };
-  const opening: Promise<Remuda> = open(answer, {
-    renewGrant: renewed("grant"),
-    ...(answer.keyGrant &&
-      !answer.hasAllKeys && {
-        keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
-      }),
-  });
+  const opening: Promise<Remuda> = open(
+    answer,
+    {
+      renewGrant: renewed("grant"),
+      ...(answer.keyGrant &&
+        !answer.hasAllKeys && {
+          keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
+        }),
+    },
+    { renewal, cache, request },
+  );
   const remuda = await opening;
   const report = reporter(remuda);
   watchForMove(remuda, answer, request);

@@ -23,16 +23,13 @@ export function requireNoRollback(known: AccessAnswer | null | undefined, answer
 }
 
 export class Renewal {
-  #answer: AccessAnswer;
   #pending: Promise<AccessAnswer> | undefined;
 
   constructor(
-    answer: AccessAnswer,
+    public answer: AccessAnswer,
     private readonly request: () => Promise<AccessAnswer>,
     private readonly cache: AccessCache | null,
-  ) {
-    this.#answer = answer;
-  }
+  ) {}
 
   /** Concurrent calls share one request. It rejects only once the client has closed or halted. */
   renew(remuda: Remuda): Promise<AccessAnswer> {
@@ -66,12 +63,12 @@ export class Renewal {
   async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<AccessAnswer> {
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
-    if (answer.user !== this.#answer.user) throw RemudaError.client("client/user-changed");
-    if (answer.streamId !== this.#answer.streamId) throw RemudaError.client("client/stream-changed");
-    requireNoRollback(this.#answer, answer);
-    const known = new Set(dataKeysOf(this.#answer).map(({ generation }) => generation));
+    if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
+    if (answer.streamId !== this.answer.streamId) throw RemudaError.client("client/stream-changed");
+    requireNoRollback(this.answer, answer);
+    const known = new Set(dataKeysOf(this.answer).map(({ generation }) => generation));
     for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
-    this.#answer = answer;
+    this.answer = answer;
     await this.cache?.put("current", answer).catch((thrown: unknown) => remuda.report(thrown));
     return answer;
   }

@@ -1,3 +1,4 @@
+import type { AuthorsAnswer } from "../authors/types.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 
 type Shared = "database" | "storage" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
@@ -40,6 +41,8 @@ export interface AccessAnswer {
   user?: string;
   /** Present if the stream has replaced another. */
   redirection?: Redirection;
+  /** Present if the stream has verified authors. */
+  authors?: AuthorsAnswer;
 }
 
 /** The owner's statement that a stream succeeds others. Clients move their stored data only if it verifies. */

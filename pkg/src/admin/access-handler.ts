@@ -2,7 +2,7 @@
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject, readBounded } from "../common/http.js";
-import type { Admission } from "./access.js";
+import { type Admission, checkAuthorIds } from "./access.js";
 import { publicKeyHex } from "./keys.js";
 import type { StreamAdmin } from "./stream.js";
 
@@ -72,11 +72,12 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
   const body = jsonObject(bytes);
-  let keys: { holderKey: string; memberKey: string };
+  let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
       holderKey: publicKeyHex(body?.holderKey as string, "holderKey"),
       memberKey: publicKeyHex(body?.memberKey as string, "memberKey"),
+      authorIds: checkAuthorIds(body?.authorIds),
     };
     await admin.owner.chain.platform.use((wasm) => [
       wasm.checkHolderKey(keys.holderKey),

@@ -1,6 +1,8 @@
 /** Answers requests for access. A renewal takes no lock and writes nothing. */
 import type { AccessAnswer } from "../access/types.js";
+import { MAX_LOOKUP } from "../authors/format.js";
 import type { Abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import { adminError } from "./error.js";
 import { account, isRolledBack, isStale, requireCurrent } from "./generation.js";
@@ -8,6 +10,7 @@ import type { GrantRequest, Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
 import type { Owner } from "./owner.js";
+import { lacksRemovalPlace } from "./removal-place.js";
 import { settle } from "./revocation.js";
 import { sharedRead } from "./shared-read.js";
 import type { StateFile, StreamState } from "./state.js";
@@ -21,7 +24,17 @@ export interface Admission extends Permissions {
   history?: boolean;
 }
 
-export type AccessRequest = Admission & GrantRequest & Abortable;
+/** The argument of `StreamAdmin.access`. */
+export interface AccessRequest extends Admission, Omit<GrantRequest, "user">, Abortable {
+  /** On a stream with `authors`: the certificates that the client asks for. Pass on the `authorIds` of its request. */
+  authorIds?: readonly string[] | undefined;
+}
+
+export function checkAuthorIds(ids: unknown = []): string[] {
+  const isId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{32}$/.test(id);
+  if (Array.isArray(ids) && ids.length <= MAX_LOOKUP && ids.every(isId)) return ids;
+  throw invalid("authorIds", `a list of at most ${MAX_LOOKUP} ids of 32 hex digits`, ids);
+}
 
 /**
  * The state is read after the chain. A removal that it does not show will therefore void this generation's grants and
@@ -46,6 +59,7 @@ export class Access {
     const { owner } = this;
     const { holderKey, user, history = true, signal } = request;
     checkUser(user);
+    const authorIds = checkAuthorIds(request.authorIds);
     const { current, keyStream, state } = await this.#view(signal);
     const { stream } = current;
     signal?.throwIfAborted();
@@ -64,6 +78,10 @@ export class Access {
     };
     const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
     const { firstKeys } = await this.#register(state, stream, request, memberKey);
+    if (state.authors) {
+      const certificates = await owner.certificates();
+      answer.authors = await certificates.answer(state.authors, user, publicKeyHex(holderKey, "holderKey"), authorIds);
+    }
     if (!keyStream || !memberKey) return answer;
     const first = history ? 0 : firstKeys?.[memberKey];
     const dataKeys = await owner.dataKeys(stream, first === undefined ? stream.encryptionGeneration : BigInt(first));
@@ -103,7 +121,7 @@ export class Access {
       const [current, keyStream] = await Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
       const state = await file.load();
       if (state.migration || isStale(state, current.stream)) return { current, keyStream, state };
-      if (state.revoked) await file.exclusive((change) => settle(owner, change));
+      if (state.revoked || lacksRemovalPlace(state)) await file.exclusive((change) => settle(owner, change));
       else if (!isRolledBack(state, current.stream)) return { current, keyStream, state };
       // A revocation may also have finished between the two reads.
       else if (isRolledBack(state, (await owner.read()).stream)) throw adminError("admin/rolled-back", owner.streamId);

@@ -1,13 +1,16 @@
 /** Copies the content of a lane of a fast stream, and reads it back verified. It needs no Yjs. */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { AppendRecord } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import type { Checkpoint } from "../snapshots/types.js";
-import { pack, unpack } from "../yjs/content.js";
+import { isTable } from "../yjs/author-table.js";
+import { entriesOf, pack } from "../yjs/content.js";
 import { type Entry, encode, Joiner, split, UPDATE } from "../yjs/message.js";
 import type { LaneReader } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
+import { requireChecked, tableRecords } from "./copy-authors.js";
 import { adminError } from "./error.js";
 
 /** Appends that await their receipt together. */
@@ -36,8 +39,9 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
     end,
   };
   for (const { records, committedAtMs } of batches) {
-    for (const { payload } of records) {
-      if (payload) content.entries.push([payload, Number(committedAtMs)]);
+    for (const record of records) {
+      requireChecked(reader.remuda, record);
+      if (record.payload) content.entries.push([record.payload, Number(committedAtMs), record]);
       else content.hasGap = true;
     }
   }
@@ -53,8 +57,14 @@ export async function copyDocument(entries: Entry[], target: LaneReader, partByt
   };
   let copy = await readLane(target);
   const parts = (await lacking(copy)).flatMap((update) => split(update, partBytes));
+  // Readers take a table of authors from the owner's record, because a short history is read without its snapshot.
+  const tables = target.remuda.worker.layer ? entries.filter(isTable) : [];
   if (parts.length > 0) {
-    await appendAll(target.remuda, target.lane, parts, false);
+    const records = [
+      ...tables.flatMap(([payload]) => tableRecords(payload, partBytes)),
+      ...parts.map((payload) => ({ payload, signAs: null })),
+    ];
+    await appendAll(target.remuda, target.lane, records, false);
     copy = await readLane(target);
     if ((await lacking(copy)).length > 0) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
   }
@@ -62,7 +72,7 @@ export async function copyDocument(entries: Entry[], target: LaneReader, partByt
   if (copy.end && wanted.size > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
     // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
     const marks = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
-    await target.publish(pack([...copy.entries, ...marks]), copy.end);
+    await target.publish(pack([...copy.entries, ...marks, ...tables]), copy.end);
   }
   return wanted.size;
 }
@@ -71,12 +81,14 @@ export function updateEntry(update: Uint8Array): Entry {
   return [encode(UPDATE, [], update), 0];
 }
 
-export async function appendAll(remuda: Remuda, lane: string, payloads: Uint8Array[], ordered: boolean): Promise<void> {
-  for (let at = 0; at < payloads.length; at += WINDOW) {
+type Copy = Pick<AppendRecord, "payload" | "signAs">;
+
+export async function appendAll(remuda: Remuda, lane: string, records: Copy[], ordered: boolean): Promise<void> {
+  for (let at = 0; at < records.length; at += WINDOW) {
     const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
-    const append = async (payload: Uint8Array): Promise<unknown> =>
-      (await remuda.append({ lane, payload, ordered })).durable;
-    await abortable({ signal }, () => Promise.all(payloads.slice(at, at + WINDOW).map(append))).catch((thrown) => {
+    const append = async (record: Copy): Promise<unknown> =>
+      (await remuda.append({ ...record, lane, ordered })).durable;
+    await abortable({ signal }, () => Promise.all(records.slice(at, at + WINDOW).map(append))).catch((thrown) => {
       throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
     });
   }
@@ -88,14 +100,4 @@ async function updatesOf(entries: Entry[]): Promise<Map<string, Uint8Array>> {
   for (const update of entries.flatMap((entry) => joiner.take(...entry) ?? []))
     updates.set(bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(update)))), update);
   return updates;
-}
-
-/** Null for bytes that are no document. */
-function entriesOf(content: Uint8Array): Entry[] | null {
-  try {
-    return unpack(content);
-  } catch (thrown) {
-    if (thrown instanceof RangeError) return null;
-    throw thrown;
-  }
 }

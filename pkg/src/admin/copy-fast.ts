@@ -4,13 +4,14 @@ import { pack } from "../yjs/content.js";
 import { ANSWERED, AWARENESS, decode, PART, PART_BYTES, REQUEST, UPDATE } from "../yjs/message.js";
 import { inParallel } from "../yjs/scheduling.js";
 import { LaneReader } from "./archive.js";
+import { copiesOf } from "./copy-authors.js";
 import { appendAll, copyDocument, type LaneContent, readLane } from "./copy-document.js";
 import { copyLanes, finishLanes, isEqual } from "./copy-lanes.js";
 import { adminError } from "./error.js";
 import type { MigrationResult } from "./state.js";
 
-/** The header of a part, and the tag of an encrypted payload. */
-const PART_OVERHEAD_BYTES = 13 + 16;
+/** The header of a part, an author's signature, and the tag of an encrypted payload. */
+const PART_OVERHEAD_BYTES = 13 + 84 + 16;
 
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
 export async function copyFast(source: Remuda, target: Remuda, maxMessageBytes: number): Promise<MigrationResult> {
@@ -44,7 +45,8 @@ async function copyInOrder({ entries }: LaneContent, target: LaneReader, isDocum
       throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
     return copy;
   };
-  await appendAll(target.remuda, target.lane, payloads.slice((await readCopy()).entries.length), true);
+  const records = copiesOf(entries);
+  await appendAll(target.remuda, target.lane, records.slice((await readCopy()).entries.length), true);
   const copy = await readCopy();
   if (copy.entries.length < payloads.length) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
   if (isDocument && copy.end) await target.publish(pack(copy.entries), copy.end);

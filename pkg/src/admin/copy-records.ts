@@ -2,6 +2,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { StandardRecordItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { requireChecked, signatureOf } from "./copy-authors.js";
 import { copyLanes, finishLanes, isEqual, withinRate } from "./copy-lanes.js";
 import { adminError } from "./error.js";
 import { randomHex } from "./keys.js";
@@ -24,12 +25,13 @@ export async function copyRecords(source: Remuda, target: Remuda): Promise<Migra
     return copies.length;
   };
   const used = new Set<string>();
-  for (const { lane, payload, messageId, expiresAtMs } of records.slice(await countCopies())) {
+  for (const { lane, payload, messageId, expiresAtMs, ...signed } of records.slice(await countCopies())) {
     // Two authors may have used one id, which one author cannot.
     const record = {
       lane: lanes[lane] as string,
       payload,
       expiresAtMs,
+      ...signatureOf(signed),
       messageId: used.has(messageId) ? randomHex(32) : messageId,
     };
     used.add(messageId);
@@ -55,7 +57,9 @@ async function readAll(remuda: Remuda): Promise<{ records: Readable[]; hasGap: b
         if (item.receipt === receipt) return { records, hasGap };
         if (!item.payload)
           throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
-        if (item.record === "application") records.push(item as Readable);
+        if (item.record !== "application") continue;
+        requireChecked(remuda, item);
+        records.push(item as Readable);
       }
       throw RemudaError.client("client/closed");
     } catch (thrown) {

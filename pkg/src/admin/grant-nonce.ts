@@ -8,8 +8,7 @@
  * | 8-19 | The member tag, or zeros for a member who is known by the holder key |
  * | 20-31 | Random |
  */
-import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { randomHex } from "./keys.js";
+import { deriveSecret, randomHex } from "./keys.js";
 
 const PREFIX = "72656d75646101";
 const TAG_BYTES = 12;
@@ -20,9 +19,5 @@ export function grantNonce(closeLanes: boolean, tag = "00".repeat(TAG_BYTES)): s
 
 /** The same for all devices of a user in one stream. Without `secret`, a guessed user id cannot be tested against it. */
 export async function memberTag(secret: string, streamId: string, user: string): Promise<string> {
-  const key = await crypto.subtle.importKey("raw", hexToBytes(secret), { name: "HMAC", hash: "SHA-256" }, false, [
-    "sign",
-  ]);
-  const mac = await crypto.subtle.sign("HMAC", key, new TextEncoder().encode(`remuda/member/v1\n${streamId}\n${user}`));
-  return bytesToHex(new Uint8Array(mac, 0, TAG_BYTES));
+  return (await deriveSecret(secret, `remuda/member/v1\n${streamId}\n${user}`)).slice(0, 2 * TAG_BYTES);
 }

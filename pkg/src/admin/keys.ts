@@ -59,6 +59,14 @@ export function publicKeyHex(key: string | Uint8Array, name: string): string {
   return toId(ArrayBuffer.isView(key) ? bytesToHex(key) : key, name);
 }
 
+/** HMAC-SHA-256, in hexadecimal. */
+export async function deriveSecret(secret: string, purpose: string): Promise<string> {
+  const key = await crypto.subtle.importKey("raw", hexToBytes(secret), { name: "HMAC", hash: "SHA-256" }, false, [
+    "sign",
+  ]);
+  return bytesToHex(new Uint8Array(await crypto.subtle.sign("HMAC", key, new TextEncoder().encode(purpose))));
+}
+
 export function signingKey(seed: string): Promise<CryptoKey> {
   // RFC 8410: the PKCS #8 header of an Ed25519 seed.
   return crypto.subtle.importKey("pkcs8", hexToBytes(`302e020100300506032b657004220420${seed}`), "Ed25519", false, [

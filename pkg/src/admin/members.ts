@@ -40,6 +40,8 @@ export function addDevice(state: StreamState, member: Member, memberKey: string)
 }
 
 export function markRemoved(state: StreamState, user: string): void {
+  if (state.members.some((it) => it.user === user && !it.isRemoved))
+    state.authors?.removals.push({ user, until: null });
   const member = memberOf(state, user);
   for (const memberKey of member.memberKeys.splice(0)) delete state.firstKeys?.[memberKey];
   member.isRemoved = true;

@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { enableAuthors } from "./authors.js";
 import { copyFast } from "./copy-fast.js";
 import { copyRecords } from "./copy-records.js";
 import { requireCurrent } from "./generation.js";
@@ -54,6 +55,7 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
       state.migration = Object.assign(progress, { step });
     });
   if (!progress.result) {
+    if ((await from.state.load()).authors) await enableAuthors(to.state, true);
     progress.result = await copyData(options);
     await advance("redirect");
   }

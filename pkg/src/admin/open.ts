@@ -1,5 +1,6 @@
 /** Creating and opening a stream as its owner. */
 import { invalid, toId } from "../common/arguments.js";
+import { enableAuthors } from "./authors.js";
 import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
 import type { ConfigChanges } from "./config.js";
@@ -20,6 +21,11 @@ export interface OwnerOptions extends ChainOptions {
   keys: OwnerKeys;
   /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
   state?: StateStore | string;
+  /**
+   * Switches on verified authors for good: clients sign their records, and readers get `item.author`. It needs `state`.
+   * The state stores the option. Pass it at every start, so that it also outlasts a loss of the state.
+   */
+  authors?: boolean;
 }
 
 /** Options of `openStream`. After a recovery, `name` selects the successor. `streamId` always selects that stream. */
@@ -97,6 +103,7 @@ async function manageNamed(
   isSuccessor = false,
 ): Promise<StreamAdmin> {
   const admin = await manage(owner, stream);
+  if (wantsAuthors(options)) await enableAuthors(owner.state, false);
   if ("streamId" in options) return admin;
   const names = await NameRecord.open(owner.chain.platform, options);
   await names.add(admin.context, stream, isSuccessor ? { isSuccessor } : {});
@@ -126,6 +133,11 @@ export async function createByNonce(
   return manage(owner, await create(owner, nonce, options));
 }
 
+function wantsAuthors({ authors = false }: Pick<OwnerOptions, "authors">): boolean {
+  if (typeof authors !== "boolean") throw invalid("authors", "true or false", authors);
+  return authors;
+}
+
 async function create(owner: Owner, nonce: bigint, options: Omit<CreateStreamOptions, "name">): Promise<StreamRecord> {
   const { class: deliveryClass = "fast", encrypted = false } = options;
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
@@ -134,6 +146,7 @@ async function create(owner: Owner, nonce: bigint, options: Omit<CreateStreamOpt
   const existing = await owner.chain.find(owner.streamId);
   if (!existing) {
     if ((await owner.state.load()).redirection) throw adminError("admin/stream-lost", owner.streamId);
+    if (wantsAuthors(options)) await enableAuthors(owner.state, true);
     const { adminKey, rotationKey } = await owner.publicKeys();
     const creating = owner.submit({
       type: "CreateStream",

@@ -6,13 +6,14 @@ import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey } from "../keys/holder-key.js";
+import { Certificates } from "./authors.js";
 import type { Chain } from "./chain.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
-import { signingKey } from "./keys.js";
+import { deriveSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
 import { openState, type StateFile, type StateStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
@@ -24,6 +25,7 @@ const BEHIND = ["encryption/membership-unknown", "provider/invalid-key-batch", "
 export class Owner {
   readonly #keys: OwnerKeys;
   readonly state: StateFile;
+  #certificates: Certificates | undefined;
 
   constructor(
     readonly chain: Chain,
@@ -54,6 +56,15 @@ export class Owner {
         signature: bytesToHex(new Uint8Array(await crypto.subtle.sign("Ed25519", await signingKey(seed), message))),
       })),
     );
+  }
+
+  /** The authority's key derives from the root, so certificates outlast a change of the admin key. */
+  async certificates(): Promise<Certificates> {
+    if (this.#certificates) return this.#certificates;
+    const seed = await deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
+    const publicKey = await this.chain.platform.use((wasm) => wasm.publicKey(seed));
+    this.#certificates = new Certificates(this.streamId, this.state, { publicKey, privateKey: await signingKey(seed) });
+    return this.#certificates;
   }
 
   read(): Promise<BrokerState> {
@@ -122,6 +133,8 @@ export class Owner {
     ]);
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
     const endpoint = chain.plainEndpoint(state);
+    const { authors } = await this.state.load();
+    const certificates = authors && (await this.certificates());
     const connecting: Promise<Remuda> = client.connect({
       node: chain.node,
       context: await chain.context(),
@@ -145,6 +158,7 @@ export class Owner {
         keyStream: { memberKey: follower, grant: await this.grant(await this.readKeyStream(), request) },
       }),
     });
+    if (authors) certificates?.attach(await connecting, authors);
     return connecting;
   }
 

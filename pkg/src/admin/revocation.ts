@@ -3,6 +3,7 @@ import { RemudaError } from "../common/error.js";
 import { adminError } from "./error.js";
 import { account, isStale } from "./generation.js";
 import type { Owner } from "./owner.js";
+import { placeRemovals } from "./removal-place.js";
 import type { Change, StreamState } from "./state.js";
 import type { Instruction, StreamRecord } from "./types.js";
 
@@ -34,7 +35,7 @@ export async function settle(owner: Owner, change: Change): Promise<void> {
   for (;;) {
     const { stream } = await owner.read();
     const step = await change((state) => nextStep(state, stream));
-    if (!step) return;
+    if (!step) return placeRemovals(owner, change, stream);
     try {
       const instruction: Instruction = step.recipients
         ? {

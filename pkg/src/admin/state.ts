@@ -50,6 +50,15 @@ export interface StreamState extends NameState {
   successor?: string;
   /** Present if this stream has replaced another. */
   redirection?: Redirection;
+  /** Present if the stream has verified authors. */
+  authors?: AuthorsState;
+}
+
+export interface AuthorsState {
+  /** Whether the stream has had authors since its first record. */
+  isStrict: boolean;
+  /** Oldest first. `until` is the stream's last place after the member's grants became void, or null until that is known. */
+  removals: { user: string; until: string | null }[];
 }
 
 /** The data that a migration or recovery copied to the new stream. */
@@ -97,6 +106,16 @@ export class StateFile {
     return parse(await this.#get());
   }
 
+  /** Reads another entry of the same store. */
+  entry<T>(key: string): Promise<T | null> {
+    return guarded(async () => JSON.parse((await this.#store.get(key)) ?? "null"));
+  }
+
+  /** Stores an entry that never changes, unless it exists. */
+  addEntry(key: string, value: object): Promise<void> {
+    return untilStored(async () => Boolean(await this.entry(key)) || this.#swap(key, null, JSON.stringify(value)));
+  }
+
   /** A single change. It takes the lock only if the store has no `compareAndSet`. */
   readonly change: Change = (mutate) =>
     this.#store.compareAndSet ? this.#write(mutate) : this.exclusive((change) => change(mutate));
@@ -109,15 +128,15 @@ export class StateFile {
 
   #write<T>(mutate: (state: StreamState) => T): Promise<T> {
     return this.#writes.add(async () => {
-      for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+      let result: T | undefined;
+      await untilStored(async () => {
         const expected = await this.#get();
         const state = parse(expected);
-        const result = mutate(state);
+        result = mutate(state);
         const value = JSON.stringify(state);
-        if (value === expected || (await guarded(() => this.#swap(expected, value)))) return result;
-        await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(2 ** conflicts, 200)));
-      }
-      throw adminError("admin/state", `${MAX_CONFLICTS} writes in a row met a conflict; check \`compareAndSet\``);
+        return value === expected || this.#swap(this.key, expected, value);
+      });
+      return result as T;
     });
   }
 
@@ -125,15 +144,26 @@ export class StateFile {
     return guarded(async () => (await this.#store.get(this.key)) ?? null);
   }
 
-  async #swap(expected: string | null, value: string): Promise<boolean> {
-    if (!this.#store.compareAndSet) {
-      await this.#store.set?.(this.key, value);
-      return true;
-    }
-    const isStored = await this.#store.compareAndSet(this.key, expected, value);
-    if (typeof isStored !== "boolean") throw new Error("`compareAndSet` must return true or false");
-    return isStored;
+  #swap(key: string, expected: string | null, value: string): Promise<boolean> {
+    return guarded(async () => {
+      if (!this.#store.compareAndSet) {
+        await this.#store.set?.(key, value);
+        return true;
+      }
+      const isStored = await this.#store.compareAndSet(key, expected, value);
+      if (typeof isStored !== "boolean") throw new Error("`compareAndSet` must return true or false");
+      return isStored;
+    });
   }
+}
+
+/** Repeats `attempt` while it returns false, which stands for a conflict. */
+async function untilStored(attempt: () => Promise<boolean>): Promise<void> {
+  for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+    if (await attempt()) return;
+    await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(2 ** conflicts, 200)));
+  }
+  throw adminError("admin/state", `${MAX_CONFLICTS} writes in a row met a conflict; check \`compareAndSet\``);
 }
 
 class Queue {

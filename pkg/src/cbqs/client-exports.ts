@@ -1,4 +1,5 @@
 /** What every entry of the client exports, beside what depends on what it brings along. */
+export type { AuthorCertificate, AuthorFields, AuthorsAnswer, Authorship } from "../authors/types.js";
 export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
 export { DeadLetter } from "./dead-letter.js";
 export { RemudaError } from "../common/error.js";

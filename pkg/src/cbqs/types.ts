@@ -1,4 +1,5 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
+import type { AuthorFields } from "../authors/types.js";
 import type { MemberKey } from "../keys/agreement.js";
 
 import type { ChainReader } from "./chain-reader.js";
@@ -20,7 +21,7 @@ export type Remedy = "halt" | "retry" | "re-enter-at-boundary" | "split-scope" |
 export type Assurance = "lane-set" | "full-batch" | "receipt" | "transition";
 
 /** What records of both classes have. Each was durably stored with its position before it was handed out. */
-export interface RecordFields {
+export interface RecordFields extends AuthorFields {
   /** The local number of the item in its subscription, ascending: what `after` takes. Items that `loadEarlier` fetched have 0 and below. */
   item: bigint;
   /** Who wrote it, and what: members write `application` records, the provider the others. */
@@ -149,6 +150,8 @@ export interface AppendRecord {
    * With false, up to 96 such records are in flight over a WebSocket. One that must be retried may then arrive after later ones.
    */
   ordered?: boolean;
+  /** @internal On a stream with authors, null disclaims the record. The owner's client may name a user. */
+  signAs?: string | null;
 }
 
 /** A record whose payload is sent as UTF-8. */

@@ -25,7 +25,7 @@ import { recover } from "./recover.js";
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
   Manages a stream. These actions print its record and members as JSON:
 
-  create NAME [--class fast|standard] [--encrypted] [--set FIELD=NUMBER]...
+  create NAME [--class fast|standard] [--encrypted] [--authors] [--set FIELD=NUMBER]...
   show NAME
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
@@ -58,6 +58,7 @@ const OPTIONS = {
   ...OWNER_OPTIONS,
   class: { type: "string" },
   encrypted: { type: "boolean" },
+  authors: { type: "boolean" },
   set: { type: "string", multiple: true },
   yes: { type: "boolean" },
   lane: { type: "boolean" },
@@ -85,7 +86,7 @@ interface Action {
 }
 
 const ACTIONS: Record<string, Action> = {
-  create: { counts: [1], options: ["class", "encrypted", "set"], run: create },
+  create: { counts: [1], options: ["class", "encrypted", "authors", "set"], run: create },
   show: { counts: [1], run: async (values, name) => show(await open(values, name)) },
   configure: {
     counts: [1],
@@ -177,7 +178,7 @@ async function create(values: Values, name: string): Promise<number> {
   const options = await ownerOptions(values, name);
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
   const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
-  return show(await createStream({ ...options, ...kind, name, config }));
+  return show(await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false }));
 }
 
 async function change(values: Values, name: string, task: (admin: StreamAdmin) => Promise<void>): Promise<number> {

@@ -39,6 +39,12 @@ export interface Facade {
   restarted(): Promise<void>;
 }
 
+/** Stands between a facade and its worker. It passes calls on to `Supervisor.send`, and events to `Supervisor.deliver`. */
+export interface Layer {
+  send(name: string, args: unknown[]): Promise<unknown>;
+  deliver(event: never): void;
+}
+
 /** The delay before a restart doubles from the first to the second. */
 const MIN_RESTART_MS = 250;
 const MAX_RESTART_MS = 30_000;
@@ -66,6 +72,7 @@ export class Supervisor<Table extends Methods = Methods> {
   halted: RemudaError | null = null;
   /** Rises whenever a worker ends. */
   generation = 0;
+  layer?: Layer;
   readonly #spawn: Spawn;
   readonly #facade: Facade;
   readonly #files: RetainedFiles;
@@ -105,11 +112,23 @@ export class Supervisor<Table extends Methods = Methods> {
     args: Parameters<Table[Name]>,
     signal?: AbortSignal,
   ): Promise<Awaited<ReturnType<Table[Name]>>> {
-    return abortable({ signal }, () => {
+    return abortable({ signal }, () => ((this.layer ?? this) as this).send(name, args));
+  }
+
+  /** A call that passes no layer. */
+  send<Name extends keyof Table & string>(
+    name: Name,
+    args: Parameters<Table[Name]>,
+  ): Promise<Awaited<ReturnType<Table[Name]>>> {
+    return abortable({}, () => {
       if (this.isClosed) throw RemudaError.client("client/closed");
       this.#end.signal.throwIfAborted();
       return this.#calls.call(name, plain(args));
     });
+  }
+
+  deliver(event: unknown): void {
+    if (!this.isClosed && !this.halted) this.#facade.event(event as never);
   }
 
   /** Retries now. `isChanged` says that open connections may be dead. */
@@ -209,7 +228,7 @@ export class Supervisor<Table extends Methods = Methods> {
         this.#facade.role(message.role);
         break;
       case "event":
-        if (!this.isClosed && !this.halted) this.#facade.event(message.event as never);
+        (this.layer ?? this).deliver(message.event as never);
         break;
       case "failure":
         this.#facade.failure(new RemudaError(message.error));

@@ -1,3 +1,4 @@
+import type { AuthorCode } from "../authors/error.js";
 import type { RecordFields, SubscriptionSpec, TransitionItem } from "../cbqs/types.js";
 
 /** Holds the newest snapshot of each lane. Snapshots arrive signed and encrypted, and readers verify them. */
@@ -24,7 +25,14 @@ export interface Checkpoint {
 export interface Batch {
   end: Checkpoint;
   committedAtMs: bigint;
-  records: (Pick<RecordFields, "lane" | "payload" | "sealed"> & { generation: bigint })[];
+  records: BatchRecord[];
+}
+
+export interface BatchRecord
+  extends Pick<RecordFields, "lane" | "messageId" | "payload" | "sealed" | "author" | "authorship"> {
+  generation: bigint;
+  /** Why the payload is withheld although it was decrypted. */
+  problem?: AuthorCode;
 }
 
 /** A subscription that stores nothing. Its random `id` is its key. Without `after` it starts at the head. */

@@ -28,3 +28,13 @@ export function unpack(bytes: Uint8Array): Entry[] {
   }
   return entries;
 }
+
+/** Null for bytes that are no document. */
+export function entriesOf(content: Uint8Array): Entry[] | null {
+  try {
+    return unpack(content);
+  } catch (thrown) {
+    if (thrown instanceof RangeError) return null;
+    throw thrown;
+  }
+}

@@ -2,7 +2,7 @@ import * as Y from "yjs";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
-import { Edits, MANY_UPDATES } from "./edits.js";
+import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
 import { History } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
 import type { Hub } from "./hub.js";
@@ -84,6 +84,10 @@ export class Document {
   /** Whether each own edit is in local storage or verified. */
   get isStored(): boolean {
     return this.#typed.length === 0 && this.edits.own.every(({ row }) => this.journal?.has(row));
+  }
+
+  get hasAuthors(): boolean {
+    return Boolean(this.hub?.remuda.worker.layer);
   }
 
   rows(): Row[] {
@@ -260,10 +264,11 @@ export class Document {
     this.#awaitsKey = !(await this.#outbox.adopt(remuda)) || !hasItems;
   }
 
-  /** Everything unverified as one compact update; null if that would repeat a large one on its way. */
+  /** Everything unverified as one compact update; null if that would repeat a large one, or claim another member's. */
   #unverified(): Uint8Array | null {
     const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
-    return this.view && this.isLoaded && !repeats
+    const isMixed = this.hasAuthors && this.edits.all.some(isRelayed);
+    return this.view && this.isLoaded && !repeats && !isMixed
       ? this.#marked(Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc)))
       : null;
   }

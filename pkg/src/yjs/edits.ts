@@ -17,6 +17,11 @@ export interface Edit {
   dueMs: number;
 }
 
+/** Whether the edit may hold what another member wrote. This user must not sign for it. */
+export function isRelayed({ source, row }: Edit): boolean {
+  return source === "painted" || source === "repair" || Boolean(row.isLost || row.isCarried);
+}
+
 /** From this many updates on, a difference of two documents is smaller than their merge. */
 export const MANY_UPDATES = 200;
 
@@ -77,10 +82,11 @@ export class Edits {
   /** Replaces many unsent edits by one. `difference` may offer an update that includes them all. */
   compact(difference: () => Uint8Array | null): void {
     for (const source of ["own", "tab"] as const) {
-      const unsent = this.all.filter((edit) => edit.source === source && !edit.sent && !edit.row.isLost);
+      const isUnsent = (edit: Edit): boolean => edit.source === source && !edit.sent && !isRelayed(edit);
+      const unsent = this.all.filter(isUnsent);
       if (unsent.length < MANY_UPDATES) continue;
       const bytes = difference() ?? merge(unsent.map(({ row }) => row.bytes));
-      this.all = this.all.filter((edit) => edit.source !== source || edit.sent || edit.row.isLost);
+      this.all = this.all.filter((edit) => !isUnsent(edit));
       this.add(bytes, source, { number: Math.min(...unsent.map(({ number }) => number)) });
     }
   }

@@ -1,4 +1,6 @@
 import * as Y from "yjs";
+import { authorError } from "../authors/error.js";
+import { isSigned } from "../authors/magic.js";
 import { RemudaError } from "../common/error.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../snapshots/types.js";
 import type { Document } from "./document.js";
@@ -126,7 +128,7 @@ export class History {
       after = end;
     }
     // What waits for a key or for the store is not lost, so it must not be replaced.
-    if (problem && (!acceptsGap || /no-key|snapshot-(store|refused)/.test(problem.code))) {
+    if (problem && (!acceptsGap || /no-key|snapshot-(store|refused)|author-unchecked|authors-off/.test(problem.code))) {
       this.#missingAt = head.expired;
       throw problem;
     }
@@ -173,11 +175,16 @@ export class History {
     let unreadable: RemudaError | null = null;
     let complete: Batch | undefined;
     for (const batch of batches.filter(({ end }) => end.place > replica.place)) {
-      for (const { payload, sealed, generation } of batch.records) {
+      for (const record of batch.records) {
+        const { payload, sealed, generation, problem } = record;
         replica.last = later(replica.last, batch.end.place);
         hub?.noteGeneration(Number(generation));
         if (generation < (hub?.generation ?? 0)) publisher.lastOutdated = batch.end.place;
-        if (payload) entries.push([payload, Number(batch.committedAtMs)]);
+        // Skipping a signed record would publish a snapshot without it.
+        if (payload && !record.authorship && isSigned(payload)) unreadable = authorError("client/authors-off");
+        else if (payload) entries.push([payload, Number(batch.committedAtMs), record]);
+        else if (problem)
+          unreadable = problem === "client/author-unknown" && unreadable ? unreadable : authorError(problem);
         else if (!unreadable || sealed === "encryption/no-key") {
           const meaning = `A record of the document cannot be decrypted with a key of generation ${generation}.`;
           unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });

@@ -77,7 +77,7 @@ export function addBatches(replica: Replica, batches: Batch[]): void {
   const last = batches.at(-1);
   if (!last) return;
   const entries = batches.flatMap(({ records, committedAtMs }) =>
-    records.flatMap(({ payload }): Entry[] => (payload ? [[payload, Number(committedAtMs)]] : [])),
+    records.flatMap((record): Entry[] => (record.payload ? [[record.payload, Number(committedAtMs), record]] : [])),
   );
   replica.add(entries, last.end);
   replica.joiner.expire(Number(last.committedAtMs));

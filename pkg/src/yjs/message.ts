@@ -1,3 +1,4 @@
+import type { AuthorFields } from "../authors/types.js";
 import { concatenate } from "../common/concatenate.js";
 
 /**
@@ -61,26 +62,31 @@ export function split(update: Uint8Array, partBytes = PART_BYTES): Uint8Array[] 
 /** Readers forget an unfinished update this long after its last part. Its writer starts again after half that time. */
 export const ABANDONED_MS = 600_000;
 
-/** A record's payload, and when its batch was committed. */
-export type Entry = [payload: Uint8Array, atMs: number];
+/** A record's payload, and when its batch was committed. Its author is known only until it is stored. */
+export type Entry = [payload: Uint8Array, atMs: number, signed?: AuthorFields & { messageId?: string }];
 
 /** Puts updates together again from the records of a document's lane. Parts may come twice and in any order. */
 export class Joiner {
   /** Those that are not whole yet, by their number and count. */
   readonly #open = new Map<string, Map<number, Entry>>();
 
+  /** @internal The user who signed every record of the update that `take` returned last. */
+  author: string | null = null;
+
   /** The update that this record ends; null for none. */
-  take(payload: Uint8Array, atMs = 0): Uint8Array | null {
+  take(payload: Uint8Array, atMs = 0, signed: AuthorFields = {}): Uint8Array | null {
     const message = decode(payload);
+    this.author = signed.author ?? null;
     if (message?.kind === UPDATE) return message.bytes;
     if (message?.kind !== PART) return null;
     const [id = 0, index = 0, count = 0] = message.numbers;
     if (index >= count) return null;
     const key = `${id}/${count}`;
     const parts = this.#open.get(key) ?? new Map<number, Entry>();
-    this.#open.set(key, parts.set(index, [payload, atMs]));
+    this.#open.set(key, parts.set(index, [payload, atMs, signed]));
     if (parts.size < count) return null;
     this.#open.delete(key);
+    if ([...parts.values()].some(([, , other]) => other?.author !== this.author)) this.author = null;
     return concatenate([...parts].sort(([a], [b]) => a - b).map(([, [part]]) => decode(part)!.bytes));
   }
 

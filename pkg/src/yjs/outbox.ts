@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import type { Document } from "./document.js";
+import { isRelayed } from "./edits.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "./message.js";
 import { placeKey } from "./place.js";
 import { Alarm, serialized } from "./scheduling.js";
@@ -83,8 +84,8 @@ export class OutboxCopy {
   }
 
   readonly write = serialized(async () => {
-    const { edits, hub, lane } = this.document;
-    const updates = edits.own.map(({ row }) => row.bytes);
+    const { edits, hub, lane, hasAuthors } = this.document;
+    const updates = edits.own.filter((edit) => !(hasAuthors && isRelayed(edit))).map(({ row }) => row.bytes);
     this.#copiedNumber = edits.count;
     if (!hub || updates.reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
     const replaced = this.#entries.splice(0);

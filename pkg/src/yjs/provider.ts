@@ -17,7 +17,7 @@ import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
-import type { Completeness, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
+import type { Completeness, DocumentAuthor, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
 const ROLLED_BACK = /* @__PURE__ */ RemudaError.client("client/stream-rolled-back");
 
@@ -230,6 +230,14 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       () => history.proofError ?? this.#ended(),
     ).finally(() => history.proofWaiters--);
     return this.completeness;
+  }
+
+  /**
+   * The verified author of the content with this Yjs id, on a stream with `authors`.
+   * It is null until the content is durable, and for content that nobody has signed for. Deletions have no author.
+   */
+  authorOf({ client, clock }: { client: number; clock: number }): DocumentAuthor | null {
+    return this.#document.replica.attribution.authorOf(client, clock);
   }
 
   get epoch(): bigint | null {

@@ -1,5 +1,7 @@
 import * as Y from "yjs";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { Attribution } from "./attribution.js";
+import { isTable, TABLE, tableEntry } from "./author-table.js";
 import { pack, unpack } from "./content.js";
 import { hasDeletedContent } from "./history-mark.js";
 import { type Entry, encode, Joiner, UPDATE } from "./message.js";
@@ -28,6 +30,7 @@ export class Replica {
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
   readonly joiner = new Joiner();
+  attribution = new Attribution();
   #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
   #deferred: Uint8Array[] = [];
@@ -89,10 +92,15 @@ export class Replica {
 
   /** Takes verified entries. `end` is given if they make the content complete through it. */
   add(entries: Entry[], end: Checkpoint | null): { updates: Uint8Array[]; malformed: number } {
-    const updates = this.#join(entries);
-    const malformed = applyAll(this.doc, updates).length;
+    const [{ doc }, added, authors] = [this, new Attribution(), new Map<Uint8Array, string | null>()];
+    const updates = this.#join(entries, authors);
+    const claim = (update: Uint8Array): void => added.claim(doc, update, authors.get(update) ?? null);
+    const malformed = applyAll(doc, updates, null, authors.size > 0 ? claim : undefined).length;
+    for (const [payload, , signed] of entries)
+      if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
+    this.attribution.merge(added.table());
     this.advance(end);
-    this.rows.push(this.#row(pack(entries)));
+    this.rows.push(this.#row(pack([...entries, ...tableOf(added)])));
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
     if (this.storedBytes > 1.5 * largest + 32_000) this.compact();
     return { updates, malformed };
@@ -102,6 +110,7 @@ export class Replica {
   clear(): Uint8Array {
     const content = Y.encodeStateAsUpdate(this.doc);
     this.#doc = new Y.Doc({ gc: this.#doc.gc });
+    this.attribution = new Attribution();
     this.rollbacks += 1;
     this.rows = [];
     this.end = this.unproven = null;
@@ -123,7 +132,8 @@ export class Replica {
   /** The content of a snapshot. It includes the parts of updates that end after it. */
   encode(): Uint8Array {
     const accepted = this.hasAcceptedGap ? [GAP_ACCEPTED] : [];
-    return pack([updateEntry(Y.encodeStateAsUpdate(this.doc)), ...this.joiner.unfinished(), ...accepted]);
+    const update = updateEntry(Y.encodeStateAsUpdate(this.doc));
+    return pack([update, ...this.joiner.unfinished(), ...accepted, ...tableOf(this.attribution)]);
   }
 
   /** Replaces all rows by one, unless it would take more than `share` of their bytes. */
@@ -137,10 +147,20 @@ export class Replica {
     return { id: rowId(), kind: "state", bytes, end, last, imported, unproven, isUnprovable };
   }
 
-  #join(entries: Entry[]): Uint8Array[] {
+  /** `authors` receives the signer of each update that came from checked records. */
+  #join(entries: Entry[], authors?: Map<Uint8Array, string | null>): Uint8Array[] {
     this.hasAcceptedGap ||= entries.some(([payload, atMs]) => atMs === 0 && payload[0] === GAP_ACCEPTED[0][0]);
-    return entries.flatMap((entry) => this.joiner.take(...entry) ?? []);
+    return entries.flatMap((entry) => {
+      if (isTable(entry)) this.attribution.read(entry[0]);
+      const update = this.joiner.take(...entry);
+      if (update && entry[2]?.authorship) authors?.set(update, this.joiner.author);
+      return update ?? [];
+    });
   }
+}
+
+function tableOf(attribution: Attribution): Entry[] {
+  return attribution.isEmpty ? [] : [tableEntry(attribution.table())];
 }
 
 export function updateEntry(update: Uint8Array): Entry {

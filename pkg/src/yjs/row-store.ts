@@ -16,6 +16,8 @@ export interface Row {
   isPainted?: boolean;
   /** Content that was verified before the provider lost it. */
   isLost?: boolean;
+  /** Content of an earlier stream, which may be another member's. */
+  isCarried?: boolean;
   /** Creates the lane of an edit. */
   laneNonce?: string | undefined;
   /** The state rows together hold everything through the latest `end`. */

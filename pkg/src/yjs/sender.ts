@@ -1,7 +1,7 @@
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import type { Document } from "./document.js";
-import type { Edit } from "./edits.js";
+import { type Edit, isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
 import { ABANDONED_MS, PART_BYTES, split } from "./message.js";
@@ -23,7 +23,7 @@ export class Sender {
   partsSent = 0;
   readonly #alarm: Alarm;
   /** The update being sent. A large one resumes at its next part after a reconnect. */
-  #current: { sent: NonNullable<Edit["sent"]>; parts: Uint8Array[]; progressMs: number } | null = null;
+  #current: { sent: NonNullable<Edit["sent"]>; parts: Uint8Array[]; progressMs: number; relays: boolean } | null = null;
   #partBytes = PART_BYTES;
   #attempts = 0;
   #isWaiting = false;
@@ -76,7 +76,8 @@ export class Sender {
     const [current, payload] = [this.#current, this.#current?.parts[0]];
     if (!current || !payload) return false;
     const { laneNonce } = edits;
-    const answer = sendTo(remuda, { lane, payload }, laneNonce ? () => lanes.create(laneNonce) : null, sending);
+    const record = { lane, payload, ...(current.relays && { signAs: null }) };
+    const answer = sendTo(remuda, record, laneNonce ? () => lanes.create(laneNonce) : null, sending);
     if (this.#isFlowing && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
       this.#current = null;
       void this.#awaitInWindow(current.sent, answer);
@@ -108,15 +109,17 @@ export class Sender {
   }
 
   #begin(): void {
-    const { edits, hub } = this.document;
+    const { edits, hub, hasAuthors } = this.document;
     const unsent = edits.all.filter(({ sent, source }) => !sent && (source === "own" || hub?.canAppend));
     const nowMs = performance.now();
-    const due = unsent.filter(({ dueMs }) => dueMs <= nowMs);
+    const ready = unsent.filter(({ dueMs }) => dueMs <= nowMs);
+    const relays = hasAuthors && ready.some(isRelayed);
+    const due = relays ? ready.filter(isRelayed) : ready;
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
     if (due.length === 0) return;
     const sent = { place: NEVER, update: merge(due.map(({ row }) => row.bytes)) };
     for (const edit of due) edit.sent = sent;
-    this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now() };
+    this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now(), relays };
   }
 
   #abandon(): void {

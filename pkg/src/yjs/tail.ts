@@ -37,8 +37,9 @@ export class Tail {
     const { signal } = this.#end;
     if (this.#lanes.length === 0) return;
     try {
-      for await (const { lane, payload, brokerEpoch, sequence } of this.remuda.tail({ lanes: this.#lanes, signal })) {
-        if (!payload) continue;
+      for await (const record of this.remuda.tail({ lanes: this.#lanes, signal })) {
+        const { lane, payload, brokerEpoch, sequence, authorship = "verified" } = record;
+        if (!payload || !["verified", "relayed", "owner"].includes(authorship)) continue;
         for (const document of this.documents) {
           if (lane === document.lane) document.paint(placeKey(brokerEpoch, sequence), payload);
           if (lane === document.awarenessLane) document.observer?.heard(payload);

@@ -39,6 +39,16 @@ export interface PublishedSnapshot {
   bytes: number;
 }
 
+/** Who wrote a part of a document. See {@link RemudaProvider.authorOf}. */
+export interface DocumentAuthor {
+  user: string;
+  /**
+   * Null if this device has verified the user's own signature. Otherwise the part came in a snapshot,
+   * and the name is the word of these users, who signed the snapshots, or of the stream's owner.
+   */
+  vouchedBy: readonly string[] | null;
+}
+
 /** See {@link RemudaProvider.completeness}. */
 export type Completeness = "proven" | "indexed" | "expired";
 

@@ -3,11 +3,17 @@ import * as Y from "yjs";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
-export function applyAll(doc: Y.Doc, updates: Uint8Array[], origin?: unknown): Uint8Array[] {
+export function applyAll(
+  doc: Y.Doc,
+  updates: Uint8Array[],
+  origin?: unknown,
+  before?: (update: Uint8Array) => void,
+): Uint8Array[] {
   const malformed: Uint8Array[] = [];
   const apply = (): void => {
     for (const update of updates) {
       try {
+        before?.(update);
         Y.applyUpdate(doc, update);
       } catch {
         malformed.push(update);

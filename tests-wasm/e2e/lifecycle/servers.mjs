@@ -66,7 +66,13 @@ export class Endpoint {
   constructor(provider, encrypted) {
     this.encrypted = encrypted;
     const token = process.env.REMUDA_OPERATOR_TOKEN;
-    this.owner = { node: provider.url, token, keys: generateOwnerKeys(), state: "state" };
+    this.owner = {
+      node: provider.url,
+      token,
+      keys: generateOwnerKeys(),
+      state: "state",
+      authors: Boolean(process.env.REMUDA_AUTHORS),
+    };
   }
 
   async listen() {

@@ -19,8 +19,8 @@ const FILES = {
   `,
 };
 
-/** These pages hold whole programs, which `manual.spec.ts` and the `pack` suite run with nothing supplied. */
-const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|getting-started|tutorial))\.md/.test(name));
+/** These pages hold whole programs, which `manual.spec.ts`, `authors.spec.ts` and the `pack` suite run. */
+const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|authors|getting-started|tutorial))\.md/.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
 /** The wiki's block needs the platform package. `wiki-team.spec.ts` starts the same servers from the checkout. */

@@ -10,12 +10,12 @@ import sirv from "sirv";
 import { PAGES } from "./pages.js";
 import { type Programs, TOKEN } from "./programs.js";
 
-export async function startHosted(programs: Programs, kind = {}, flags: string[] = []) {
+export async function startHosted(programs: Programs, kind = {}, flags: string[] = [], data = "data") {
   const server = createServer().listen(0, "127.0.0.1");
   programs.cleanups.push(() => server.close().closeAllConnections());
   await once(server, "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const host = await programs.host(["--origin", url, ...flags]);
+  const host = await programs.host(["--origin", url, ...flags], data);
   const owner = {
     node: host.url,
     token: TOKEN,

@@ -6,12 +6,15 @@ import { expect, freePort, test } from "../support/programs.js";
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
 const FOLDER = join(import.meta.dirname, "../lifecycle");
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 100 : 2); seed++) {
-  test(`a year, seed ${seed}.`, async ({ programs }) => {
+const seeds = (count: number, authors: string) =>
+  Array.from({ length: count }, (_, index) => ({ seed: FIRST_SEED + index, authors }));
+
+for (const { seed, authors } of [...seeds(FULL ? 100 : 2, ""), ...seeds(FULL ? 8 : 0, " with authors")]) {
+  test(`a year${authors}, seed ${seed}.`, async ({ programs }) => {
     test.skip(process.platform !== "linux", "The full disk needs prlimit, and the memory check needs /proc.");
     test.setTimeout(900_000);
     const command = [process.execPath, join(FOLDER, "year.mjs"), `${seed}`, `${await freePort()}`];
-    const env = { NODE_OPTIONS: `--require ${JSON.stringify(join(FOLDER, "clock.cjs"))}` };
+    const env = { NODE_OPTIONS: `--require ${JSON.stringify(join(FOLDER, "clock.cjs"))}`, REMUDA_AUTHORS: authors };
     const { code, stdout, stderr } = await programs.run(command, env);
     expect(code, stdout + stderr).toBe(0);
   });

@@ -191,7 +191,10 @@ fn batch(
 ) -> Builder {
     let records = records.filter(|record| record.header.kind == RecordKind::Application).map(|record| {
         let header = &record.header;
-        let object = Builder::new().with("lane", &header.lane_id).with("generation", &header.encryption_generation);
+        let object = Builder::new()
+            .with("lane", &header.lane_id)
+            .with("messageId", &header.client_message_id)
+            .with("generation", &header.encryption_generation);
         to_js::payload_members(object, header, &record.payload, keyring).build()
     });
     Builder::new()

@@ -1,0 +1,37 @@
+/** Keeps the authors of records that the owner copies to another stream. */
+import { authorError } from "../authors/error.js";
+import { isSigned } from "../authors/magic.js";
+import type { AuthorFields } from "../authors/types.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { AppendRecord } from "../cbqs/types.js";
+import { readTable, tableEntry } from "../yjs/author-table.js";
+import { type Entry, PART_BYTES } from "../yjs/message.js";
+
+/** A signature holds for one stream, so the owner signs the copy for the author whom it has verified. */
+export function signatureOf({ author = null, authorship }: AuthorFields): Pick<AppendRecord, "signAs"> {
+  return authorship === "owner" ? {} : { signAs: author };
+}
+
+/** A fast lane's history is not checked for repeats, so only the first record of each author and message id keeps its name. */
+export function copiesOf(entries: Entry[]): Pick<AppendRecord, "payload" | "signAs">[] {
+  const seen = new Set<string>();
+  return entries.map(([payload, , signed]) => {
+    const id = `${signed?.messageId} ${signed?.author}`;
+    const isRepeat = seen.has(id);
+    seen.add(id);
+    return { payload, ...signatureOf(signed && !isRepeat ? signed : {}) };
+  });
+}
+
+/** Splits a document's table of authors into records of about `maxBytes` at most. */
+export function tableRecords(payload: Uint8Array, maxBytes = PART_BYTES): { payload: Uint8Array }[] {
+  const { vouchers = [], claims = [] } = readTable(payload) ?? {};
+  if (payload.length <= maxBytes || claims.length < 2) return [{ payload }];
+  const halves = [claims.slice(0, claims.length >> 1), claims.slice(claims.length >> 1)];
+  return halves.flatMap((half) => tableRecords(tableEntry({ vouchers, claims: half })[0], maxBytes));
+}
+
+/** Refuses a signed record if the state has lost the `authors` option. Its copy would be unreadable. */
+export function requireChecked({ worker }: Remuda, { payload }: { payload: Uint8Array | null }): void {
+  if (payload && !worker.layer && isSigned(payload)) throw authorError("client/authors-off");
+}

@@ -1,0 +1,125 @@
+/** Signs payloads on their way to a client's worker, and checks those that come from it. */
+import type { ClientEvent } from "../cbqs/events.js";
+import type { StreamMethods } from "../cbqs/methods.js";
+import { unpack } from "../cbqs/page.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/types.js";
+import type { Layer } from "../runtime/supervisor.js";
+import type { CertificateSource } from "./directory.js";
+import { DocumentChecks } from "./documents.js";
+import { decodeEnvelope } from "./format.js";
+import { placeOf, Repeats } from "./repeats.js";
+import { type Identity, Signer } from "./signer.js";
+import { type Verdict, Verifier } from "./verifier.js";
+
+type Received = Omit<RecordFields, "item"> & { brokerEpoch?: bigint; sequence: bigint };
+
+/** The events of one queue keep their order. A slow check in one queue delays no other. */
+const QUEUES: Partial<Record<ClientEvent["type"], string>> = {
+  painted: "tail",
+  "tail-failed": "tail",
+  followed: "documents",
+  delivery: "groups",
+  undecryptable: "groups",
+  "delivery-state": "groups",
+  group: "groups",
+};
+
+export class AuthorLayer implements Layer {
+  readonly #signer: Signer;
+  readonly #verifier: Verifier;
+  readonly #repeats: Repeats;
+  readonly #documents: DocumentChecks;
+  readonly #queues = new Map<string, Promise<void>>();
+
+  constructor(
+    private readonly remuda: Remuda,
+    source: CertificateSource,
+    identity: Identity,
+  ) {
+    this.#signer = new Signer(remuda, identity);
+    this.#verifier = new Verifier(remuda, source);
+    this.#repeats = new Repeats(remuda);
+    this.#documents = new DocumentChecks(remuda, source, this.#verifier);
+  }
+
+  send(name: string, args: unknown[]): Promise<unknown> {
+    const method = (this.#methods as Partial<Record<string, (...args: unknown[]) => Promise<unknown>>>)[name];
+    return method ? method(...args) : this.remuda.worker.send(name as never, args as never);
+  }
+
+  deliver(event: ClientEvent): void {
+    const { worker } = this.remuda;
+    const queue = QUEUES[event.type];
+    if (!queue) {
+      worker.deliver(event.type === "void" ? { ...event, appends: event.appends.map(withoutSignature) } : event);
+      return;
+    }
+    const { generation } = worker;
+    // A new worker sends anew what its predecessor had sent.
+    const pass = (checked: ClientEvent): void => void (worker.generation === generation && worker.deliver(checked));
+    const before = this.#queues.get(queue);
+    const turn = Promise.all([this.#checked(event), before])
+      .then(([checked]) => pass(checked))
+      .catch(async (thrown: unknown) => {
+        await before;
+        if (worker.generation === generation && !worker.isClosed) this.remuda.report(thrown);
+      });
+    this.#queues.set(queue, turn);
+  }
+
+  readonly #methods: Partial<StreamMethods> = {
+    append: (record: AppendRecord, isRetry: boolean) =>
+      this.#signer.record(record, (signed) => this.remuda.worker.send("append", [signed, isRetry])),
+    send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.remuda.worker.send("send", [signed])),
+    outbox: async (...args) => (await this.remuda.worker.send("outbox", args)).map(withoutSignature),
+    read: async (key, after, maxBytes): Promise<Item[]> => {
+      const items = unpack(await this.remuda.worker.send("read", [key, after, maxBytes]));
+      const records = items.filter((item) => "record" in item);
+      if (records.length === 0) return items;
+      await this.#repeats.recall(key, after);
+      const verdicts = await this.#check(records);
+      for (const [index, record] of records.entries()) Object.assign(record, verdicts[index]);
+      return items;
+    },
+    history: async (...args) => {
+      const { expired, batches } = await this.remuda.worker.send("history", args);
+      return { expired, batches: await this.#documents.batches(batches) };
+    },
+    sealSnapshot: async (lane, receipt, content, generation) =>
+      this.remuda.worker.send("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, content), generation]),
+    openSnapshot: async (lane, file) =>
+      this.#documents.snapshot(lane, await this.remuda.worker.send("openSnapshot", [lane, file])),
+  };
+
+  async #checked(event: ClientEvent): Promise<ClientEvent> {
+    switch (event.type) {
+      case "painted":
+        return { ...event, record: { ...event.record, ...(await this.#check([event.record], { isFinal: false }))[0] } };
+      case "delivery":
+        // A job cannot be read again later, so its check waits for the certificate.
+        return { ...event, ...(await this.#check([event], { isPatient: true }))[0] };
+      case "followed":
+        return (await this.#documents.batches([event]))[0] ?? event;
+      default:
+        return event;
+    }
+  }
+
+  async #check(records: Received[], { isFinal = true, isPatient = false } = {}): Promise<Verdict[]> {
+    const subjects = records.map((record) => ({ ...record, place: placeOf(record) }));
+    const verdicts = await this.#verifier.check(subjects, isPatient);
+    return subjects.map(({ record, payload, place }, index): Verdict => {
+      const verdict = verdicts[index] as Verdict;
+      if (record !== "application") return { payload, author: null, authorship: "unsigned" };
+      const isAuthentic = verdict.authorship === "verified" || verdict.authorship === "owner";
+      const isRepeated = isAuthentic && payload && this.#repeats.see(payload, place, isFinal);
+      return isRepeated ? { ...verdict, author: null, authorship: "repeated" } : verdict;
+    });
+  }
+}
+
+function withoutSignature(entry: OutboxEntry): OutboxEntry {
+  const envelope = entry.payload && decodeEnvelope(entry.payload);
+  return envelope ? { ...entry, payload: envelope.content.slice() } : entry;
+}

@@ -1,0 +1,46 @@
+/**
+ * The result of checking who wrote a record.
+ *
+ * - `verified`: `author` signed it for this stream, lane and message id.
+ * - `owner`: the stream's owner wrote it, through `remuda/admin`.
+ * - `relayed`: a member or the owner passed it on, and does not claim it.
+ * - `unsigned`: it has no signature. The provider's own records have none.
+ * - `forged`: its signature is false, or was made for another stream, lane or message id.
+ * - `repeated`: this client has seen the same signed record at another place.
+ * - `removed`: it lies after its signer's removal.
+ * - `unknown-key`: the access endpoint has no certificate for its key.
+ * - `unchecked`: it is still `sealed`, or the client is offline and lacks the certificate. Read it again later.
+ */
+export type Authorship =
+  "verified" | "owner" | "relayed" | "unsigned" | "forged" | "repeated" | "removed" | "unknown-key" | "unchecked";
+
+/** The fields that records have on a stream with `authors`. */
+export interface AuthorFields {
+  /** The user who signed the record. It is null unless `authorship` is `verified`. */
+  author?: string | null;
+  authorship?: Authorship;
+}
+
+/** The owner's statement that a user holds a key. `spec/AUTHORS.md` has the format. */
+export interface AuthorCertificate {
+  user: string;
+  /** An Ed25519 public key, in hexadecimal. */
+  key: string;
+  /** How often the user was removed before this certificate was issued. */
+  tenure: number;
+  signature: string;
+  /** Present after a removal: the last place of the stream at which the key speaks for the user. */
+  until?: string;
+}
+
+/** The part of an access endpoint's answer that a stream with `authors` adds. */
+export interface AuthorsAnswer {
+  /** The Ed25519 key that signs the certificates. */
+  authority: string;
+  /** Whether the stream has had authors since its first record. */
+  isStrict: boolean;
+  /** The number of removals. A certificate that was fetched under a lower number may lack its `until`. */
+  revision: number;
+  /** The caller's own certificate, then those that it asked for. */
+  certificates: AuthorCertificate[];
+}

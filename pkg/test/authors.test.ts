@@ -1,0 +1,147 @@
+import { createPublicKey, verify } from "node:crypto";
+import { expect, test } from "vitest";
+import * as Y from "yjs";
+import { tableRecords } from "../src/admin/copy-authors.js";
+import { deriveSecret, signingKey } from "../src/admin/keys.js";
+import { DocumentChecks } from "../src/authors/documents.js";
+import { certificateId, certificateMessage, NO_MESSAGE_ID, sign } from "../src/authors/format.js";
+import { Signer } from "../src/authors/signer.js";
+import { Verifier } from "../src/authors/verifier.js";
+import { bytesToHex, hexToBytes } from "../src/common/hex.js";
+import { readTable, tableEntry } from "../src/yjs/author-table.js";
+import { pack } from "../src/yjs/content.js";
+import { encode, split, UPDATE } from "../src/yjs/message.js";
+import { Replica } from "../src/yjs/replica.js";
+import file from "./vectors/authors.json" with { type: "json" };
+
+const { streamId, lane, messageId, authority } = file;
+
+function reader(certificates = file.certificates) {
+  const [asked, reported] = [[], []];
+  const send = async (_, [key, message, signature]) => {
+    const jwk = { kty: "OKP", crv: "Ed25519", x: Buffer.from(key).toString("base64url") };
+    return verify(null, message, createPublicKey({ key: jwk, format: "jwk" }), signature);
+  };
+  const remuda = {
+    setup: { options: { streamId } },
+    worker: { send },
+    status: { connection: "waiting" },
+    report: ({ code }) => reported.push(code),
+  };
+  const current = { authority, isStrict: true, revision: 1, certificates: [] };
+  const source = {
+    current: async () => current,
+    async fetch(ids) {
+      asked.push(...ids);
+      return { ...current, certificates: certificates.filter(({ id }) => ids.includes(id)) };
+    },
+  };
+  const verifier = new Verifier(remuda, source);
+  return { remuda, verifier, current, asked, reported, documents: new DocumentChecks(remuda, source, verifier) };
+}
+
+const subjectOf = ({ payload, place, isSnapshot }) => ({
+  ...{ lane, place, isSnapshot, payload: hexToBytes(payload) },
+  messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
+});
+const signerOf = async ({ remuda }) =>
+  new Signer(remuda, { key: await signingKey(file.signerSeed), certificateId: async () => file.certificates[0].id });
+
+test.each(file.vectors)("$name", async (vector) => {
+  const [{ payload, author, authorship }] = await reader().verifier.check([subjectOf(vector)]);
+  expect([bytesToHex(payload), author, authorship]).toEqual([vector.content, vector.author, vector.authorship]);
+});
+
+test("the owner's certificates and a member's payloads have the bytes of the vectors", async () => {
+  const key = await signingKey(await deriveSecret(file.root, `remuda/author-authority/v1\n${streamId}`));
+  for (const certificate of file.certificates) {
+    expect(await certificateId(streamId, certificate)).toBe(certificate.id);
+    expect(bytesToHex(await sign(key, certificateMessage(streamId, certificate)))).toBe(certificate.signature);
+  }
+  const record = { lane, messageId, payload: new TextEncoder().encode("hello") };
+  const signed = (await signerOf(reader())).record(record, async ({ payload }) => bytesToHex(payload));
+  record.payload.fill(0);
+  expect(await signed).toBe(file.vectors[0].payload);
+});
+
+test("a certificate is fetched once, and again after a removal", async () => {
+  const { verifier, current, asked } = reader();
+  const check = () => verifier.check([subjectOf(file.vectors[0])]);
+  await Promise.all([check(), check()]);
+  await check();
+  expect(asked).toHaveLength(1);
+  current.revision += 1;
+  await check();
+  expect(asked).toHaveLength(2);
+});
+
+test("a certificate that the authority did not sign names nobody", async () => {
+  const { verifier } = reader([file.falseCertificate]);
+  expect(await verifier.check([subjectOf(file.vectors.at(-1))])).toMatchObject([{ author: null }]);
+});
+
+test("a document skips false records, and waits at an unknown key", async () => {
+  const { documents, reported } = reader();
+  const names = ["a signed record", "lie: changed content", "lie: no signature", "lie: a key without a certificate"];
+  const records = names.map((name) => subjectOf(file.vectors.find((vector) => vector.name === name)));
+  const [batch] = await documents.batches([{ records, end: { place: "" } }]);
+  expect(batch.records).toMatchObject([{ author: "Zoë" }, { payload: null, problem: "client/author-unknown" }]);
+  expect(reported).toEqual(["client/author-rejected", "client/author-rejected"]);
+});
+
+/** The updates of one Yjs client that types each text. */
+function typed(client: number, ...texts: string[]): Uint8Array[] {
+  const [doc, updates] = [Object.assign(new Y.Doc(), { clientID: client }), []];
+  doc.on("update", (update) => updates.push(update));
+  for (const text of texts) doc.getText().insert(doc.getText().length, text);
+  return updates;
+}
+const by = (author, update) => [encode(UPDATE, [], update), 1, { author, authorship: author ? "verified" : "relayed" }];
+const users = ({ attribution }: Replica, count: number) =>
+  Array.from({ length: count }, (_, clock) => attribution.authorOf(1, clock)?.user ?? null);
+
+test("content belongs to the record that brought it, also after a reload and a compaction", () => {
+  const [first, second, third] = typed(1, "a", "b", "c");
+  const replica = new Replica();
+  replica.add([by("ada", first), by("eve", first), by(null, second)], null);
+  replica.add([by("ada", second), by("ada", third)], null);
+  for (const _ of [1, 2]) {
+    const reloaded = new Replica();
+    reloaded.restore(replica.rows);
+    expect(users(reloaded, 3)).toEqual(["ada", null, "ada"]);
+    replica.compact();
+  }
+});
+
+test("no member can put text under another's name", () => {
+  const [[first, second], [, forged]] = [typed(1, "a", "b"), typed(1, "a", "X")];
+  const waiting = new Replica();
+  waiting.add([by("ada", second), by("eve", forged), by("ada", first)], null);
+  expect(users(waiting, 2)).toEqual(["ada", null]);
+
+  const [spliced, parts] = [new Replica(), split(first, 4)];
+  const entryOf = (part, index) => [part, 1, { author: index ? "ada" : "eve", authorship: "verified" }];
+  spliced.add(parts.map(entryOf), null);
+  const [table] = tableEntry({ vouchers: [], claims: [[1, 0, 1, "ada", false]] });
+  spliced.add([[table, 1, { author: "eve", authorship: "verified" }]], null);
+  expect([spliced.doc.getText().toJSON(), users(spliced, 1)]).toEqual(["a", [null]]);
+});
+
+test("a snapshot's authors are the word of its verified publisher", async () => {
+  const own = reader();
+  const content = pack([tableEntry({ vouchers: ["bob"], claims: [[1, 0, 1, "ada", false]] })]);
+  const authorIn = async (content) => {
+    const [replica, end] = [new Replica(), { place: "" }];
+    replica.hydrate((await own.documents.snapshot(lane, { content, end })).content, end);
+    return replica.attribution.authorOf(1, 0);
+  };
+  const signed = await (await signerOf(own)).snapshot(lane, content);
+  expect([await authorIn(signed), await authorIn(content)]).toEqual([{ user: "ada", vouchedBy: ["bob", "Zoë"] }, null]);
+});
+
+test("a large table is copied in records that fit", () => {
+  const claims = Array.from({ length: 100 }, (_, client) => [client, 0, 1, "ada", true]);
+  const records = tableRecords(tableEntry({ vouchers: [], claims })[0], 300);
+  expect(records.filter(({ payload }) => payload.length > 300)).toEqual([]);
+  expect(records.flatMap(({ payload }) => readTable(payload).claims)).toEqual(claims);
+});

@@ -1,0 +1,197 @@
+/** Verified authors on `remuda-provider`, through `connect(url)`. */
+import { rmSync } from "node:fs";
+import { connect, type Remuda } from "remuda";
+import { createStream, openStream, recoverStream } from "remuda/admin";
+import * as Y from "yjs";
+import { blocks } from "../../../pkg/test/blocks.js";
+import { FULL } from "../../support/machine.mjs";
+import { put, refusal } from "../support/hosted.js";
+import { type Page, startOwned } from "../support/owner.js";
+import { expect, type Programs, test } from "../support/programs.js";
+
+const textOf = ({ payload }) => new TextDecoder().decode(payload);
+
+/** The lane's records as "author: text", with the verdict in place of a missing author. */
+async function history(remuda: Remuda, options = {}): Promise<string[]> {
+  const subscription = remuda.subscribe({ lanes: ["chat"], from: "start" });
+  await subscription.caughtUp();
+  const items = (await subscription.read(options.after ?? 0, 1 << 20)).filter(({ record }) => record);
+  return items.map((item) => `${item.author ?? item.authorship}: ${textOf(item)}`);
+}
+
+/** A member whose client neither signs nor checks, so it can append any bytes. */
+async function tamperer(programs: Programs, team, user = "mallory"): Promise<Remuda> {
+  const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join(user)).setup.options;
+  const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: team.class };
+  return programs.own(connect({ ...options, ...(dataKeys && { dataKeys }), allowLoopback: true, laneNames: true }));
+}
+
+async function rawRecords(remuda: Remuda) {
+  const subscription = remuda.subscribe({ lanes: ["chat"], from: "start" });
+  await subscription.caughtUp();
+  return (await subscription.read(0, 1 << 20)).filter(({ record }) => record);
+}
+
+for (const kind of ["standard", "fast"]) {
+  test(`${kind}: only a current member's own record has a name, also after a recovery`, async ({ programs }) => {
+    const team = await startOwned(programs, { class: kind, encrypted: true, authors: true });
+    team.class = kind;
+    const [alice, bob] = await Promise.all([team.join("alice"), team.join("bob")]);
+    await put(alice, "hello");
+    await put(bob, "before");
+    const shown = [];
+    const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/authors"));
+    const reading = new Function("remuda", "show", `return (async () => { ${code} })()`);
+    void reading(alice, (author, text) => shown.push(`${author}: ${text}`));
+
+    let mallory = await tamperer(programs, team);
+    const [{ payload, messageId }] = await rawRecords(mallory);
+    expect(payload.length).toBe(84 + "hello".length);
+    const append = async (record) => (await mallory.append({ lane: "chat", ...record })).durable;
+    await append({ payload: "plain" });
+    await append({ payload });
+    await append({ payload, messageId });
+    // Bob signs a record that he hands to Mallory, who appends it after his removal.
+    await team.host.end();
+    const { entry } = await bob.append({ lane: "chat", payload: "after" });
+    const [withheld] = await bob.worker.send("outbox", [entry - 1n, 1]);
+    expect(textOf((await bob.worker.call("outbox", [entry - 1n, 1]))[0])).toBe("after");
+    await bob.close();
+    await team.host.start();
+    await team.admin.removeMember("bob");
+    mallory = await tamperer(programs, team);
+    await append({ payload: withheld.payload, messageId: withheld.messageId });
+    await team.admin.addMember({ user: "bob" });
+    await put(await team.join("bob"), "back");
+
+    const verdicts = ["unsigned: plain", "forged: hello", "repeated: hello", "removed: after"];
+    const expected = (others) => ["alice: hello", "bob: before", ...others, "bob: back"];
+    expect(await history(await team.join("carol"))).toEqual(expected(verdicts));
+    await expect.poll(() => shown).toEqual(expected(verdicts.map((it) => it.replace(/\w+/, "unknown ($&)"))));
+    const resumed = await history(await team.join("dave"), { after: (await rawRecords(mallory))[3].item });
+    expect(resumed[0], "a reader that resumes after the original").toBe("repeated: hello");
+
+    await alice.close();
+    await recoverStream({ ...team.owner, confirm: () => true });
+    // A fast stream is copied from its document history, which leaves out rejected records.
+    const copies = kind === "fast" ? ["repeated: hello"] : verdicts;
+    const relayed = copies.map((it) => it.replace(/\w+/, "relayed"));
+    expect([await history(await team.join("erin")), team.errors]).toEqual([expected(relayed), []]);
+  });
+}
+
+test("jobs and dead letters have authors, and a worker waits for the endpoint", async ({ programs }) => {
+  const team = await startOwned(programs, { class: "standard", authors: true });
+  const [owner, group] = [await programs.own(team.admin.connect()), { lane: "jobs", group: "workers" }];
+  await owner.createGroup(group);
+  const [alice, worker] = await Promise.all([team.join("alice"), team.join("worker")]);
+  await Promise.all(["one", "two", "three"].map((text) => put(alice, text, "jobs")));
+  await put(owner, "four", "jobs");
+  team.portal = 503;
+  worker.addEventListener("failure", () => Object.assign(team, { portal: 0 }), { once: true });
+  const [before, jobs] = [team.requests, []];
+  for await (const delivery of worker.group(group)) {
+    jobs.push(`${delivery.record.author ?? delivery.record.authorship}: ${textOf(delivery.record)}`);
+    await (jobs.length === 1 ? delivery.reject() : delivery.ack());
+    if (jobs.length === 4) break;
+  }
+  expect([jobs, team.requests - before]).toEqual([["alice: one", "alice: two", "alice: three", "owner: four"], 2]);
+  const { record } = (await worker.deadLetters(group).next()).value;
+  expect([record.author, textOf(record)]).toEqual(["alice", "one"]);
+});
+
+/** The author of each character. A name that comes from a snapshot is in brackets. */
+function authors(page: Page): (string | null)[] {
+  const text = page.doc.getText();
+  return Array.from({ length: text.length }, (_, index) => {
+    const author = page.authorOf(Y.createRelativePositionFromTypeIndex(text, index).item);
+    return author && (author.vouchedBy ? `(${author.user})` : author.user);
+  });
+}
+
+test("a document names its authors, refuses unsigned edits, and keeps its authors in a recovery", async ({
+  programs,
+}) => {
+  const team = await startOwned(programs, { encrypted: true, authors: true });
+  const [alice, bob] = await Promise.all(["alice", "bob"].map(async (user) => team.open(await team.join(user))));
+  await alice.type("a").whenDurable();
+  await expect.poll(() => bob.text).toBe("a");
+  await bob.type("b").whenDurable();
+  await expect.poll(() => authors(alice)).toEqual(["alice", "bob"]);
+
+  const failures = [];
+  alice.remuda.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+  const intruder = await team.open(await tamperer(programs, team));
+  await expect.poll(() => intruder.historyError?.code).toBe("client/authors-off");
+  intruder.type("X");
+  await expect.poll(() => failures).toContain("client/author-rejected");
+  await Promise.all([intruder.remuda.close(), bob.remuda.close()]);
+  await team.admin.removeMember("bob");
+  await alice.type("c").whenArchived();
+  expect([alice.text, authors(alice)]).toEqual(["abc", ["alice", "bob", "alice"]]);
+
+  await alice.remuda.close();
+  await recoverStream({ ...team.owner, confirm: () => true });
+  const carol = await team.open(await team.join("carol"));
+  await carol.whenSynced;
+  expect([carol.text, authors(carol), team.errors]).toEqual(["abc", ["(alice)", "(bob)", "(alice)"], []]);
+});
+
+test("the option can be added later, needs state, and outlasts its loss when it is passed", async ({ programs }) => {
+  const team = await startOwned(programs, { class: "standard" });
+  const plain = await team.join("alice");
+  await put(plain, "old");
+  const [first] = await rawRecords(plain);
+  expect([first.payload.length, "author" in first]).toEqual([3, false]);
+  const options = { ...team.owner, class: "standard", authors: true };
+  expect(await refusal(createStream({ ...options, name: "other", state: undefined }))).toMatch(/`state` must be set/);
+  await createStream(options);
+  await put(await team.join("alice"), "new");
+  expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "alice: new"]);
+
+  rmSync(team.owner.state, { recursive: true });
+  team.admin = await openStream(team.owner);
+  expect(await refusal(recoverStream({ ...team.owner, confirm: () => true }))).toMatch(/^client\/authors-off/);
+  rmSync(team.owner.state, { recursive: true });
+  team.admin = await openStream(options);
+  await team.admin.confirmMembers(["bob"]);
+  expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "unknown-key: new"]);
+});
+
+test("a second tab learns of a removal, and a reload without a network still has the names", async ({
+  context,
+  programs,
+}) => {
+  test.skip(!FULL, "runs with --full");
+  const team = await startOwned(programs, { class: "standard", authors: true });
+  await context.addCookies([{ name: "user", value: "alice", url: team.url }]);
+  async function tab() {
+    const page = await context.newPage();
+    await page.goto(`${team.url}/app.html`);
+    await page.evaluate(async () => {
+      window.lines = [];
+      const client = await app.remuda.connect("/access");
+      void (async () => {
+        for await (const item of client.subscribe({ lanes: ["chat"] })) lines.push(item.author ?? item.authorship);
+      })();
+    });
+    return () => page.evaluate(() => lines);
+  }
+  const [, second] = [await tab(), await tab()];
+  const bob = await team.join("bob");
+  await put(bob, "before");
+  await expect.poll(second).toEqual(["bob"]);
+  await team.host.end();
+  const { entry } = await bob.append({ lane: "chat", payload: "after" });
+  const [{ payload, messageId }] = await bob.worker.send("outbox", [entry - 1n, 1]);
+  await bob.close();
+  await team.host.start();
+  await team.admin.removeMember("bob");
+  await (await (await tamperer(programs, team)).append({ lane: "chat", payload, messageId })).durable;
+  await expect.poll(second).toEqual(["bob", "removed"]);
+
+  await Promise.all(context.pages().map((page) => page.close()));
+  await team.host.end();
+  team.portal = 503;
+  await expect.poll(await tab()).toEqual(["bob", "removed"]);
+});
