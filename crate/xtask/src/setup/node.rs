@@ -79,7 +79,8 @@ impl Step for NodePackages<'_> {
         let stamp = self.stamp()?;
         stamp.clear()?;
         let tools = self.tools();
-        process::run(tools.npm().arg("ci"))
+        // better-sqlite3 compiles itself where it cannot download its binary. Tests do not need that optimised.
+        process::run(tools.npm().arg("ci").envs([("CFLAGS", "-O0"), ("CXXFLAGS", "-O0")]))
             .context("npm ci (if package.json changed: `npm install`, and commit package-lock.json)")?;
         stamp.write()?;
         Ok(tools)
