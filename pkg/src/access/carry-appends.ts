@@ -16,7 +16,8 @@ export async function carryAppends(
 ): Promise<number> {
   const { database, user, streamId } = old.setup.options;
   const names = new Map([[DEFAULT_LANE, DEFAULT_LANE]]);
-  for (const name of await withVaultStore((store) => store.names(`${userPrefix(database, user)}lane:${streamId}:`)))
+  const prefix = `${userPrefix(database, user)}lane:${streamId}:`;
+  for (const name of await withVaultStore((store) => store.names(prefix), old.setup.profile))
     names.set(await old.lane(name), name);
   // An interrupted run may have queued some already.
   const queued = new Set<string>();

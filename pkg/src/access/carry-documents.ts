@@ -1,5 +1,5 @@
 /** Moves a browser's stored documents to a successor stream, as edits. A document sends those that the stream lacks. */
-import { documentTable, ownerKey } from "../cbqs/document-database.js";
+import { documentTableOf, ownerKey } from "../cbqs/document-database.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { rescued } from "../cbqs/rescued-edits.js";
 import { unpack } from "../yjs/content.js";
@@ -17,11 +17,11 @@ export class StoredDocuments {
   ) {
     const { database, user } = remuda.setup.options;
     const owner = ownerKey(database, user, `${context}:${streamId}`);
-    this.#old = new RowStore(documentTable, owner, Boolean(dataKeys ?? keyGrant), remuda);
+    this.#old = new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyGrant), remuda);
   }
 
   async lanes(): Promise<string[]> {
-    return [...new Set((await documentTable.keys([this.#old.owner])).map(([, , lane]) => lane as string))];
+    return [...new Set((await this.#old.table.keys([this.#old.owner])).map(([, , lane]) => lane as string))];
   }
 
   /** The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm. */

@@ -20,10 +20,12 @@ const OUTAGE_MS = 20_000;
 export async function connectThrough(api: ClientApi, given: string | URL, options: AccessOptions): Promise<Remuda> {
   const url = secureUrl(given, "url");
   if (url.pathname === "/") url.pathname = "/access";
-  const { database = "remuda", user: keyName = "default" } = options;
+  const { database = "remuda", user: keyName = "default", profile } = options;
   const isDurable = options.storage !== "memory";
   const [holder, memberKey] = await Promise.all(
-    isDurable ? [holderKey(keyName), api.memberKey(keyName)] : [generateHolderKey(), api.generateMemberKey()],
+    isDurable
+      ? [holderKey(keyName, { profile }), api.memberKey(keyName, { profile })]
+      : [generateHolderKey(), api.generateMemberKey()],
   );
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
   const request = (timeoutMs = TIMEOUT_MS): Promise<AccessAnswer> => requestAccess(url, keys, options, timeoutMs);
@@ -43,7 +45,9 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
     }
   };
 
-  const lastCache = isDurable ? new AccessCache(database, await lastUser(database, keyName), url) : null;
+  const lastCache = isDurable
+    ? new AccessCache(database, await lastUser(database, keyName, profile), url, profile)
+    : null;
   if (options.offline) {
     const stored = await lastCache?.get(options.offline === "previous" ? "previous" : "current");
     if (stored) return follow(await openOffline(stored), stored, null);
@@ -60,7 +64,7 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   );
 
   const user = options.user ?? answer.user ?? keyName;
-  const cache = isDurable ? new AccessCache(database, user, url) : null;
+  const cache = isDurable ? new AccessCache(database, user, url, profile) : null;
   const renewal = new Renewal(answer, request, cache);
   let known = answer;
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
@@ -81,7 +85,7 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   watchForMove(remuda, answer, request);
   if (answer === cached) renewal.renew(remuda).catch(report);
   else if (cache)
-    await setLastUser(database, keyName, user)
+    await setLastUser(database, keyName, user, profile)
       .then(() => remember(cache, answer))
       .catch(report);
   return follow(remuda, answer, cache);

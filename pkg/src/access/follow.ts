@@ -49,7 +49,7 @@ export async function follow(following: Following): Promise<void> {
     await drain(following, old, isSigned);
     old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
   };
-  await navigator.locks
+  await remuda.setup.profile.navigator.locks
     .request(`remuda/follow/${remuda.identity}`, async () => {
       const previous: FormerAnswer | null = await cache.get("previous");
       const stored = JSON.stringify(previous);

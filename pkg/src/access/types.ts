@@ -1,6 +1,6 @@
 import type { ConnectOptions } from "../cbqs/types.js";
 
-type Shared = "database" | "storage" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
+type Shared = "database" | "storage" | "profile" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
 
 /** The options of `connect(url)`. */
 export interface AccessOptions extends Pick<ConnectOptions, Shared> {

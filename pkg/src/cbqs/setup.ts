@@ -1,4 +1,5 @@
 import { invalid, isName, toBytes, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
+import type { Profile } from "../common/profile.js";
 import { holderOrigin } from "../keys/holder-key.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
@@ -10,11 +11,13 @@ import type { AppendRecord, ConnectOptions, DataKey, SubscriptionSpec, TextRecor
 export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
+  readonly profile: Profile;
   readonly #class: ConnectOptions["class"];
   readonly #renewGrant: ConnectOptions["renewGrant"];
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     const { signer, renewGrant, keyStream, readChain } = given;
+    this.profile = given.profile ?? globalThis;
     this.#class = given.class;
     this.#renewGrant = renewGrant;
     const key = typeof signer === "function" ? null : signer;
@@ -27,7 +30,8 @@ export class Setup {
     const origin = key && holderOrigin(key);
     const options: WorkerOptions = {
       database: given.database ?? "remuda",
-      storage: given.storage ?? "durable",
+      // Node has replaced a path, and the worker refuses one.
+      storage: (given.storage ?? "durable") as WorkerOptions["storage"],
       user: given.user ?? origin?.name ?? "default",
       mayAdopt: given.user !== undefined || !origin || origin.isLegacy || origin.name === "default",
       context: toHex(given.context),

@@ -1,4 +1,5 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
+import type { Profile, StoragePath } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
 
 import type { ChainReader } from "./chain-reader.js";
@@ -479,8 +480,10 @@ export interface ConnectOptions {
    * when `signer` is that key, and to `"default"` otherwise.
    */
   user?: string;
-  /** `memory` keeps nothing, and is never chosen for you. Default `durable`. */
-  storage?: "durable" | "memory";
+  /** `memory` stores nothing. A browser defaults to `durable`. Node defaults to `memory`, and takes `{ path }` for durable storage. */
+  storage?: "durable" | "memory" | StoragePath;
+  /** @internal */
+  profile?: Profile;
   /**
    * Says that the stream is encrypted, with the data keys that are known so far. A stream that is encrypted without it, or not although it
    * is given, is refused as `encryption/mismatch`.

@@ -1,4 +1,5 @@
 /** An IndexedDB database with one object store. It replaces a dead connection, and limits every wait. */
+import type { Profile } from "./profile.js";
 
 const TICK_MS = 1_000;
 /** The time limit in ticks. It doubles after each timeout, so that a large write on a slow disk ends eventually. */
@@ -15,6 +16,7 @@ export class Database {
   constructor(
     private readonly name: string,
     private readonly store: string,
+    private readonly profile: Profile = globalThis,
   ) {}
 
   /**
@@ -87,7 +89,7 @@ export class Database {
 
   #open(): Promise<IDBDatabase> {
     const opening = new Promise<IDBDatabase>((resolve, reject) => {
-      const request = indexedDB.open(this.name, 1);
+      const request = this.profile.indexedDB.open(this.name, 1);
       request.onupgradeneeded = () => {
         if (this.#wasOpen) this.generation += 1;
         request.result.createObjectStore(this.store);

@@ -3,6 +3,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import type { KeyOptions, Profile } from "../common/profile.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 
 /** An Ed25519 key pair that proves a client holds its grant. Get one from `holderKey` or `generateHolderKey`. */
@@ -37,12 +38,12 @@ export function deleteHolderKey(name: string): Promise<void> {
  * @throws {RemudaError} `client/no-ed25519` when the browser has no Ed25519 here: too old, or no secure context; the reason of `signal`.
  */
 export function generateHolderKey(options: Abortable = {}): Promise<HolderKey> {
-  return abortable(options, newHolderKey);
+  return abortable(options, () => newHolderKey());
 }
 
-async function newHolderKey(): Promise<HolderKey> {
+async function newHolderKey(isExtractable = false): Promise<HolderKey> {
   try {
-    const pair = (await crypto.subtle.generateKey("Ed25519", false, ["sign", "verify"])) as CryptoKeyPair;
+    const pair = (await crypto.subtle.generateKey("Ed25519", isExtractable, ["sign", "verify"])) as CryptoKeyPair;
     return { privateKey: pair.privateKey, publicKey: new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey)) };
   } catch (thrown) {
     throw RemudaError.client("client/no-ed25519", undefined, thrown);
@@ -57,17 +58,17 @@ async function newHolderKey(): Promise<HolderKey> {
  * @throws {RemudaError} `client/no-ed25519` if the browser lacks Ed25519; `client/key-not-kept` when the stored key is gone or does not sign;
  *   `client/key-store` when IndexedDB refuses; the reason of `signal`.
  */
-export function holderKey(name = "default", options: Abortable = {}): Promise<HolderKey> {
-  return abortable(options, () => storedHolderKey(name));
+export function holderKey(name = "default", options: KeyOptions = {}): Promise<HolderKey> {
+  return abortable(options, () => storedHolderKey(name, options.profile));
 }
 
-async function storedHolderKey(name: string): Promise<HolderKey> {
+async function storedHolderKey(name: string, profile?: Profile): Promise<HolderKey> {
   if (typeof name !== "string" && !Number.isFinite(name)) throw invalid("name", "a string", name);
-  const store = await openKeyStore(DATABASE);
+  const store = await openKeyStore(DATABASE, profile);
   try {
     let stored = (await store.get(name)) as HolderKey | undefined;
     if (!stored) {
-      await store.add(name, { version: 1, ...(await newHolderKey()) });
+      await store.add(name, { version: 1, ...(await newHolderKey(store.needsExtractable)) });
       stored = (await store.get(name)) as HolderKey | undefined;
     }
     if (!stored || !(await signs(stored))) throw RemudaError.client("client/key-not-kept");

@@ -1,9 +1,12 @@
 /** Where keys are kept by name, apart from what they protect: an IndexedDB of their own, which keeps what no script can read. */
 import { Database } from "../common/database.js";
+import type { Profile } from "../common/profile.js";
 import { WorkerError } from "../common/worker-error.js";
 
 /** A table of structured clones. */
 export interface KeyStore {
+  /** Whether a `CryptoKey` must be extractable to be stored. */
+  needsExtractable?: boolean;
   get(name: string): Promise<unknown>;
   /** Stores it unless there is one. */
   add(name: string, value: unknown): Promise<void>;
@@ -19,8 +22,8 @@ export interface KeyStore {
  *
  * @throws {RemudaError} `client/key-store` from each method, when IndexedDB refuses or does not answer.
  */
-export async function openKeyStore(databaseName: string): Promise<KeyStore> {
-  const database = new Database(databaseName, "keys");
+export async function openKeyStore(databaseName: string, profile: Profile = globalThis): Promise<KeyStore> {
+  const database = new Database(databaseName, "keys", profile);
   const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> =>
     database.transact("readonly", operation).then(({ result }) => result, refuse);
   const write = (operation: (store: IDBObjectStore) => unknown): Promise<void> =>
@@ -30,9 +33,10 @@ export async function openKeyStore(databaseName: string): Promise<KeyStore> {
       (thrown: Error) => (thrown?.name === "ConstraintError" ? undefined : refuse(thrown)),
     );
   return {
+    needsExtractable: profile.needsExtractableKeys === true,
     get: (name) => read((store) => store.get(name)),
     names: async (prefix) => {
-      const names = await read((store) => store.getAllKeys(IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
+      const names = await read((store) => store.getAllKeys(profile.IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
       return names.map((name) => String(name).slice(prefix.length));
     },
     add: (name, value) => 

@@ -5,6 +5,7 @@
 import type { MemberKey, SoftwareX25519 } from "./agreement.js";
 import { MEMBER_KEY, agree } from "./agreement.js";
 import { RemudaError } from "../common/error.js";
+import type { Profile } from "../common/profile.js";
 import type { KeyStore } from "./key-store.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 import { wrap, wrappingKey } from "./wrapping.js";
@@ -29,9 +30,9 @@ async function generated(software: LoadSoftware): Promise<MemberKey> {
 }
 
 /** The member key of that name, made at the first call. */
-export async function storedMemberKey(name: string, software: LoadSoftware): Promise<MemberKey> {
+export async function storedMemberKey(name: string, software: LoadSoftware, profile?: Profile): Promise<MemberKey> {
   if (!globalThis.crypto?.subtle) throw RemudaError.client("client/no-webcrypto");
-  const store = await openKeyStore(DATABASE);
+  const store = await openKeyStore(DATABASE, profile);
   try {
     return await keptMemberKey(store, name, software);
   } finally {
@@ -52,7 +53,7 @@ export async function keptMemberKey(
   const entry = `member:${name}`;
   let stored = (await store.get(entry)) as MemberKey | undefined;
   if (!stored) {
-    await store.add(entry, { version: 1, ...((await nativeKey()) ?? (await keptSoftwareKey(store, await software()))) });
+    await store.add(entry, { version: 1, ...((await nativeKey(store.needsExtractable)) ?? (await keptSoftwareKey(store, await software()))) });
     stored = (await store.get(entry)) as MemberKey | undefined;
   }
   if (!stored || !(await agrees(stored, software))) throw RemudaError.client("client/key-not-kept");
@@ -60,9 +61,9 @@ export async function keptMemberKey(
 }
 
 /** Null where WebCrypto has no X25519, or none that reaches a worker or a database: WebKit cannot clone one. */
-async function nativeKey(): Promise<MemberKey | null> {
+async function nativeKey(isExtractable = false): Promise<MemberKey | null> {
   try {
-    const pair = (await crypto.subtle.generateKey("X25519", false, ["deriveBits"])) as CryptoKeyPair;
+    const pair = (await crypto.subtle.generateKey("X25519", isExtractable, ["deriveBits"])) as CryptoKeyPair;
     structuredClone(pair.privateKey);
     return { privateKey: pair.privateKey, publicKey: new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey)) };
   } catch {

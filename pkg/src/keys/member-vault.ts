@@ -1,4 +1,5 @@
 /** The data keys that a member has, at rest: wrapped, in a database apart from the records that they open. */
+import type { Profile } from "../common/profile.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { KeyStore } from "./key-store.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
@@ -44,8 +45,8 @@ export function userPrefix(database: string, user: string): string {
   return `stream:${JSON.stringify([database, user])}`;
 }
 
-export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>): Promise<T> {
-  const store = await openKeyStore(DATABASE);
+export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, profile?: Profile): Promise<T> {
+  const store = await openKeyStore(DATABASE, profile);
   return task(store).finally(store.close);
 }
 
@@ -55,8 +56,8 @@ export function deleteVaults(database: string, user: string, adopted: string[]):
 }
 
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
-export async function transferKey(): Promise<CryptoKey> {
-  const key = await withVaultStore((store) => wrappingKey(store, "wrapping"));
+export async function transferKey(profile?: Profile): Promise<CryptoKey> {
+  const key = await withVaultStore((store) => wrappingKey(store, "wrapping"), profile);
   if (!key) throw WorkerError.client("client/key-not-kept");
   return key;
 }

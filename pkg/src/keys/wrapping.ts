@@ -16,7 +16,7 @@ export async function wrappingKey(store: KeyStore, name: string): Promise<Crypto
   let stored = (await store.get(name)) as CryptoKey | undefined;
   try {
     if (!stored) {
-      await store.add(name, await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]));
+      await store.add(name, await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, store.needsExtractable ?? false, ["encrypt", "decrypt"]));
       stored = (await store.get(name)) as CryptoKey | undefined;
     }
     if (!stored || stored.extractable) return null;

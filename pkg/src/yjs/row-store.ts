@@ -1,5 +1,5 @@
 /** Where the rows of one owner are stored, and how they are encrypted there. */
-import { type Change, documentTable, ownerKey, type RowKey, type Table } from "../cbqs/document-database.js";
+import { type Change, documentTableOf, ownerKey, type RowKey, type Table } from "../cbqs/document-database.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
@@ -31,7 +31,7 @@ export interface Row {
 type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };
 
 let lastTime = 0;
-let cachedKey: { generation: number; key: CryptoKey } | undefined;
+const cachedKeys = new WeakMap<Table, { generation: number; key: CryptoKey }>();
 
 /** Ids are unique across tabs and sort roughly by time. */
 export function rowId(): string {
@@ -51,7 +51,7 @@ export class RowStore {
     const { storage, database, user, context, streamId, dataKeys, keyStream } = remuda.setup.options;
     if (storage === "memory") return RowStore.inMemory();
     const owner = ownerKey(database, user, `${context}:${streamId}`);
-    return new RowStore(documentTable, owner, Boolean(dataKeys ?? keyStream), remuda);
+    return new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyStream), remuda);
   }
 
   static inMemory(): RowStore {
@@ -106,7 +106,9 @@ export class RowStore {
   async #key(): Promise<CryptoKey | null> {
     if (!this.isEncrypted) return null;
     const { generation } = this.table;
-    if (cachedKey?.generation !== generation) cachedKey = { generation, key: await transferKey() };
-    return cachedKey.key;
+    let cached = cachedKeys.get(this.table);
+    if (cached?.generation !== generation) cached = { generation, key: await transferKey(this.remuda?.setup.profile) };
+    cachedKeys.set(this.table, cached);
+    return cached.key;
   }
 }
