@@ -5,6 +5,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { RemudaError } from "../common/error.js";
+import type { KeyOptions } from "../common/profile.js";
 import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
@@ -54,7 +55,7 @@ export interface ClientApi {
    *
    * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
    */
-  signOut(user?: string, options?: { database?: string } & Abortable): Promise<void>;
+  signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
 
   /**
    * The member key of that name, made at the first call and kept in a database of its own. Two tabs that call at once get the same one.
@@ -62,7 +63,7 @@ export interface ClientApi {
    * Throws `RemudaError`: `client/key-not-kept` when the stored key is gone or does not agree with another as its public key does, or nothing can
    * be kept here; `client/no-webcrypto` outside of secure contexts; `client/key-store` when IndexedDB refuses; or the reason of `signal`.
    */
-  memberKey(name?: string, options?: Abortable): Promise<MemberKey>;
+  memberKey(name?: string, options?: KeyOptions): Promise<MemberKey>;
 
   /** Makes a member key, and keeps it nowhere. Throws `client/no-webcrypto` outside of secure contexts, or the reason of `signal`. */
   generateMemberKey(options?: Abortable): Promise<MemberKey>;
@@ -85,24 +86,20 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
-      if (typeof target !== "string" && !(target instanceof URL)) return connect(isNode ? inMemory(target) : target, start, shared, isNode);
+      if (typeof target !== "string" && !(target instanceof URL)) return connect(target, start, shared, isNode);
       if (!isNode) requireBrowser();
-      return connectThrough(api, target, isNode ? inMemory(options) : options);
+      return connectThrough(api, target, options);
     },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
-      abortable({ signal }, () =>
-        signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown))),
-      ),
-    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software)),
+      abortable({ signal }, () => {
+        requireBrowser();
+        return signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
+      }),
+    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options.profile)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
   const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => restartable(() => api.connect(target, options));
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };
-}
-
-function inMemory<Options extends Pick<ConnectOptions, "storage">>(options: Options): Options {
-  if (options?.storage === "durable") throw invalid("storage", '"memory" in Node, which has no IndexedDB', "durable");
-  return options && { ...options, storage: "memory" };
 }
 
 async function connect(options: ConnectOptions, start: () => Worker | WorkerLike, shared: SharedModule, isNode: boolean): Promise<Remuda> {

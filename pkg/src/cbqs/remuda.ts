@@ -404,7 +404,7 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     const { entry, messageId } = await enqueue(this.#worker, this.setup.record(record), options.signal);
-    const ticket = new AppendTicket(entry, messageId);
+    const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
     return ticket;

@@ -6,7 +6,7 @@ import { deleteMemberKey } from "../keys/member-key.js";
 import { deleteVaults } from "../keys/member-vault.js";
 import { userLocks } from "../runtime/locks.js";
 import type { Spawn } from "../runtime/supervisor.js";
-import { requireBrowser, Supervisor } from "../runtime/supervisor.js";
+import { Supervisor } from "../runtime/supervisor.js";
 import { deleteDocuments } from "./document-database.js";
 import type { RemovalMethods } from "./removal.js";
 
@@ -20,7 +20,6 @@ export async function signOut(
   removeRows: (user: string) => Promise<string[]>,
 ): Promise<void> {
   if (typeof user !== "string") throw invalid("user", "a string", user);
-  requireBrowser();
   // `connect(url)` stores data under the name that the access endpoint gave.
   const named = await lastUser(database, user);
   if (named !== user) await signOut(named, database, removeRows);

@@ -1,42 +1,78 @@
 /// <reference types="node" />
-/** Runs all clients of a process in one worker thread, out of reach of a test runner's fake timers and DOM globals. */
+/**
+ * Runs clients in a worker thread, out of reach of a test runner's fake timers and DOM globals.
+ * Each storage folder has one thread, and the clients without a folder share another.
+ */
+import type { MessagePort } from "node:worker_threads";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { installedPath } from "./files.js";
+import type { Location } from "./storage/sqlite.js";
 
-let thread: Promise<Worker> | undefined;
-const clients = new Set<WorkerLike>();
+/** A new client's port, or the request to end. A feed or broadcast brings its WebAssembly. */
+export type ToThread = { port: MessagePort; feeds: WebAssembly.Module | undefined } | "stop";
 
-function fail(error: Error): void {
-  thread = undefined;
-  for (const client of [...clients]) client.onerror?.(error);
-}
+export class ClientThread {
+  #thread: Promise<Worker> | undefined;
+  #stopped: Promise<unknown> = Promise.resolve();
+  readonly #clients = new Set<WorkerLike>();
 
-async function startThread(): Promise<Worker> {
-  const path = installedPath("dist/node/thread.js");
-  const source = path ?? (await import("../../generated/inline/node.js")).THREAD;
-  // Flags such as `--input-type` would stop the thread from loading its file.
-  const started = new Worker(source, { execArgv: [], eval: !path });
-  started.on("error", fail);
-  // Only an open client's port keeps the process alive.
-  started.unref();
-  return started;
-}
+  constructor(private readonly location: Location | null) {}
 
-export function spawn(): WorkerLike {
-  const { port1, port2 } = new MessageChannel();
-  const client: WorkerLike = {
-    onmessage: null,
-    onerror: null,
-    postMessage: (message) => port1.postMessage(message),
-    terminate() {
-      clients.delete(client);
-      port1.close();
-    },
+  readonly spawn = (feeds?: WebAssembly.Module): WorkerLike => {
+    const { port1, port2 } = new MessageChannel();
+    const client: WorkerLike = {
+      onmessage: null,
+      onerror: null,
+      postMessage: (message) => port1.postMessage(message),
+      terminate: () => {
+        this.#clients.delete(client);
+        port1.close();
+      },
+    };
+    port1.on("message", (data) => client.onmessage?.({ data }));
+    this.#clients.add(client);
+    this.#thread ??= this.#start();
+    const thread = this.#thread;
+    thread
+      .then((started) => started.postMessage({ port: port2, feeds } satisfies ToThread, [port2]))
+      .catch((error: Error) => this.#fail(thread, error));
+    return client;
   };
-  port1.on("message", (data) => client.onmessage?.({ data }));
-  clients.add(client);
-  thread ??= startThread();
-  thread.then((started) => started.postMessage(port2, [port2])).catch(fail);
-  return client;
+
+  /** Resolves after the thread has closed its files and ended. The next client starts another. */
+  async stop(): Promise<void> {
+    const ended = this.#thread?.then((thread) => {
+      thread.ref();
+      thread.postMessage("stop" satisfies ToThread);
+      return thread.threadId < 0 || new Promise((resolve) => thread.once("exit", resolve));
+    });
+    this.#thread = undefined;
+    // A thread that did not start has reported that to its clients.
+    this.#stopped = Promise.allSettled([this.#stopped, ended]);
+    await this.#stopped;
+  }
+
+  #start(): Promise<Worker> {
+    const starting = this.#stopped.then(async () => {
+      const path = installedPath("dist/node/thread.js");
+      const source = path ?? (await import("../../generated/inline/node.js")).THREAD;
+      // Flags such as `--input-type` would stop the thread from loading its file.
+      const started = new Worker(source, { execArgv: [], eval: !path, workerData: this.location });
+      started.on("error", (error) => this.#fail(starting, error));
+      // Only an open client's port keeps the process alive.
+      started.unref();
+      return started;
+    });
+    return starting;
+  }
+
+  #fail(thread: Promise<Worker>, error: Error): void {
+    if (this.#thread !== thread) return;
+    this.#thread = undefined;
+    for (const client of [...this.#clients]) client.onerror?.(error);
+  }
 }
+
+/** Starts a client whose storage is its memory. */
+export const spawn: ClientThread["spawn"] = new ClientThread(null).spawn;

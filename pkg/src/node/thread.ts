@@ -1,14 +1,21 @@
 /// <reference types="node" />
 /** The worker thread of Node clients. Each port that it receives is one client. */
 import type { MessagePort } from "node:worker_threads";
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { WebSocket } from "ws";
+import * as feedsGlue from "../../generated/feeds/remuda_feeds.js";
 import type { Environment } from "../cbqs/environment.js";
 import { workerEnvironment } from "../cbqs/environment.js";
 import { MAX_WIRE_FRAME_BYTES } from "../cbqs/limits.js";
-import { streamService } from "../cbqs/service.js";
+import type { WorkerOptions } from "../cbqs/options.js";
+import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
+import { feedsService } from "../feeds/service.js";
 import { currentOrigin, Host } from "../runtime/host.js";
+import type { Service, ServiceContext } from "../runtime/service.js";
+import type { ToThread } from "./spawn.js";
+import type { Location } from "./storage/sqlite.js";
+import { ThreadStorage } from "./storage/thread-storage.js";
 
 /** Node 20 has no WebSocket of its own. */
 class BoundedWebSocket extends WebSocket {
@@ -18,19 +25,53 @@ class BoundedWebSocket extends WebSocket {
 }
 Object.assign(globalThis, { WebSocket: BoundedWebSocket });
 
+const storage = workerData ? new ThreadStorage(workerData as Location) : null;
+
 // Two loads at once would make two instances behind one set of bindings, so they take turns.
 let loaded: Promise<unknown> = Promise.resolve();
 
-parentPort?.on("message", (port: MessagePort) => {
-  const closed = new Promise<void>((resolve) => port.once("close", resolve));
-  const load: Environment["load"] = (context) => {
-    const loading = loaded.then(() => workerEnvironment.load(context));
-    loaded = Promise.allSettled([loaded, Promise.race([loading, closed])]);
-    return loading;
+function inTurn<T>(load: () => Promise<T>, closed: Promise<void>): Promise<T> {
+  const loading = loaded.then(load);
+  loaded = Promise.allSettled([loaded, Promise.race([loading, closed])]);
+  return loading;
+}
+
+async function loadClient(context: ServiceContext): ReturnType<Environment["load"]> {
+  const { open, removeUser } = await workerEnvironment.load(context);
+  return {
+    open,
+    async removeUser(database, user) {
+      await storage?.signOut(database, user, (name) => removeUser(database, name));
+      return [];
+    },
   };
-  const host = new Host(streamService({ ...workerEnvironment, load }), currentOrigin(), (message) =>
-    port.postMessage(message),
-  );
+}
+
+async function loadFeeds(module: WebAssembly.Module): Promise<typeof feedsGlue> {
+  feedsGlue.initSync({ module });
+  return feedsGlue;
+}
+
+function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
+  const closed = new Promise<void>((resolve) => port.once("close", resolve));
+  const openService = feeds
+    ? feedsService(() => loadFeeds(feeds))
+    : streamService({ ...workerEnvironment, load: (context) => inTurn(() => loadClient(context), closed) });
+  const open = async (options: WorkerOptions, context: ServiceContext): Promise<Service> => {
+    const service = await openService(options as never, context);
+    // A browser ends a broken client with its worker. This thread lives on.
+    void closed.then(() => service.close());
+    if (service instanceof StreamService) await storage?.deduplicate(service, options);
+    return service;
+  };
+  const host = new Host(open, storage?.origin(closed) ?? currentOrigin(), (message) => port.postMessage(message));
   port.on("message", (message) => host.receive(message));
-  void closed.then(() => host.halt(RemudaError.client("client/closed")));
+  void closed.then(() => host.abandon(RemudaError.client("client/closed")));
+}
+
+parentPort?.on("message", async (message: ToThread) => {
+  if (message !== "stop") return serve(message.port, message.feeds);
+  await storage?.close();
+  // In a worker this ends only the thread.
+  process.exit();
 });

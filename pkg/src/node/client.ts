@@ -1,0 +1,70 @@
+/** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
+import type { AccessOptions } from "../access/types.js";
+import type { ClientApi } from "../cbqs/entry.js";
+import { clientApi } from "../cbqs/entry.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { removeInWorker } from "../cbqs/sign-out.js";
+import type { ConnectOptions } from "../cbqs/types.js";
+import { abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import type { KeyOptions } from "../common/profile.js";
+import { restartable } from "../common/restart.js";
+import type { HolderKey } from "../keys/holder-key.js";
+import { holderKey } from "../keys/holder-key.js";
+import { readWasm } from "./files.js";
+import { openClient, withFolder } from "./open.js";
+import { spawn } from "./spawn.js";
+
+/** The functions of the Node entry. */
+export interface NodeApi extends ClientApi {
+  /**
+   * The holder key of that name in the folder `storage.path`. The first call makes it.
+   *
+   * Throws `client/key-store` without a path, `client/key-not-kept` if the stored key does not sign, `store/blocked`
+   * while another process uses the path, `store/unavailable`, `store/corrupt`, or the reason of `signal`.
+   */
+  holderKey(name?: string, options?: KeyOptions): Promise<HolderKey>;
+}
+
+const base = clientApi(() => readWasm("client"), spawn, true);
+
+function connect(target: ConnectOptions | string | URL, access: AccessOptions = {}): Promise<Remuda> {
+  const isUrl = typeof target === "string" || target instanceof URL;
+  const given = isUrl ? access : target;
+  return openClient(given?.storage, async ({ storage, spawn, durable }) => {
+    if (durable && given.worker) throw invalid("worker", "left out with `storage: { path }`", given.worker);
+    const options = given && { ...given, storage, ...(durable && { profile: durable.profile, worker: spawn }) };
+    const remuda = await (isUrl
+      ? base.connect(target, options as AccessOptions)
+      : base.connect(options as ConnectOptions));
+    // Clients of two folders must not exchange edits as tabs do.
+    return Object.assign(remuda, { identity: remuda.identity + (durable?.path ?? "") });
+  });
+}
+
+/** Adds the `storage` option to a function that makes or reads a stored key. */
+function inFolder<Key>(stored: (name?: string, options?: KeyOptions) => Promise<Key>): typeof stored {
+  return async (name, options = {}) => {
+    if (options.storage) return withFolder(options.storage, ({ durable }) => stored(name, { ...options, ...durable }));
+    // A test may have supplied an IndexedDB.
+    if (globalThis.indexedDB) return stored(name, options);
+    const meaning = "Node stores keys only in a folder. Pass `{ storage: { path } }`, or use a generated key.";
+    throw new RemudaError({ code: "client/key-store", remedy: "surface", meaning });
+  };
+}
+
+export const nodeApi: NodeApi = {
+  ...base,
+  connect: (target: ConnectOptions | string | URL, options?: AccessOptions) =>
+    restartable(() => connect(target, options)),
+  memberKey: inFolder(base.memberKey),
+  holderKey: inFolder(holderKey),
+  signOut: (user = "default", options = {}) =>
+    abortable(options, async () => {
+      if (typeof user !== "string") throw invalid("user", "a string", user);
+      const { database = "remuda", storage } = options;
+      if (typeof storage !== "object") throw invalid("storage", "the `{ path }` that `connect` was given", storage);
+      await withFolder(storage, ({ spawn }) => removeInWorker(spawn, () => readWasm("client"), database, user));
+    }),
+};

@@ -1,0 +1,65 @@
+/// <reference types="node" />
+/** One process at a time may use a storage folder. The operating system holds the lock, so it ends with the process. */
+import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { RemudaError } from "../../common/error.js";
+import type { Location } from "./sqlite.js";
+import { EXTENSION, openPrivate, toDomException } from "./sqlite.js";
+
+/** Of two processes that start together, one gets the lock within this time. */
+const WAIT_MS = 200;
+
+/** Creates the folder if necessary, and returns its one true path. */
+export function prepareFolder(path: string): string {
+  try {
+    const isNew = mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
+    const folder = realpathSync.native(path);
+    // SQLite syncs the folder, but not the entry that names it. Windows cannot open a folder.
+    if (isNew && process.platform !== "win32") {
+      const parent = openSync(dirname(folder), "r");
+      fsyncSync(parent);
+      closeSync(parent);
+    }
+    return folder;
+  } catch (thrown) {
+    throw explain(path, thrown);
+  }
+}
+
+/** Locks the folder and checks that its databases open. Returns the function that unlocks it. */
+export function lockFolder(location: Location): () => void {
+  let lock: ReturnType<typeof openPrivate> | undefined;
+  let name = "remuda.lock";
+  try {
+    lock = openPrivate(location, name, { timeout: WAIT_MS });
+    lock.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+    for (name of readdirSync(location.folder).filter((file) => file.endsWith(EXTENSION))) {
+      const sql = openPrivate(location, name);
+      try {
+        sql.exec("SELECT count(*) FROM sqlite_schema");
+      } finally {
+        sql.close();
+      }
+    }
+    return () => void lock?.close();
+  } catch (thrown) {
+    lock?.close();
+    throw explain(join(location.folder, name), thrown);
+  }
+}
+
+function explain(path: string, cause: unknown): RemudaError {
+  const { code, message } = cause as NodeJS.ErrnoException;
+  const details = `${path}: ${message}`;
+  if (code === "SQLITE_BUSY") {
+    const meaning = "Another process uses this storage path. Stop it, or give each process its own path.";
+    return new RemudaError({ code: "store/blocked", remedy: "retry", meaning, details }, { cause });
+  }
+  if (toDomException(cause).name === "NotReadableError") {
+    const meaning = "A file in the storage path is damaged. Restore the folder from a backup, or use another path.";
+    return new RemudaError({ code: "store/corrupt", remedy: "fix-request", meaning, details }, { cause });
+  }
+  const meaning =
+    "The storage path cannot be used. Name a folder that this process may write, on a disk with free space.";
+  return new RemudaError({ code: "store/unavailable", remedy: "fix-request", meaning, details }, { cause });
+}

@@ -1,0 +1,70 @@
+/// <reference types="node" />
+/** A storage folder in the application's thread. It is locked while a client or a transaction uses it. */
+import { invalid } from "../../common/arguments.js";
+import type { Profile, StoragePath } from "../../common/profile.js";
+import { ClientThread } from "../spawn.js";
+import { SqliteFactory } from "./factory.js";
+import { lockFolder, prepareFolder } from "./folder-lock.js";
+import { KeyRange } from "./keys.js";
+import { ThreadLocks } from "./locks.js";
+import type { Location } from "./sqlite.js";
+import { findDriver } from "./sqlite.js";
+
+const folders = new Map<string, Folder>();
+let driver: string | undefined;
+
+export class Folder {
+  readonly thread: ClientThread;
+  readonly #factory: SqliteFactory;
+  #profile: Profile | undefined;
+  #holders = 0;
+  #unlock: (() => void) | undefined;
+
+  private constructor(readonly location: Location) {
+    this.thread = new ClientThread(location);
+    this.#factory = new SqliteFactory(location, () => this.#hold());
+  }
+
+  /**
+   * Locks the folder that `storage` names, until `release` is called.
+   * Throws `client/invalid-argument`, `store/unavailable`, `store/blocked` or `store/corrupt`.
+   */
+  static open(storage: unknown): { folder: Folder; release(): Promise<void> } {
+    if (typeof storage !== "object" || storage === null)
+      throw invalid("storage", '`{ path }` or "memory" in Node', storage);
+    const { path } = storage as StoragePath;
+    if (typeof path !== "string" || path === "") throw invalid("storage.path", "the path of a folder", path);
+    driver ??= findDriver();
+    const real = prepareFolder(path);
+    const folder = folders.get(real) ?? new Folder({ folder: real, driver });
+    folders.set(real, folder);
+    return { folder, release: folder.#hold() };
+  }
+
+  /** A new object after each unlock, because anything that was cached for the last one may be out of date. */
+  get profile(): Profile {
+    this.#profile ??= {
+      indexedDB: this.#factory,
+      IDBKeyRange: KeyRange,
+      navigator: { locks: new ThreadLocks() },
+      needsExtractableKeys: true,
+    } as unknown as Profile;
+    return this.#profile;
+  }
+
+  #hold(): () => Promise<void> {
+    this.#unlock ??= lockFolder(this.location);
+    this.#holders += 1;
+    let released: Promise<void> | undefined;
+    return () => (released ??= this.#release());
+  }
+
+  async #release(): Promise<void> {
+    if (--this.#holders > 0) return;
+    await this.thread.stop();
+    if (this.#holders > 0) return;
+    this.#factory.closeFiles();
+    this.#unlock?.();
+    this.#unlock = this.#profile = undefined;
+  }
+}

@@ -1,0 +1,91 @@
+/// <reference types="node" />
+/** The outcomes of a folder's durable appends, by message id. The outbox remembers only the last 256. */
+import { deserialize, serialize } from "node:v8";
+import type Sqlite from "better-sqlite3";
+import type { AppendEvent } from "../../cbqs/types.js";
+import { WorkerError } from "../../common/worker-error.js";
+import type { Location } from "./sqlite.js";
+import { EXTENSION, openDurable, toDomException } from "./sqlite.js";
+
+/** How many appends are remembered for each user and stream. */
+const REMEMBERED = 100_000n;
+/** A name that no `database` option can give. */
+const FILE = `sent.messages${EXTENSION}`;
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS outboxes (id INTEGER PRIMARY KEY, user TEXT NOT NULL, stream TEXT NOT NULL, UNIQUE (user, stream));
+  CREATE TABLE IF NOT EXISTS sent (
+    outbox INTEGER NOT NULL REFERENCES outboxes ON DELETE CASCADE, entry INTEGER NOT NULL, message BLOB NOT NULL, record BLOB NOT NULL,
+    PRIMARY KEY (outbox, entry), UNIQUE (outbox, message)
+  ) WITHOUT ROWID;`;
+const OUTBOX = "(SELECT id FROM outboxes WHERE user = @user AND stream = @stream)";
+
+/** Whose outbox it is. `user` includes the database's name. */
+export interface Outbox {
+  user: string;
+  stream: string;
+}
+
+export interface Sent extends Pick<AppendEvent, "entry" | "record"> {
+  /** The lane's id followed by the message id, in hexadecimal. */
+  message: string;
+}
+
+export class SentMessages {
+  #sql: Sqlite.Database | undefined;
+  readonly #statements = new Map<string, Sqlite.Statement>();
+
+  constructor(private readonly location: Location) {}
+
+  find(outbox: Outbox, message: string): Sent | undefined {
+    return explained(() => {
+      const query = this.#statement(
+        `SELECT entry, record FROM sent WHERE outbox = ${OUTBOX} AND message = unhex(@message)`,
+      );
+      const row = query.get({ ...outbox, message }) as { entry: number; record: Buffer } | undefined;
+      return row && { message, entry: BigInt(row.entry), record: deserialize(row.record) };
+    });
+  }
+
+  /** Stores them in one synced commit, and deletes the oldest. */
+  add(outbox: Outbox, all: Sent[]): void {
+    explained(() => {
+      const insert = this.#statement(`INSERT OR IGNORE INTO sent VALUES (${OUTBOX}, @entry, unhex(@message), @record)`);
+      const prune = this.#statement(`DELETE FROM sent WHERE outbox = ${OUTBOX} AND entry <= @entry`);
+      insert.database.transaction(() => {
+        this.#statement("INSERT OR IGNORE INTO outboxes (user, stream) VALUES (@user, @stream)").run(outbox);
+        for (const { entry, message, record } of all) {
+          insert.run({ ...outbox, entry, message, record: serialize(record) });
+          prune.run({ ...outbox, entry: entry - REMEMBERED });
+        }
+      })();
+    });
+  }
+
+  deleteUser(user: string): void {
+    explained(() => {
+      this.#statement("DELETE FROM outboxes WHERE user = ?").run(user);
+    });
+  }
+
+  close(): void {
+    this.#sql?.close();
+  }
+
+  #statement(source: string): Sqlite.Statement {
+    this.#sql ??= openDurable(this.location, FILE, `PRAGMA foreign_keys = ON; ${SCHEMA}`);
+    const statement = this.#statements.get(source) ?? this.#sql.prepare(source);
+    this.#statements.set(source, statement);
+    return statement;
+  }
+}
+
+function explained<T>(task: () => T): T {
+  try {
+    return task();
+  } catch (cause) {
+    const { name, message: details } = toDomException(cause);
+    const code = name === "QuotaExceededError" ? "store/quota" : "store/unavailable";
+    const meaning = "The sent message ids cannot be read or stored. Check the disk of the storage path.";
+    throw new WorkerError({ code, remedy: "surface", meaning, details }, { cause });
+  }
+}

@@ -1,0 +1,89 @@
+/// <reference types="node" />
+/** Finds the optional SQLite driver, and opens files with the settings that durability needs. */
+import { closeSync, openSync } from "node:fs";
+import { join } from "node:path";
+import type Sqlite from "better-sqlite3";
+import { RemudaError } from "../../common/error.js";
+
+const DRIVER = "better-sqlite3";
+const INSTALL = `npm install ${DRIVER}@12`;
+
+/** Ends the name of each database. The folder may hold other files too. */
+export const EXTENSION = ".remuda-db";
+
+/** A storage folder, and the driver that opens its files. Both are absolute paths, so a thread can receive them. */
+export interface Location {
+  folder: string;
+  driver: string;
+}
+
+/** A `require` that bundlers do not follow. They cannot bundle a native addon, and most users have not installed it. */
+function requireFrom(base: string): NodeRequire {
+  return process.getBuiltinModule("node:module").createRequire(base);
+}
+
+/** Returns the driver's path. A bundled server has no package folder, so its script and working directory are tried too. */
+export function findDriver(
+  bases: (string | undefined)[] = [import.meta.url, process.argv[1], join(process.cwd(), "index.js")],
+): string {
+  let cause: unknown;
+  for (const base of bases) {
+    if (!base) continue;
+    try {
+      const require = requireFrom(base);
+      const { version } = require(`${DRIVER}/package.json`) as { version: string };
+      // Version 13 crashes Node 20 instead of throwing.
+      if (Number.parseInt(version, 10) > 12 && Number.parseInt(process.versions.node, 10) < 22)
+        throw new Error(`${DRIVER} ${version} needs Node 22`);
+      const path = require.resolve(DRIVER);
+      // The addon loads with the first database.
+      new (require(path) as typeof Sqlite)(":memory:").close();
+      return path;
+    } catch (thrown) {
+      if (!cause || (cause as NodeJS.ErrnoException).code === "MODULE_NOT_FOUND") cause = thrown;
+    }
+  }
+  const meaning = `\`storage: { path }\` needs the package ${DRIVER}. Run \`${INSTALL}\`.`;
+  const details = String((cause as Error).message.split("\n")[0]);
+  throw new RemudaError({ code: "store/unavailable", remedy: "fix-request", meaning, details }, { cause });
+}
+
+/** Opens a file that only its owner may read. SQLite gives its side files the same mode. */
+export function openPrivate({ folder, driver }: Location, name: string, options: Sqlite.Options = {}): Sqlite.Database {
+  const path = join(folder, name);
+  try {
+    // An existing file must not be opened here: closing it would release this process's locks on it.
+    closeSync(openSync(path, "wx", 0o600));
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
+  }
+  return new (requireFrom(driver)(driver) as typeof Sqlite)(path, options);
+}
+
+/** Opens a database whose commits are synced to disk before they return, and creates what `schema` lists. */
+export function openDurable(location: Location, name: string, schema: string): Sqlite.Database {
+  const sql = openPrivate(location, name);
+  try {
+    // This setting needs a write lock, and has an effect only on a new file.
+    if (sql.pragma("page_count", { simple: true }) === 0) sql.pragma("auto_vacuum = FULL");
+    sql.exec(`
+      PRAGMA journal_mode = WAL;
+      PRAGMA synchronous = FULL;
+      PRAGMA fullfsync = ON;
+      PRAGMA secure_delete = ON;
+      ${schema}`);
+    return sql;
+  } catch (thrown) {
+    sql.close();
+    throw thrown;
+  }
+}
+
+/** The IndexedDB error that means the same as an error of SQLite. */
+export function toDomException(thrown: unknown): DOMException {
+  if (thrown instanceof DOMException) return thrown;
+  const { code = "", message } = thrown as NodeJS.ErrnoException;
+  if (/^(SQLITE_FULL|ENOSPC|EDQUOT)/.test(code)) return new DOMException(message, "QuotaExceededError");
+  if (/^SQLITE_(CORRUPT|NOTADB)/.test(code)) return new DOMException(message, "NotReadableError");
+  return new DOMException(message, code.startsWith("SQLITE_CONSTRAINT") ? "ConstraintError" : "UnknownError");
+}

@@ -1,0 +1,61 @@
+/// <reference types="node" />
+/** What the clients in a folder's thread share. The application's thread holds the folder's lock for them. */
+import { ownerKey } from "../../cbqs/document-database.js";
+import type { WorkerOptions } from "../../cbqs/options.js";
+import type { StreamService } from "../../cbqs/service.js";
+import { signOut } from "../../cbqs/sign-out.js";
+import type { Channel, Origin } from "../../runtime/leader.js";
+import { Deduplication } from "../deduplication.js";
+import { installGlobally, SqliteFactory } from "./factory.js";
+import { ThreadLocks } from "./locks.js";
+import { SentMessages } from "./sent-messages.js";
+import type { Location } from "./sqlite.js";
+
+export class ThreadStorage {
+  readonly #factory: SqliteFactory;
+  readonly #locks = new ThreadLocks();
+  readonly #sent: SentMessages;
+  /** By user, then by stream. */
+  readonly #outboxes = new Map<string, Map<string, Deduplication>>();
+
+  /** Gives this thread the globals that a browser's worker has. */
+  constructor(private readonly location: Location) {
+    this.#factory = new SqliteFactory(location);
+    this.#sent = new SentMessages(location);
+    installGlobally(this.#factory);
+    Object.assign(globalThis, { needsExtractableKeys: true });
+    Object.defineProperty(globalThis, "navigator", { value: { locks: this.#locks } });
+  }
+
+  /** The locks and channels of one client. Node shares channels among all threads, so their names include the folder. */
+  origin(ended: Promise<void>): Origin {
+    return {
+      locks: this.#locks.until(ended),
+      channel: (name) => new BroadcastChannel(JSON.stringify([this.location.folder, name])) as Channel,
+    };
+  }
+
+  deduplicate(service: StreamService, options: WorkerOptions): Promise<void> {
+    const [user, stream] = [ownerKey(options.database, options.user), service.key];
+    const streams = this.#outboxes.get(user) ?? new Map<string, Deduplication>();
+    const deduplication = streams.get(stream) ?? new Deduplication(this.#sent, { user, stream });
+    this.#outboxes.set(user, streams.set(stream, deduplication));
+    return deduplication.attach(service);
+  }
+
+  /** The whole sign-out runs in this thread, because the locks of the user's clients are here. */
+  signOut(database: string, user: string, removeRows: (user: string) => Promise<string[]>): Promise<void> {
+    return signOut(user, database, (name) => {
+      // First, because a new outbox numbers its entries from 1 again.
+      this.#sent.deleteUser(ownerKey(database, name));
+      this.#outboxes.delete(ownerKey(database, name));
+      return removeRows(name);
+    });
+  }
+
+  async close(): Promise<void> {
+    await this.#factory.idle();
+    this.#factory.closeFiles();
+    this.#sent.close();
+  }
+}
