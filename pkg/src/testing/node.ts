@@ -7,16 +7,24 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
+import { generateOwnerKeys } from "../admin/keys.js";
+import type { OwnerOptions } from "../admin/open.js";
 import { packagePath } from "../node/files.js";
+import type { AccessRoute } from "./access-server.js";
+import { AccessServer } from "./access-server.js";
 import { meetAt } from "./attach.js";
 import type { Met } from "./provider.js";
 import { argumentsOf, Provider } from "./provider.js";
+import type { TestStream, TestStreamOptions } from "./test-stream.js";
+import { createTestStream } from "./test-stream.js";
 import type { ProviderOptions } from "./types.js";
 
+export type { AccessRoute } from "./access-server.js";
 export { attachProvider } from "./attach.js";
 export { LIES } from "./lies.js";
 export type { Lie } from "./lies.js";
 export { Provider } from "./provider.js";
+export type { TestStream, TestStreamOptions, UserRights } from "./test-stream.js";
 export type * from "./types.js";
 
 const LISTENING = " listening on ";
@@ -56,12 +64,29 @@ function onPath(name: string): string | undefined {
 export class ProviderProcess extends Provider {
   /** Where its pages and routes are, without a slash at the end. It stays over restarts. */
   readonly url: string;
+  /** `node`, `keys` and `state` for the functions of `remuda/admin`. This provider needs no operator token. */
+  readonly owner: OwnerOptions & { node: string; state: string };
   readonly #run: Run;
+  readonly #access = new AccessServer();
 
   /** Made by {@link startProvider}. */
   constructor(url: string, run: Run, met: Met) {
     super(met);
     [this.url, this.#run] = [url, run];
+    this.owner = { node: url, keys: generateOwnerKeys(), state: join(run.data, "owner") };
+  }
+
+  /**
+   * Creates another stream, and an access endpoint that admits `users`. Faults and lies do not apply to it, but restarts do.
+   * Throws `client/invalid-argument`, or an `admin/…` code such as `admin/stream-exists`.
+   */
+  createStream(options: TestStreamOptions): Promise<TestStream> {
+    return createTestStream(this.owner, this.#access, options);
+  }
+
+  /** Serves an application's own access route until `close`, and returns its URL. Pages on this machine may call it. */
+  serveAccess(route: AccessRoute): Promise<string> {
+    return this.#access.add(route);
   }
 
   /** What it wrote to its log so far. */
@@ -91,6 +116,7 @@ export class ProviderProcess extends Provider {
 
   /** Ends it for good, with its data. */
   close(): Promise<void> {
+    this.#access.close();
     return this.#run.dispose();
   }
 
@@ -107,7 +133,7 @@ class Run {
 
   constructor(
     private readonly program: string | undefined,
-    private readonly data: string,
+    readonly data: string,
     private readonly options: string[],
   ) {}
 
@@ -117,7 +143,7 @@ class Run {
   }
 
   async start(): Promise<string> {
-    const args = ["--control", "--data", this.data, "--listen", this.#address, ...this.options];
+    const args = ["--control", "--data", join(this.data, "provider"), "--listen", this.#address, ...this.options];
     const child = this.program
       ? spawn(this.program, ["serve", ...args])
       : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...args], { detached: this.#hasGroup });
