@@ -33,7 +33,7 @@ test("two clients exchange a verified record over a restart", async () => {
   expect([new TextDecoder().decode(payload), assurance, lane]).toEqual(["hello", "receipt", await reader.lane("chat")]);
 });
 
-test("durable storage is refused instead of faked", async () => {
+test("durable storage without a path is refused instead of faked", async () => {
   await expect(connect(provider.url, { storage: "durable" })).rejects.toThrow(/"memory" in Node/);
 });
 
