@@ -1,6 +1,8 @@
-/** `remuda/bps` in Node.js: what needs no worker. */
+/** `remuda/bps` in Node.js. Storage is in memory, unless the `storage` option names a folder. */
 import { bpsApi } from "./bps/api.js";
+import { Publisher, Subscriber } from "./bps/cohort.js";
 import { load } from "./feeds/load-node.js";
+import { openInNode } from "./feeds/open-node.js";
 
 export { RemudaError } from "./common/error.js";
 export type * from "./bps/types.js";
@@ -9,4 +11,4 @@ export type { SourceEvents } from "./runtime/source.js";
 export type * from "./runtime/source-types.js";
 
 export const { openSubscriber, openPublisher, checkUpdate, evidence, checkEvidence, chunkAddress, socAddress, singleOwnerChunk, ownerOf } =
-  bpsApi(load);
+  bpsApi(load, (options) => openInNode(Subscriber.open, options), (options) => openInNode(Publisher.open, options));

@@ -1,6 +1,10 @@
-/** `remuda/watchtower` in Node.js: what needs no worker. */
+/** `remuda/watchtower` in Node.js. Storage is in memory, unless the `storage` option names a folder. */
 import { load } from "./feeds/load-node.js";
+import { openInNode } from "./feeds/open-node.js";
+import { openInFolder } from "./node/open.js";
 import { watchtowerApi } from "./watchtower/api.js";
+import { Feed } from "./watchtower/feed.js";
+import { Journal } from "./watchtower/journal.js";
 
 export { RemudaError } from "./common/error.js";
 export type { Feed, FeedEvents } from "./watchtower/feed.js";
@@ -9,5 +13,9 @@ export type * from "./runtime/source-types.js";
 export type { FeedPublisher } from "./watchtower/api.js";
 export type * from "./watchtower/types.js";
 
-export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(load);
+export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(
+  load,
+  (options) => openInNode(Feed.open, options),
+  (of) => openInFolder(of.storage, ({ durable }) => Journal.open(durable.profile, of)),
+);
 export type { CustomFeedOptions, FeedQuery, FeedReader } from "./watchtower/reader.js";

@@ -97,7 +97,7 @@ describe("errors are typed", () => {
     expect(await rejected(ownerOf(new Uint8Array(32)))).toEqual({ code: "misuse/argument", remedy: "fix-request" });
     expect(await rejected(socAddress("00", "00"))).toEqual({ code: "misuse/argument", remedy: "fix-request" });
     const options = { endpoint: "ws://127.0.0.1:1", topic: "00".repeat(32), owner: "00".repeat(20) };
-    expect(await rejected(openSubscriber(options))).toEqual({ code: "client/no-worker", remedy: "surface" });
+    expect(await rejected(openSubscriber({ ...options, storage: "durable" }))).toEqual({ code: "client/invalid-argument", remedy: "fix-request" });
   });
 
   test("what is no update, and no file of evidence", async () => {

@@ -1,6 +1,9 @@
 /** Publishing with `remuda/watchtower`, and re-checking what others claim. */
 import { createHash, generateKeyPairSync, sign as nodeSign, verify } from "node:crypto";
-import { describe, expect, test } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { RemudaError, checkEvidence, contentKeyIdentity, deriveContentKey, evidence, feedPublisher, openFeed, wrappedDekAad } from "../src/watchtower-node.js";
 import type { FeedPublisherOptions } from "../src/watchtower-node.js";
 
@@ -45,6 +48,24 @@ describe("a publisher", () => {
     const publisher = await feedPublisher({ ...options(sign), headSequence: 41n });
     const drafts = Array.from({ length: 5 }, (_, index) => publisher.publish({ kind: "note", payload: Uint8Array.of(index) }));
     expect((await Promise.all(drafts)).map(({ sequence }) => sequence)).toEqual([42n, 43n, 44n, 45n, 46n]);
+  });
+
+  test("with a storage path, returns its unsubmitted messages after a restart and signs no sequence twice", async () => {
+    const storage = { path: mkdtempSync(join(tmpdir(), "remuda-feed-")) };
+    onTestFinished(() => rmSync(storage.path, { recursive: true }));
+    const open = (headSequence: bigint) => feedPublisher({ ...options(signer().sign), headSequence, storage });
+    const draft = { kind: "note", payload: text("a") };
+    const first = await open(8n);
+    const [, ...lost] = await Promise.all([first.publish(draft), first.publish(draft), first.publish(draft)]);
+    await first.close();
+    await expect(first.publish(draft)).rejects.toMatchObject({ code: "client/closed" });
+    await expect(open(7n)).rejects.toThrow(/`headSequence` must be at least 8/);
+
+    const [second, rival] = [await open(9n), await open(9n)];
+    expect(second.unsubmitted).toEqual(lost);
+    expect((await second.publish(draft)).sequence).toBe(12n);
+    for (const _ of ["sequence 12", "the one after it"]) await expect(rival.publish(draft)).rejects.toMatchObject({ code: "store/conflict" });
+    await Promise.all([second.close(), rival.close()]);
   });
 
   test("takes no sequence for what is refused", async () => {
@@ -109,7 +130,7 @@ test("mirrors and content keys have the document's lengths", async () => {
   expect(await deriveContentKey({ ...identity, streamSecret: new Uint8Array(32) })).toHaveLength(32);
 });
 
-test("what a page alone can do says so", async () => {
-  await expect(openFeed({ endpoint: "https://a.example", stream: "feed-1" })).rejects.toBeInstanceOf(RemudaError);
-  await expect(openFeed({ endpoint: "https://a.example", stream: "feed-1" })).rejects.toMatchObject({ code: "client/no-worker" });
+test("durable storage in Node needs a path", async () => {
+  await expect(openFeed({ endpoint: "https://a.example", stream: "feed-1", storage: "durable" })).rejects.toBeInstanceOf(RemudaError);
+  await expect(openFeed({ endpoint: "https://a.example", stream: "feed-1", storage: "durable" })).rejects.toMatchObject({ code: "client/invalid-argument" });
 });

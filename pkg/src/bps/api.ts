@@ -51,11 +51,15 @@ export interface BpsApi {
   ownerOf(secretKey: Uint8Array, options?: Abortable): Promise<string>;
 }
 
-export function bpsApi(load: () => Promise<FeedsModule>): BpsApi {
+export function bpsApi(
+  load: () => Promise<FeedsModule>,
+  openSubscriber: BpsApi["openSubscriber"] = (options) => Subscriber.open(options),
+  openPublisher: BpsApi["openPublisher"] = (options) => Publisher.open(options),
+): BpsApi {
   const use = lazily(load, RemudaError.from);
   return {
-    openSubscriber: (options) => Subscriber.open(options),
-    openPublisher: (options) => Publisher.open(options),
+    openSubscriber,
+    openPublisher,
     checkUpdate: ({ update, ...cohort }, options) => use((module) => module.checkBpsUpdate(cohort, toBytes(update, "update")) ?? null, options),
     evidence: (of, options) => use((module) => module.bpsEvidence(of) ?? null, options),
     checkEvidence: (file, options) => use((module) => module.checkBpsEvidence(toBytes(file, "file")), options),

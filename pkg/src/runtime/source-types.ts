@@ -1,5 +1,6 @@
 /** What every source beside the streams shares. Every u64 is a `bigint`, every id lower-case hex, every time in milliseconds. */
 import type { Failure } from "../cbqs/types.js";
+import type { StoragePath } from "../common/profile.js";
 
 /** Where the items of a source are kept. */
 export interface StorageOptions {
@@ -7,8 +8,8 @@ export interface StorageOptions {
   database?: string;
   /** Whose data this is: `signOut(user)` removes it. Default `default`. A BPS publisher ignores it. */
   user?: string;
-  /** `memory` keeps nothing beyond this page, and has to be asked for. Default `durable`. */
-  storage?: "durable" | "memory";
+  /** `memory` stores nothing. A browser defaults to `durable`. Node defaults to `memory`, and takes `{ path }` for feeds and BPS. */
+  storage?: "durable" | "memory" | StoragePath;
 }
 
 /** Where a source is dialled. */

@@ -18,7 +18,8 @@ export type SourceOptions = ServiceOptions & Record<string, unknown>;
 export function commonOptions(options: StorageOptions & DialOptions, scheme?: "ws"): SourceOptions {
   return {
     database: options.database ?? "remuda",
-    storage: options.storage ?? "durable",
+    // Node has replaced a path, and the worker refuses one.
+    storage: (options.storage ?? "durable") as ServiceOptions["storage"],
     user: options.user ?? "default",
     endpoint: toUrl(options.endpoint, "endpoint", scheme),
     allowLoopback: options.allowLoopback ?? false,

@@ -1,12 +1,13 @@
 /** The functions of `remuda/watchtower` over a way to load the WebAssembly. */
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
-import { plain, toBytes, toText, toU64 } from "../common/arguments.js";
+import { invalid, plain, toBytes, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { Use } from "../common/lazy.js";
 import { lazily } from "../common/lazy.js";
 import type { CustomFeedOptions } from "./reader.js";
 import { Feed } from "./feed.js";
+import type { Journal } from "./journal.js";
 import type { FeedsModule, WasmFeedPublisher } from "../feeds/glue.js";
 import type {
   ContentKeyIdentity,
@@ -23,13 +24,20 @@ import type {
 
 /** Composes, seals and signs the messages of one stream. Whoever has it submits them. */
 export class FeedPublisher {
+  /** The messages after `headSequence` that an earlier publisher stored, oldest first. Submit them before any new one. */
+  readonly unsubmitted: readonly Published[];
+  readonly #journal: Journal | null;
+  /** Why nothing more is signed. */
+  #ended: RemudaError | null = null;
   readonly #use: Use<FeedsModule>;
   readonly #wasm: WasmFeedPublisher;
   #signer: MessageSigner;
   #turn: Promise<unknown> = Promise.resolve();
 
   /** @internal Use `feedPublisher`. */
-  constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner) {
+  constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner, journal: Journal | null) {
+    this.#journal = journal;
+    this.unsubmitted = journal?.unsubmitted ?? [];
     this.#use = use;
     this.#wasm = wasm;
     this.#signer = signer;
@@ -37,13 +45,30 @@ export class FeedPublisher {
 
   /**
    * Signs a message for the next sequence; calls that overlap are done one after the other. A sequence is taken once its message is
-   * signed: keep what this answers before you submit it, for signing another message for its sequence is equivocation.
+   * signed. Without `storage`, store the result before you submit it: another message for its sequence is equivocation.
    *
-   * Throws `RemudaError`: `misuse/argument`, `watchtower/payload-too-large`, `watchtower/signature` when the signer has another key, or
-   * what the signer throws.
+   * Throws `RemudaError`: `misuse/argument`, `watchtower/payload-too-large`, `watchtower/signature` when the signer has another key,
+   * `client/closed`, or what the signer throws. After a `store/…` code, open the publisher again.
    */
   publish(draft: Draft, options?: Abortable): Promise<Published> {
-    return this.#inOrder(() => this.#wasm.publish(draft, (bytes: Uint8Array) => sign(this.#signer, bytes)), options);
+    return this.#inOrder(async () => {
+      if (this.#ended) throw this.#ended;
+      const published: Published = await this.#wasm.publish(draft, (bytes: Uint8Array) => sign(this.#signer, bytes));
+      await this.#journal?.add(published).catch((error: RemudaError) => {
+        // The next message would leave a hole where this one is missing.
+        this.#ended = error;
+        throw error;
+      });
+      return published;
+    }, options);
+  }
+
+  /** Waits for the calls in progress, and frees the `storage` folder for other processes. */
+  close(): Promise<void> {
+    return this.#inOrder(async () => {
+      this.#ended = RemudaError.client("client/closed");
+      await this.#journal?.close();
+    });
   }
 
   /** Signs with another key from the next message on. Throws `watchtower/key-schedule` for what is no key. */
@@ -77,7 +102,10 @@ export interface WatchtowerApi {
    */
   openFeed(options: FeedOptions | CustomFeedOptions): Promise<Feed>;
 
-  /** Begins to publish behind `headSequence`. Throws `misuse/argument`, `watchtower/key-schedule` for what is no key. */
+  /**
+   * Starts publishing after `headSequence`, or after the last message in `storage` if that is later.
+   * Throws `misuse/argument`, `watchtower/key-schedule` for an invalid key, `client/invalid-argument`, or a `store/…` code.
+   */
   feedPublisher(of: FeedPublisherOptions, options?: Abortable): Promise<FeedPublisher>;
 
   /**
@@ -103,11 +131,24 @@ export interface WatchtowerApi {
   wrappedDekAad(of: WrappedDekAad, options?: Abortable): Promise<Uint8Array>;
 }
 
-export function watchtowerApi(load: () => Promise<FeedsModule>): WatchtowerApi {
+export function watchtowerApi(
+  load: () => Promise<FeedsModule>,
+  openFeed: WatchtowerApi["openFeed"] = (options) => Feed.open(options),
+  openJournal?: (of: FeedPublisherOptions) => Promise<Journal>,
+): WatchtowerApi {
   const use = lazily(load, RemudaError.from);
   return {
-    openFeed: (options) => Feed.open(options),
-    feedPublisher: ({ signer, ...of }, options) => use((module) => new FeedPublisher(use, new module.FeedPublisher(of), signer), options),
+    openFeed,
+    async feedPublisher(given, options) {
+      const { signer, storage, ...of } = given;
+      // This checks the options before any folder is locked.
+      let wasm = await use((module) => new module.FeedPublisher(of), options);
+      if (storage && !openJournal) throw invalid("storage", "left out in a browser", storage);
+      const journal = storage && openJournal ? await openJournal(given) : null;
+      const last = journal?.unsubmitted.at(-1);
+      if (last) wasm = await use((module) => new module.FeedPublisher({ ...of, headSequence: last.sequence }));
+      return new FeedPublisher(use, wasm, signer, journal);
+    },
     evidence: (of, options) => use((module) => module.watchtowerEvidence(of) ?? null, options),
     checkEvidence: (file, trusted = {}, options) => use((module) => module.checkWatchtowerEvidence(trusted, toBytes(file, "file")), options),
     deriveContentKey: (of, options) => use((module) => module.deriveContentKey(of), options),

@@ -1,4 +1,5 @@
 /** What an application sees of a Watchtower feed (CIP-7). */
+import type { StoragePath } from "../common/profile.js";
 import type { CommonStatus, DialOptions, Judgement, SourceStanding, StorageOptions } from "../runtime/source-types.js";
 
 /** A stream's name: a text, or 32 bytes. */
@@ -148,6 +149,8 @@ export interface FeedPublisherOptions {
   /** The public key of `signer`, 64 hex digits. */
   publicKey: string;
   signer: MessageSigner;
+  /** In Node, a folder that stores each message before `publish` resolves. Without it, the caller must store them. */
+  storage?: StoragePath;
 }
 
 /** Names one wrapping of one epoch's content key. */
