@@ -296,7 +296,7 @@ impl Publisher {
     }
 
     /// Has the next frame signed, when there is one, a challenge, and nothing else being signed: the first update, or a
-    /// bare claim when no update waits.
+    /// bare claim when no update waits or the connection is to a bridge.
     fn advance(&mut self) {
         let (challenge, claimed) = match self.state {
             State::Pending { challenge, .. } => (challenge, false),
@@ -307,9 +307,8 @@ impl Publisher {
             return;
         }
         let (kind, index, payload) = match (self.reserved, self.queue.front()) {
-            _ if !claimed && matches!(self.config.transport, Transport::FeedsBridge { .. }) => {
-                (KIND_AUTH, 0, [].as_slice())
-            }
+            // Some bee nodes close a publisher whose first frame is DATA, and every bridge accepts AUTH.
+            _ if !claimed && self.config.transport != Transport::Direct => (KIND_AUTH, 0, [].as_slice()),
             (Reserved::Stored(index), Some(payload)) => (KIND_DATA, index, payload.as_slice()),
             (Reserved::None, None) if !claimed => (KIND_AUTH, 0, [].as_slice()),
             _ => return,

@@ -79,13 +79,16 @@ fn without_an_update_the_claim_is_bare() {
 }
 
 #[test]
-fn a_waiting_update_is_the_claim() {
+fn a_waiting_update_is_the_claim_except_on_a_bridge() {
     for transport in TRANSPORTS {
         let mut publisher = publisher(transport, 5);
         publisher.publish(b"first".to_vec()).unwrap();
         publisher.publish(b"second".to_vec()).unwrap();
         challenge(&mut publisher, transport, CHALLENGE, 0);
-        let sent = settle(&mut publisher, transport, CHALLENGE);
+        let mut sent = settle(&mut publisher, transport, CHALLENGE);
+        if transport != Transport::Direct {
+            assert_eq!(judge(&cohort(), &sent.remove(0), None), Ok(Judged::Claim));
+        }
         let judged: Vec<_> = sent.iter().map(|sent| (sent.index, judge(&cohort(), sent, None).unwrap())).collect();
         let delivered = |payload: &[u8]| Judged::Delivered { payload: payload.into(), gap: None };
         assert_eq!(judged, [(5, delivered(b"first")), (6, delivered(b"second"))]);
@@ -133,9 +136,12 @@ fn a_reset_means_another_claim_and_other_signatures_for_the_same_unsent_index() 
         // The signature for the stream that is gone comes late: it is not wanted.
         publisher.handle_signature(id, &admin().sign(&message).unwrap(), at(retry));
         let sent = settle(&mut publisher, transport, other);
-        assert_eq!(sent.len(), 1);
-        assert_eq!((sent[0].index, &sent[0].challenge[..]), (0, &other.0[..]));
-        assert!(judge(&cohort(), &sent[0], None).is_ok());
+        let kinds: &[u8] = if transport == Transport::Direct { &[KIND_DATA] } else { &[KIND_AUTH, KIND_DATA] };
+        assert_eq!(sent.len(), kinds.len());
+        for (frame, kind) in sent.iter().zip(kinds) {
+            assert_eq!((frame.kind, frame.index, &frame.challenge[..]), ((*kind).into(), 0, &other.0[..]));
+            assert!(judge(&cohort(), frame, None).is_ok());
+        }
     }
 }
 
