@@ -20,7 +20,8 @@ const FILES = {
 };
 
 /** These pages hold whole programs, which `manual.spec.ts` and the `pack` suite run with nothing supplied. */
-const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|getting-started|tutorial))\.md/.test(name));
+const PROGRAMS = /^(README|docs\/(admin|getting-started|platforms|tutorial))\.md|^docs\/(testing|watchtower)\.md-2$/;
+const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
 /** The wiki's block needs the platform package. `wiki-team.spec.ts` starts the same servers from the checkout. */

@@ -5,12 +5,18 @@ import { blocks } from "../../../pkg/test/blocks.js";
 import { expect, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
-for (const [page, output] of Object.entries({
-  "README.md": /^verified: hello/,
-  "docs/admin.md": /isRemoved.*active.*2592000000n.*now serve.*isChanged: \S*true.*new root for/s,
-})) {
-  test(page, async ({ programs }) => {
-    const { url } = await programs.dev();
+const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][] = [
+  ["README.md", /^verified: hello\n$/],
+  ["README.md", /^verified: hello\n$/, "--class", "standard"],
+  ["docs/admin.md", /isRemoved.*active.*2592000000n.*now serve.*isChanged: \S*true.*new root for/s],
+  ["docs/platforms.md", /^first start: (record \S+)\nsecond start: \1\n$/],
+  ["docs/testing.md-2", /^provider\/verb-denied\nclient\/access-denied\n$/],
+  ["docs/watchtower.md-2", /^submit \S*1n/],
+];
+
+for (const [page, output, ...providerArguments] of PROGRAMS) {
+  test([page, ...providerArguments].join(" "), async ({ programs }) => {
+    const { url } = await programs.dev(...providerArguments);
     const source = blocks().flatMap(({ name, code }) => (name.startsWith(page) ? code : []));
     mkdirSync(join(programs.folder, "node_modules"));
     symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));

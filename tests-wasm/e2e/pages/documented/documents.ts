@@ -71,13 +71,13 @@ export const documents = {
     const { useMessages } = await reader.runs<"useMessages">("docs-react-1");
     const unmount = render(reader, "messages", useMessages);
     await reader.called("messages", ({ connection }: { connection: string }) => connection === "open");
-    const shown = reader.called("messages", ({ items }: { items: unknown[] }) => items.length > 0);
+    const shown = reader.called("messages", ({ texts }: { texts: string[] }) => texts.includes("shown"));
     await until(shown, () => last<Remuda>().append({ lane: "chat", payload: "shown" }));
     unmount();
 
-    reader.supply({ remuda: await reader.connect(await reader.provider.member()) });
+    const remuda = await reader.connect(await reader.provider.member());
     const { usePage } = await reader.runs<"usePage">("docs-react-2");
-    const leave = render(reader, "page", () => (usePage as (name: string) => unknown)("page"));
+    const leave = render(reader, "page", () => (usePage as (remuda: Remuda, name: string) => unknown)(remuda, "page"));
     const [{ doc }] = (await reader.called("page", ({ doc }: { doc?: Y.Doc }) => doc !== undefined)) as [{ doc: Y.Doc }];
     doc.getText().insert(0, "typed");
     await reader.called("page", ({ doc, isSaved }: { doc?: Y.Doc; isSaved: boolean }) => isSaved && doc?.getText().length === 5);
