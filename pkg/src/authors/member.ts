@@ -70,7 +70,7 @@ function certificateStore({ setup }: Remuda): NonNullable<CertificateSource["sto
   const { database, user, streamId } = setup.options;
   const prefix = `${userPrefix(database, user)}author:${streamId}:`;
   return {
-    get: (id) => withVaultStore((store) => store.get(prefix + id)) as Promise<Known | undefined>,
-    put: (id, known) => withVaultStore((store) => store.put(prefix + id, { version: 1, ...known })),
+    get: (id) => withVaultStore((store) => store.get(prefix + id), setup.profile) as Promise<Known | undefined>,
+    put: (id, known) => withVaultStore((store) => store.put(prefix + id, { version: 1, ...known }), setup.profile),
   };
 }

@@ -20,7 +20,8 @@ const FILES = {
 };
 
 /** These pages hold whole programs, which `manual.spec.ts`, `authors.spec.ts` and the `pack` suite run. */
-const fragments = blocks().filter(({ name }) => !/^(README|docs\/(admin|authors|getting-started|tutorial))\.md/.test(name));
+const PROGRAMS = /^(README|docs\/(admin|authors|getting-started|platforms|tutorial))\.md|^docs\/(testing|watchtower)\.md-2$/;
+const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
 /** The wiki's block needs the platform package. `wiki-team.spec.ts` starts the same servers from the checkout. */
