@@ -31,7 +31,7 @@ export { TailIterator } from "./tail.js";
 export { AppendTicket } from "./ticket.js";
 export type * from "./types.js";
 export type { VoidHandler } from "./void.js";
-export type { KeyOptions, StoragePath } from "../common/profile.js";
+export type { StoragePath } from "../common/profile.js";
 export type { WasmSource } from "../common/wasm.js";
 export type { PruneOptions } from "../runtime/retention.js";
 export type { AccessAnswer, AccessOptions } from "../access/types.js";
