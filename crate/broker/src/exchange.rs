@@ -19,6 +19,7 @@ use crate::groups::Groups;
 use crate::key_stream::KeyStream;
 use crate::lane_book::LaneBook;
 use crate::log::{Log, LogOf};
+use crate::presence::Relay;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Sessions, Transport};
 use crate::signer::random32;
@@ -90,6 +91,8 @@ pub struct Exchange {
     pub groups: Arc<Groups>,
     /// The lanes.
     pub lanes: LaneBook,
+    /// The peers of each lane.
+    pub presence: Relay,
     /// Held while a lane is made or closed.
     lane_changes: tokio::sync::Mutex<()>,
     /// Locked while the storage is erased.
@@ -119,6 +122,7 @@ impl Exchange {
             groups: Arc::new(Groups::new(Arc::clone(&main))),
             log: main,
             lanes: LaneBook::new(Arc::clone(&env.store)),
+            presence: Relay::default(),
             lane_changes: tokio::sync::Mutex::default(),
             erasing: Mutex::default(),
             closing,

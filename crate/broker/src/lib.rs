@@ -7,6 +7,7 @@
 //! | [`batch`], [`batches`], [`epoch`], [`broker`] | Fast batches, checkpoints and epochs (§12) |
 //! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
+//! | [`files`], [`presence`] | The file store (§10), and the relay of peers' states |
 //! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
 
 pub mod batch;
@@ -20,6 +21,7 @@ pub mod env;
 pub mod epoch;
 pub mod exchange;
 mod expiry;
+pub mod files;
 mod floor;
 pub mod grant;
 pub mod groups;
@@ -28,6 +30,7 @@ pub mod lane_book;
 mod lane_index;
 pub mod log;
 pub mod outbox;
+pub mod presence;
 pub mod quota;
 pub mod range;
 pub mod record;

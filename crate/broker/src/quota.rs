@@ -45,6 +45,8 @@ pub enum Budget {
     Archive,
     /// Retry entries, and the cycles and receipts of groups.
     Bookkeeping,
+    /// Files, and the whole size of each unfinished upload.
+    Files,
 }
 
 impl Budget {
@@ -54,6 +56,7 @@ impl Budget {
             Self::Snapshots => 1,
             Self::Archive => 2,
             Self::Bookkeeping => 3,
+            Self::Files => 4,
         }
     }
 
@@ -124,6 +127,7 @@ impl Budget {
         let (data, fix) = match self {
             Self::Records => ("records", "wait for retention"),
             Self::Snapshots => ("snapshots", "delete documents"),
+            Self::Files => ("files", "delete files"),
             Self::Archive => ("document history", "run a keeper, wait for old history to expire"),
             Self::Bookkeeping => {
                 ("retry entries and group receipts", "lower idempotencyHorizonMs, settle dead letters")

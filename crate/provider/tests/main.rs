@@ -1,5 +1,7 @@
 //! The registry and its brokers on a simulated disk and clock.
 
 mod faults;
+mod files;
+mod presence;
 mod retention;
 mod world;

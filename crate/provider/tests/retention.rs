@@ -3,12 +3,10 @@ use remuda_broker::batches;
 use remuda_broker::documents::{files, heads, history, Denied};
 use remuda_broker::grant::AdmittedGrant;
 use remuda_broker::signer::sign;
-use remuda_provider::identity::public_key;
 use remuda_wire::archive::SnapshotFile;
 use remuda_wire::chain::DeliveryClass::Fast;
-use remuda_wire::grant::{StreamGrant, Verb, Verbs};
+use remuda_wire::grant::Verb;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::scope::{GroupScope, LaneScope};
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
 use remuda_wire::{Bytes, Bytes32, Canonical, Signature, Signed, VersionOne};
 use tokio::time::{sleep, Duration};
@@ -76,32 +74,7 @@ struct Author<'a> {
 impl<'a> Author<'a> {
     fn new(world: &'a World, id: Bytes32, seed: u8) -> Self {
         let (key, exchange) = (SigningKey::from_bytes(&[seed; 32]), world.exchange(id));
-        let mut grant = StreamGrant {
-            context: exchange.env.chain.context().clone(),
-            stream_id: id,
-            authorization_generation: 1,
-            grant_nonce: Bytes32::ZERO,
-            holder_signing_key: public_key(&key),
-            holder_hpke_key: None,
-            verbs: Verbs::of(&[Verb::Append]),
-            lane_scope: LaneScope::Any,
-            group_scope: GroupScope::Any,
-            not_before_ms: world.clock.now_ms(),
-            expires_at_ms: world.clock.now_ms() + 1,
-            max_message_bytes: 1,
-            max_append_bytes_per_sec: 1,
-            max_in_flight: 1,
-            max_lane_creates_per_min: 1,
-            signature: Signature::ZERO,
-        };
-        grant.signature = sign(&SigningKey::from_bytes(&[1; 32]), &grant);
-        let admitted = remuda_broker::grant::admit(
-            grant,
-            exchange.env.chain.context(),
-            &exchange.env.stream(),
-            world.clock.now_ms(),
-        )
-        .unwrap();
+        let admitted = world.admit(id, seed, &[Verb::Append]);
         let query = format!(r#"{{"lanes":[],"documents":["{}"]}}"#, Bytes32::ZERO);
         assert!(heads::read(&exchange.broker, &admitted, query.as_bytes()).is_ok());
         Self { world, id, key, admitted }

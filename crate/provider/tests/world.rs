@@ -7,16 +7,19 @@ use axum::Router;
 use ed25519_dalek::SigningKey;
 use remuda_broker::clock::Clock;
 use remuda_broker::exchange::{self, Exchange};
+use remuda_broker::grant::{admit, AdmittedGrant};
 use remuda_broker::record::{application_header, StoredRecord};
-use remuda_broker::signer::random32;
+use remuda_broker::signer::{random32, sign};
 use remuda_provider::chain::standard_config;
 use remuda_provider::identity::{public_key, Identity};
 use remuda_provider::registry::{Options, Registry};
 use remuda_registry::instruction::{Action, CreateStream, Instruction, StreamRef};
 use remuda_store::conformance::{FaultyVolume, Harness};
 use remuda_wire::chain::{DeliveryClass, StreamConfig};
+use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::preimage::stream_id;
-use remuda_wire::{Address, Bytes, Bytes32, Canonical, VersionOne};
+use remuda_wire::scope::{GroupScope, LaneScope};
+use remuda_wire::{Address, Bytes, Bytes32, Canonical, Signature, VersionOne};
 use serde_json::Value;
 use tokio::time::{sleep, Duration, Instant};
 use tower::ServiceExt;
@@ -131,6 +134,31 @@ impl World {
         Arc::clone(
             &self.registry.stream(&format!("/streams/{id}/cbqs").parse().unwrap()).expect("it is served").exchange,
         )
+    }
+
+    /// A grant for every lane, to the holder key of `seed`.
+    pub fn admit(&self, id: Bytes32, seed: u8, verbs: &[Verb]) -> AdmittedGrant {
+        let (key, exchange) = (SigningKey::from_bytes(&[seed; 32]), self.exchange(id));
+        let mut grant = StreamGrant {
+            context: exchange.env.chain.context().clone(),
+            stream_id: id,
+            authorization_generation: 1,
+            grant_nonce: Bytes32::ZERO,
+            holder_signing_key: public_key(&key),
+            holder_hpke_key: None,
+            verbs: Verbs::of(verbs),
+            lane_scope: LaneScope::Any,
+            group_scope: GroupScope::Any,
+            not_before_ms: self.clock.now_ms(),
+            expires_at_ms: self.clock.now_ms() + 3_600_000,
+            max_message_bytes: 1,
+            max_append_bytes_per_sec: 1,
+            max_in_flight: 1,
+            max_lane_creates_per_min: 1,
+            signature: Signature::ZERO,
+        };
+        grant.signature = sign(&SigningKey::from_bytes(&[1; 32]), &grant);
+        admit(grant, exchange.env.chain.context(), &exchange.env.stream(), self.clock.now_ms()).unwrap()
     }
 
     /// Appends to the default lane, and waits until a fast batch is due.

@@ -22,6 +22,12 @@ pub enum Denied {
     Forbidden(String),
     /// Another encryption generation is active.
     StaleGeneration,
+    /// The lane does not exist yet.
+    NoLane,
+    /// The file was deleted, or never uploaded in full.
+    NoFile,
+    /// The grant expired or was revoked while the request was held.
+    GrantEnded(String),
     /// The budget or the member's share is used up.
     Full(String),
     /// The store failed.

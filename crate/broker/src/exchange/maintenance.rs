@@ -16,7 +16,7 @@ use crate::expiry::Cutoff;
 use crate::lane_index::{Place, BATCHES};
 use crate::quota::Budget;
 use crate::table::{Cell, Step};
-use crate::{floor, lane_book};
+use crate::{files, floor, lane_book};
 
 /// When maintenance first found the stream closed.
 const CLOSED_AT: Cell<u64> = Cell::new("closed-at");
@@ -41,6 +41,8 @@ pub struct Usage {
     pub archive_bytes: u64,
     /// [`Budget::Bookkeeping`].
     pub bookkeeping_bytes: u64,
+    /// [`Budget::Files`].
+    pub file_bytes: u64,
     /// The space that the storage engine occupies.
     pub disk_bytes: u64,
     /// Lanes, including closed ones.
@@ -107,6 +109,7 @@ impl Exchange {
             self.env.signal.raise();
         }
         retention::prune(&self.env, cutoff(self.options.history_ms))?;
+        files::expire_uploads(&self.env, cutoff(files::UPLOAD_MS))?;
         self.erase_deleted()?;
         Ok(has_pruned)
     }
@@ -177,7 +180,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Closes lanes of a fast stream and deletes their snapshots and archived records. Unknown lanes are ignored.
+    /// Closes lanes of a fast stream and deletes their snapshots, archived records and files. Unknown lanes are ignored.
     ///
     /// Retained records share their proofs with other lanes, so they stay until they expire. With `now`, the stream is pruned
     /// through them at once. Returns the time by which nothing of the lanes is stored.
@@ -201,6 +204,7 @@ impl Exchange {
 
     fn delete_closed_lanes(&self, lanes: &[Bytes32], now: bool) -> Result<u64> {
         let (store, mut last) = (&*self.env.store, None);
+        files::delete_lanes(&self.env, lanes)?;
         for lane in lanes {
             store.write(|transaction| {
                 MUST_ERASE.put(transaction, &true);
@@ -252,6 +256,7 @@ impl Exchange {
             snapshot_bytes: Budget::Snapshots.used(store)?,
             archive_bytes: Budget::Archive.used(store)?,
             bookkeeping_bytes: Budget::Bookkeeping.used(store)?,
+            file_bytes: Budget::Files.used(store)?,
             disk_bytes: store.stored_bytes()?,
             lanes: lane_book::count(store)?,
             sessions: self.sessions.count(self.env.now_ms()),

@@ -66,6 +66,7 @@ fn render(reports: &[Report], guard: &Guard) -> Result<String, std::fmt::Error> 
             ("snapshots", usage.snapshot_bytes),
             ("archive", usage.archive_bytes),
             ("bookkeeping", usage.bookkeeping_bytes),
+            ("files", usage.file_bytes),
         ] {
             used.get_or_create(&with("budget", budget)).set(bytes);
         }

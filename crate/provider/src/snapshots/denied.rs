@@ -17,6 +17,10 @@ impl Denied {
         Self::new(StatusCode::BAD_REQUEST, format!("the request is malformed: {cause}"))
     }
 
+    pub fn no_route() -> Self {
+        Self::new(StatusCode::NOT_FOUND, "the snapshot store has no such route")
+    }
+
     /// Anybody can cause a 401, so those are logged only at the debug level.
     pub fn log(&self) {
         if self.0 == StatusCode::UNAUTHORIZED {
@@ -42,6 +46,9 @@ impl From<documents::Denied> for Denied {
             documents::Denied::StaleGeneration => {
                 Self::new(StatusCode::CONFLICT, "another encryption generation is active")
             }
+            documents::Denied::NoLane => Self::new(StatusCode::CONFLICT, "the lane does not exist"),
+            documents::Denied::NoFile => Self::new(StatusCode::GONE, "no complete file has this hash"),
+            documents::Denied::GrantEnded(cause) => Self(StatusCode::UNAUTHORIZED, cause),
             documents::Denied::Full(cause) => Self(StatusCode::INSUFFICIENT_STORAGE, cause),
             documents::Denied::Failed(error) => error.into(),
         }

@@ -1,4 +1,4 @@
-//! The routes of range reads and of the snapshot store (§15).
+//! The routes of range reads, the snapshot store (§15), files (`files.rs`) and presence (`presence.rs`).
 //!
 //! ```text
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
@@ -20,7 +20,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
-use remuda_broker::documents::{files, heads, history, parse_lane, Place};
+use remuda_broker::documents::{files as snapshots, heads, history, parse_lane, Place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
@@ -35,6 +35,8 @@ use self::proof::Caller;
 use crate::stream::Endpoint;
 
 mod denied;
+mod files;
+mod presence;
 mod proof;
 
 /// The limit of a query, and of everything in a snapshot file but its content.
@@ -53,12 +55,17 @@ async fn request(
     let exchange = Arc::clone(endpoint.exchange());
     let span = tracing::error_span!("stream", id = %exchange.env.stream_id());
     let answer = async {
-        let caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
-        if route == "range" {
-            return range_request(endpoint, caller).await;
-        }
-        if route == "group" {
-            return group_request(exchange, caller).await;
+        let mut caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
+        match route.split('/').collect::<Vec<_>>()[..] {
+            ["range"] => return range_request(endpoint, caller).await,
+            ["group"] => return group_request(exchange, caller).await,
+            ["presence-set"] => return presence::set(&exchange, caller).await,
+            ["presence-poll"] => return presence::poll(&exchange, caller).await,
+            ["files", ref path @ ..] => {
+                let request = files::Request::read(&mut caller, path).await?;
+                return blocking(exchange, move |exchange| request.answer(&exchange.env, &caller)).await;
+            }
+            _ => {}
         }
         if exchange.env.stream().delivery_class != DeliveryClass::Fast {
             return Err(Denied::new(StatusCode::NOT_FOUND, "no fast stream has this id; documents need one"));
@@ -74,7 +81,7 @@ async fn request(
 async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller) -> Result<Response, Denied> {
     let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
     blocking(Arc::clone(endpoint.exchange()), move |_| {
-        Ok(endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(no_route)?.to_bytes().into_response())
+        Ok(endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(Denied::no_route)?.to_bytes().into_response())
     })
     .await
 }
@@ -97,7 +104,7 @@ async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: Str
     blocking(exchange, move |Exchange { broker, .. }| match action.as_str() {
         "heads" => Ok(Json(heads::read(broker, &admitted, &body)?).into_response()),
         "due" => Ok(Json(heads::due(broker, &admitted.grant)?).into_response()),
-        _ => Err(no_route()),
+        _ => Err(Denied::no_route()),
     })
     .await
 }
@@ -113,11 +120,11 @@ async fn lane_request(
     let body = caller.body(MAX_QUERY_BYTES + if is_put { MAX_SNAPSHOT_BYTES } else { 0 }).await?;
     let admitted = caller.admitted;
     blocking(exchange, move |Exchange { env, broker, .. }| match action.as_str() {
-        "get" => Ok(files::get(env, lane, parse_number(&body)?)?.into_response()),
-        "versions" => Ok(Json(files::versions(env, lane)?).into_response()),
-        "put" => Ok(files::put(env, &admitted, lane, &body)?.into_response()),
+        "get" => Ok(snapshots::get(env, lane, parse_number(&body)?)?.into_response()),
+        "versions" => Ok(Json(snapshots::versions(env, lane)?).into_response()),
+        "put" => Ok(snapshots::put(env, &admitted, lane, &body)?.into_response()),
         "history" => Ok(history::page(broker, lane, parse_place(&body)?)?.to_bytes().into_response()),
-        _ => Err(no_route()),
+        _ => Err(Denied::no_route()),
     })
     .await
 }
@@ -127,10 +134,6 @@ async fn blocking(
     work: impl FnOnce(&Exchange) -> Result<Response, Denied> + Send + 'static,
 ) -> Result<Response, Denied> {
     exchange.env.clock.clone().write(move || Ok(work(&exchange))).await?
-}
-
-fn no_route() -> Denied {
-    Denied::new(StatusCode::NOT_FOUND, "the snapshot store has no such route")
 }
 
 fn parse_number(text: &[u8]) -> Result<Option<u64>, Denied> {

@@ -35,7 +35,8 @@ object! {
 /// A request whose sender holds a valid grant of the stream.
 pub(super) struct Caller {
     pub(super) admitted: AdmittedGrant,
-    body_hash: Bytes32,
+    /// The SHA-256 of the rest of the body. [`Self::body`] verifies it.
+    pub(super) body_hash: Bytes32,
     incoming: Incoming,
 }
 
