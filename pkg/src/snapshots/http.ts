@@ -38,7 +38,11 @@ export async function request(access: StoreAccess, route: string, body: Uint8Arr
   throw WorkerError.client("client/snapshot-store", cause);
 }
 
-async function withProof(access: StoreAccess, path: string, body: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+export async function withProof(
+  access: Pick<StoreAccess, "grant" | "sign" | "nowMs">,
+  path: string,
+  body: Uint8Array,
+): Promise<Uint8Array<ArrayBuffer>> {
   const [grant, hash] = await Promise.all([access.grant(), sha256(body)]);
   const time = u64(access.nowMs());
   const digest = await sha256(new TextEncoder().encode(`remuda/snapshots/v1\nPOST ${path}\n`), time, hash);

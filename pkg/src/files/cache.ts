@@ -1,0 +1,92 @@
+/** A bounded cache of encrypted chunks. The least recently used files leave first. Readers verify what it returns. */
+import type { Change, RowKey } from "../cbqs/document-database.js";
+import type { RowStore } from "../yjs/row-store.js";
+import { chunkIndexes, type FileId } from "./format.js";
+import type { LocalStore } from "./local.js";
+
+const MAX_DURABLE_BYTES = 256 << 20;
+const MAX_MEMORY_BYTES = 16 << 20;
+/** A small file counts as this much, which bounds the number of entries. */
+const MIN_ENTRY_BYTES = 64 << 10;
+
+/** A file's manifest, or the index of a chunk. */
+export type Part = "manifest" | number;
+
+interface Entry extends FileId {
+  version: 1;
+  usedAtMs: number;
+}
+
+/** The cached parts of one file. */
+export class CachedFile {
+  readonly #limit: number;
+  readonly #isUsed: boolean;
+
+  constructor(
+    private readonly local: LocalStore,
+    private readonly file: FileId,
+    isWanted = true,
+  ) {
+    this.#limit = local.remuda.setup.options.storage === "memory" ? MAX_MEMORY_BYTES : MAX_DURABLE_BYTES;
+    this.#isUsed = isWanted && file.size <= this.#limit;
+  }
+
+  async read(part: Part): Promise<Uint8Array | undefined> {
+    if (!this.#isUsed) return undefined;
+    const rows = await this.local.use((store) => store.table.values(partKey(store, this.file.hash, part)));
+    return rows?.[0] instanceof Uint8Array ? rows[0] : undefined;
+  }
+
+  /**
+   * Stores a verified part, and marks the file as used. The entry is written with each part, so an eviction by another tab
+   * leaves no part without one.
+   */
+  async write(part: Part, bytes: Uint8Array): Promise<void> {
+    if (!this.#isUsed) return;
+    await this.#put((store) => [[partKey(store, this.file.hash, part), bytes]]);
+    const isLastOfMany = part !== 0 && part === chunkIndexes(this.file.size).length - 1;
+    if (part === "manifest" || isLastOfMany) await this.local.use((store) => this.#evict(store));
+  }
+
+  /** Marks a file whose manifest was found as used. */
+  async touch(): Promise<void> {
+    await this.#put(() => []);
+  }
+
+  #put(parts: (store: RowStore) => Change[]): Promise<unknown> {
+    const { hash, size } = this.file;
+    const entry: Entry = { version: 1, hash, size, usedAtMs: Date.now() };
+    return this.local.use((store) => store.table.write([[entryKey(store, hash), entry], ...parts(store)]));
+  }
+
+  async #evict(store: RowStore): Promise<void> {
+    const entries = await store.table.values<Entry>([store.owner, "entries"]);
+    const others = entries.filter(({ hash }) => hash !== this.file.hash).sort((a, b) => b.usedAtMs - a.usedAtMs);
+    let left = this.#limit - Math.max(this.file.size, MIN_ENTRY_BYTES);
+    const evicted = others.filter(({ size }) => {
+      left -= Math.max(size, MIN_ENTRY_BYTES);
+      return left < 0;
+    });
+    await remove(store, evicted);
+  }
+}
+
+export async function uncache(local: LocalStore, hash: string): Promise<void> {
+  await local.use(async (store) => remove(store, await store.table.values<Entry>(entryKey(store, hash))));
+}
+
+async function remove(store: RowStore, entries: Entry[]): Promise<void> {
+  const keys = entries.flatMap(({ hash, size }) => [
+    entryKey(store, hash),
+    ...["manifest" as const, ...chunkIndexes(size)].map((part) => partKey(store, hash, part)),
+  ]);
+  if (keys.length > 0) await store.table.write(keys.map((key) => [key, undefined]));
+}
+
+function entryKey({ owner }: RowStore, hash: string): RowKey {
+  return [owner, "entries", hash];
+}
+
+function partKey({ owner }: RowStore, hash: string, part: Part): RowKey {
+  return [owner, "parts", hash, String(part)];
+}

@@ -1,0 +1,40 @@
+/** Where a client stores cached files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
+import { ownerKey } from "../cbqs/document-database.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { describe } from "../common/common-error.js";
+import { endOf } from "../snapshots/page-request.js";
+import { RowStore } from "../yjs/row-store.js";
+import { fileError } from "./error.js";
+
+const stores = new WeakMap<Remuda, RowStore>();
+
+/** One call's use of the local store. The call must not fail with it, so its first failure is reported and ends its use. */
+export class LocalStore {
+  readonly #rows: RowStore;
+  #hasFailed = false;
+
+  constructor(readonly remuda: Remuda) {
+    this.#rows = stores.get(remuda) ?? open(remuda);
+    stores.set(remuda, this.#rows);
+  }
+
+  /** Resolves to undefined if the store fails. A client that has ended may be signed out, so it stores nothing. */
+  async use<T>(task: (rows: RowStore) => Promise<T>): Promise<T | undefined> {
+    if (this.#hasFailed || endOf(this.remuda)) return undefined;
+    try {
+      return await task(this.#rows);
+    } catch (thrown) {
+      if (!this.#hasFailed && !endOf(this.remuda))
+        this.remuda.report(fileError("client/file-cache", describe(thrown), thrown));
+      this.#hasFailed = true;
+      return undefined;
+    }
+  }
+}
+
+/** The rows belong to no stream, so they outlive a recovery as references do. */
+function open(remuda: Remuda): RowStore {
+  const { table, isEncrypted } = RowStore.of(remuda);
+  const { database, user } = remuda.setup.options;
+  return new RowStore(table, ownerKey(database, user, "files"), isEncrypted, remuda);
+}

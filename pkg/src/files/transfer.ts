@@ -1,0 +1,187 @@
+/** The requests of one call to the provider's file store. They are repeated during an outage, and end together. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { invalid, toOptions } from "../common/arguments.js";
+import { jsonObject } from "../common/http.js";
+import { post } from "../snapshots/page-request.js";
+import { type FileErrorCode, fileError, hasCode } from "./error.js";
+import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
+
+/** Options of every call that reaches the file store. */
+export interface FileRequestOptions {
+  /** Cancels the call with its reason. */
+  signal?: AbortSignal | undefined;
+  /** How long a failing request is repeated before the call throws, in milliseconds. Defaults to 30,000. */
+  retryMs?: number;
+}
+
+/** How far a transfer is, in bytes of the file. */
+export interface FileProgress {
+  /** The bytes that the provider has stored, or that were verified. */
+  loaded: number;
+  /** The size of the file. */
+  total: number;
+}
+
+/** Options of an upload or a download. */
+export interface TransferOptions extends FileRequestOptions {
+  /** Called when the transfer starts, and after each chunk of 512 KiB. */
+  onProgress?(progress: FileProgress): void;
+  /** With false, the cache is neither read nor written. Defaults to true. */
+  cache?: boolean;
+}
+
+/** Chunks in transit at once. A browser opens six HTTP/1.1 connections to a host. */
+export const WINDOW = 3;
+const NOTHING = new Uint8Array();
+const MAX_JSON_BYTES = 128 << 10;
+const TIMEOUT_MS = 20_000;
+/** A request also gets the time that its bytes need at this rate. */
+const SLOWEST_BYTES_PER_MS = 8;
+const MAX_DELAY_MS = 2_000;
+/** Uploads that are started again because the provider has lost chunks. */
+const MAX_ROUNDS = 3;
+
+/** Refusals that a repetition does not change. An earlier provider answers 400 or 404, and a proxy 413. */
+const REFUSALS: Record<number, FileErrorCode> = {
+  400: "client/file-unsupported",
+  403: "client/file-denied",
+  404: "client/file-unsupported",
+  405: "client/file-unsupported",
+  409: "client/file-denied",
+  410: "client/file-not-found",
+  413: "client/file-unsupported",
+  501: "client/file-unsupported",
+  507: "client/file-quota",
+};
+
+/** Where an upload goes. `member` is the uploader of a file that the owner copies. */
+export interface Destination {
+  lane: string;
+  member?: string;
+  /** Called once if the lane does not exist. */
+  createLane?(): Promise<unknown>;
+}
+
+export class Transfer {
+  readonly signal: AbortSignal;
+  readonly #end = new AbortController();
+  readonly #retryMs: number;
+
+  constructor(
+    readonly remuda: Remuda,
+    options: TransferOptions,
+  ) {
+    if (!remuda?.setup) throw invalid("remuda", "the result of `await connect(…)`", remuda);
+    const { signal, retryMs = 30_000, onProgress, cache = true } = toOptions(options);
+    if (typeof retryMs !== "number" || !(retryMs >= 0)) throw invalid("retryMs", "zero or more", retryMs);
+    if (onProgress !== undefined && typeof onProgress !== "function")
+      throw invalid("onProgress", "a function", onProgress);
+    if (typeof cache !== "boolean") throw invalid("cache", "true or false", cache);
+    if (signal && !(signal instanceof AbortSignal)) throw invalid("signal", "an AbortSignal", signal);
+    signal?.throwIfAborted();
+    this.signal = signal ? AbortSignal.any([signal, this.#end.signal]) : this.#end.signal;
+    this.#retryMs = retryMs;
+  }
+
+  /** Cancels the open requests. */
+  end(reason?: unknown): void {
+    this.#end.abort(reason);
+  }
+
+  /** Runs `task` for each item, `WINDOW` at a time. After a failure it ends the transfer, and waits for the other tasks. */
+  async each<T>(items: T[], task: (item: T) => Promise<unknown>): Promise<void> {
+    const queue = items.values();
+    const work = async (): Promise<void> => {
+      for (const item of queue) {
+        if (this.signal.aborted) return;
+        await task(item).catch((thrown: unknown) => this.end(thrown));
+      }
+    };
+    await Promise.all(Array.from({ length: WINDOW }, work));
+    this.signal.throwIfAborted();
+  }
+
+  async json(route: string, body: Uint8Array = NOTHING): Promise<Record<string, unknown>> {
+    return parse(await this.request(route, body, MAX_JSON_BYTES));
+  }
+
+  async manifest(file: FileId): Promise<Manifest> {
+    const bytes = await this.request(`files/get/${file.hash}`, NOTHING, MAX_JSON_BYTES);
+    const manifest = await Manifest.verify(bytes, file);
+    if (!manifest) throw fileError("client/file-corrupt", "its manifest has another hash or size");
+    return manifest;
+  }
+
+  /** An encrypted chunk, verified. */
+  async chunk(manifest: Manifest, index: number): Promise<Uint8Array> {
+    const length = chunkSize(manifest.size, index) + TAG_BYTES;
+    const chunk = await this.request(`files/get/${manifest.hash}/${index}`, NOTHING, length);
+    if (!(await manifest.lists(index, chunk)))
+      throw fileError("client/file-corrupt", `chunk ${index} has another hash`);
+    return chunk;
+  }
+
+  /** Sends the chunks that the provider lacks, until it reports the file complete. `onStored` gets its stored bytes. */
+  async upload(
+    manifest: Manifest,
+    destination: Destination,
+    chunkAt: (index: number) => Promise<Uint8Array>,
+    onStored?: (bytes: number) => void,
+  ): Promise<void> {
+    for (let round = 0; round <= MAX_ROUNDS; round++) {
+      const missing = await this.#begin(manifest, destination);
+      let stored = missing.reduce((left, index) => left - chunkSize(manifest.size, index), manifest.size);
+      if (round === 0 || missing.length > 0) onStored?.(stored);
+      if (missing.length === 0) return;
+      let isLost = false;
+      await this.each(missing, async (index) => {
+        if (isLost) return;
+        const chunk = await chunkAt(index);
+        try {
+          await this.request(`files/put/${manifest.hash}/${index}`, chunk, 0);
+        } catch (thrown) {
+          // The upload has expired, or the provider was restored from a backup.
+          isLost = hasCode(thrown, "client/file-not-found");
+          if (isLost) return;
+          throw thrown;
+        }
+        stored += chunkSize(manifest.size, index);
+        onStored?.(stored);
+      });
+    }
+    throw fileError("client/file-unreachable", "it keeps losing the uploaded chunks");
+  }
+
+  async #begin({ bytes, size }: Manifest, { lane, member, createLane }: Destination): Promise<number[]> {
+    const route = `files/begin/${lane}${member ? `/${member}` : ""}`;
+    const { missing } = parse(await this.request(route, bytes, MAX_JSON_BYTES, createLane));
+    if (!Array.isArray(missing)) throw fileError("client/file-unreachable", "its answer lists no chunks");
+    return chunkIndexes(size).filter((index) => missing.includes(index));
+  }
+
+  async request(route: string, body: Uint8Array, maxBytes: number, onConflict?: () => unknown): Promise<Uint8Array> {
+    const { remuda, signal } = this;
+    const timeoutMs = TIMEOUT_MS + Math.max(body.length, maxBytes) / SLOWEST_BYTES_PER_MS;
+    for (let [delayMs, endMs] = [50, 0]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+      const { status, bytes, cause } = await post(remuda, route, body, { signal, maxBytes, timeoutMs });
+      if (status === 200) return bytes;
+      if (status === 409 && onConflict) {
+        await onConflict();
+        return this.request(route, body, maxBytes);
+      }
+      const refusal = REFUSALS[status];
+      if (refusal) throw fileError(refusal, cause);
+      endMs ||= performance.now() + this.#retryMs;
+      const leftMs = endMs - performance.now();
+      // After a 401 the client has had the time to renew its grant.
+      if (leftMs <= 0) throw fileError(status === 401 ? "client/file-denied" : "client/file-unreachable", cause);
+      await remuda.wait(Math.min(delayMs, leftMs), { signal });
+    }
+  }
+}
+
+function parse(bytes: Uint8Array): Record<string, unknown> {
+  const answer = jsonObject(bytes);
+  if (!answer) throw fileError("client/file-unreachable", "its answer is not JSON");
+  return answer;
+}
