@@ -1,0 +1,45 @@
+/** A state on the wire: base64 of its JSON, encrypted for its lane and peer if there is a key. */
+import { invalid } from "../common/arguments.js";
+import { concatenate } from "../common/concatenate.js";
+
+const MAX_STATE_BYTES = 2_048;
+const NONCE_BYTES = 12;
+
+/** The JSON of a state, or null for no state. */
+export function toJson(state: unknown): string | null {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(state);
+  } catch (thrown) {
+    throw invalid("state", "a JSON value or null", String(thrown));
+  }
+  if (text === undefined) throw invalid("state", "a JSON value or null", state);
+  const { length } = new TextEncoder().encode(text);
+  if (length > MAX_STATE_BYTES) throw invalid("state", `at most ${MAX_STATE_BYTES} bytes of JSON`, length);
+  return text === "null" ? null : text;
+}
+
+export async function encode(json: string, key: CryptoKey | null, lane: string, id: string): Promise<string> {
+  let bytes = new TextEncoder().encode(json);
+  if (key) {
+    const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
+    bytes = concatenate([nonce, new Uint8Array(await crypto.subtle.encrypt(parameters(nonce, lane, id), key, bytes))]);
+  }
+  return btoa(String.fromCharCode(...bytes));
+}
+
+/** Returns null for a state that is malformed or was not encrypted for this lane and peer. Any member can send one. */
+export async function decode(text: string, key: CryptoKey | null, lane: string, id: string): Promise<unknown> {
+  try {
+    const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    const [nonce, sealed] = [bytes.subarray(0, NONCE_BYTES), bytes.subarray(NONCE_BYTES)];
+    const plain = key ? await crypto.subtle.decrypt(parameters(nonce, lane, id), key, sealed) : bytes;
+    return plain.byteLength > MAX_STATE_BYTES ? null : JSON.parse(new TextDecoder().decode(plain));
+  } catch {
+    return null;
+  }
+}
+
+function parameters(iv: Uint8Array<ArrayBuffer>, lane: string, id: string): AesGcmParams {
+  return { name: "AES-GCM", iv, additionalData: new TextEncoder().encode(`${lane}:${id}`) };
+}

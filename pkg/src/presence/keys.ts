@@ -1,0 +1,71 @@
+/** The keys of presence on an encrypted stream. Each derives from the data key of one generation. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
+import { openVault, vaultName } from "../keys/member-vault.js";
+import { renew } from "../snapshots/page-request.js";
+
+/** A stored key is its generation and 32 bytes. */
+const STORED_KEY_BYTES = 40;
+
+export class PresenceKeys {
+  readonly #derived = new Map<number, CryptoKey>();
+
+  constructor(private readonly remuda: Remuda) {}
+
+  /** Whether the client was opened with keys. It then never sends or accepts a clear state, whatever the provider says. */
+  get isEncrypted(): boolean {
+    const { dataKeys, keyStream } = this.remuda.setup.options;
+    return Boolean(dataKeys ?? keyStream);
+  }
+
+  /** Throws `encryption/no-key`, and asks for the key in the background. */
+  async require(generation: number): Promise<CryptoKey> {
+    const key = await this.find(generation);
+    if (key) return key;
+    // A tab that does not hold the connection gets new keys only by asking.
+    if (this.remuda.setup.options.dataKeys) renew(this.remuda);
+    const meaning = `Presence waits for the data key of generation ${generation}. In memory, a client with only \`keyStream\` must get it by \`addDataKey\`.`;
+    throw new RemudaError({ code: "encryption/no-key", remedy: "retry", meaning });
+  }
+
+  async find(generation: number): Promise<CryptoKey | undefined> {
+    const known = this.#derived.get(generation);
+    if (known) return known;
+    const { dataKeys, streamId } = this.remuda.setup.options;
+    const given = dataKeys?.find((it) => Number(it.generation) === generation)?.key;
+    const secret = given ? new Uint8Array(given) : await this.#stored(generation);
+    if (!secret) return undefined;
+    const material = await crypto.subtle.importKey("raw", secret, "HKDF", false, ["deriveKey"]);
+    secret.fill(0);
+    const info = new TextEncoder().encode("remuda/presence/v1");
+    const derivation = { name: "HKDF", hash: "SHA-256", salt: hexToBytes(streamId), info };
+    const cipher = { name: "AES-GCM", length: 256 };
+    const key = await crypto.subtle.deriveKey(derivation, material, cipher, false, ["encrypt", "decrypt"]);
+    this.#derived.set(generation, key);
+    return key;
+  }
+
+  /** A key from the key stream, which the worker stores in the member's vault. */
+  async #stored(generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
+    const { options } = this.remuda.setup;
+    if (!options.keyStream || options.storage === "memory") return undefined;
+    for (const isAdopted of options.mayAdopt ? [false, true] : [false]) {
+      const content = await (await openVault(vaultName(options, isAdopted))).load();
+      const key = content && findStoredKey(content, generation);
+      content?.fill(0);
+      if (key) return key;
+    }
+    return undefined;
+  }
+}
+
+/** A vault ends with a 32-bit count and that many keys (`client/src/member_keys/kept.rs`), so it is read from its end. */
+function findStoredKey(content: Uint8Array, generation: number): Uint8Array<ArrayBuffer> | undefined {
+  const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
+  for (let [end, count] = [content.length, 0]; end >= STORED_KEY_BYTES + 4; end -= STORED_KEY_BYTES, count++) {
+    if (view.getUint32(end - 4) === count) return undefined;
+    if (view.getBigUint64(end - STORED_KEY_BYTES) === BigInt(generation)) return content.slice(end - 32, end);
+  }
+  return undefined;
+}

@@ -1,0 +1,50 @@
+/** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import { post, type RequestLimits, readChain } from "../snapshots/page-request.js";
+
+const CODES = {
+  "client/presence-denied": [
+    "fix-request",
+    "The provider refused presence in this lane. The grant must cover the lane, with CONSUME to watch and APPEND to set a state.",
+  ],
+  "client/presence-full": [
+    "surface",
+    "A limit on peers or watched lanes is reached. Leave the lanes that are not shown.",
+  ],
+  "client/presence-unreachable": [
+    "retry",
+    "The presence relay gave no usable answer, and is tried again. Check the network and the provider's version, and that the proxy forwards /snapshots.",
+  ],
+} as const;
+
+/** The longest pause during an outage, and the pause after a refusal. */
+const MAX_DELAY_MS = 2_000;
+export const REFUSED_DELAY_MS = 5_000;
+/** The pause between two requests. Changes within it travel together. */
+export const PACE_MS = 50;
+
+export function presenceError(code: keyof typeof CODES, details: string): RemudaError {
+  const [remedy, meaning] = CODES[code];
+  return new RemudaError({ code, remedy, meaning, details });
+}
+
+export async function request(remuda: Remuda, route: string, body: object, limits: RequestLimits): Promise<Uint8Array> {
+  const { status, bytes, cause } = await post(remuda, route, new TextEncoder().encode(JSON.stringify(body)), limits);
+  if (status === 200) return bytes;
+  // The data key was rotated.
+  if (status === 409) readChain(remuda);
+  if (status === 403) throw presenceError("client/presence-denied", cause);
+  throw presenceError(status === 507 ? "client/presence-full" : "client/presence-unreachable", cause);
+}
+
+/** The pause after `failures` failures in a row. It varies, so that clients do not return together. */
+export function delayAfter({ code }: RemudaError, failures: number): number {
+  if (code === "client/presence-denied" || code === "client/presence-full") return REFUSED_DELAY_MS;
+  return Math.min(PACE_MS * 2 ** failures, MAX_DELAY_MS) * (0.75 + Math.random() / 4);
+}
+
+/** Waits by the worker's clock, which a hidden tab does not slow down. It ends early with `signal` or the client. */
+export async function pause(remuda: Remuda, ms: number, signal: AbortSignal): Promise<void> {
+  await Promise.allSettled([remuda.wait(ms, { signal })]);
+}
