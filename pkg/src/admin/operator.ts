@@ -6,7 +6,7 @@ import type { StreamClass } from "./types.js";
 /** These requests copy or rewrite whole files. */
 const SLOW_TIMEOUT_MS = 3_600_000;
 
-/** What a stream holds, in bytes. Records, snapshots and the archive each have a budget of `limitBytes`. */
+/** What a stream holds, in bytes. Records, snapshots, the archive and files each have a budget of `limitBytes`. */
 export interface StreamUsage {
   streamId: string;
   status: "active" | "closed" | "quarantined";
@@ -24,7 +24,9 @@ export interface StreamUsage {
   archiveBytes: number;
   /** The provider's other data about the stream. */
   bookkeepingBytes: number;
-  /** The size of the stream's files. */
+  /** Files of `remuda/files`, and the whole size of each unfinished upload. */
+  fileBytes: number;
+  /** The size of the stream's database files. */
   diskBytes: number;
   lanes: number;
   sessions: number;

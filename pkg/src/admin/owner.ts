@@ -9,10 +9,11 @@ import { generateHolderKey } from "../keys/holder-key.js";
 import type { Chain } from "./chain.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
+import { memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
-import { signingKey } from "./keys.js";
+import { checkSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
 import { openState, type StateFile, type StateStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
@@ -96,6 +97,11 @@ export class Owner {
       this.chain.providerLagMs,
       request.documents && (await this.predecessors()),
     );
+  }
+
+  /** The tag by which the provider knows a user of this stream. */
+  memberTag(user: string): Promise<string> {
+    return memberTag(checkSecret(this.#keys.root, "root"), this.streamId, user);
   }
 
   async readKeyStream(): Promise<StreamRecord> {

@@ -62,6 +62,8 @@ export interface MigrationResult {
   lanes: Record<string, string>;
   /** How many documents of a fast stream were copied. */
   documents?: number;
+  /** How many files were copied. Absent if there were none. */
+  files?: number;
   /** The new lanes of documents that had lost history. A member who has a copy adds the rest. */
   incomplete?: string[];
 }
