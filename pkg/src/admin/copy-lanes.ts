@@ -1,5 +1,6 @@
 /** Creates the lanes of one stream in another. */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { NewLane } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 
 export const DEFAULT_LANE = "0".repeat(64);
@@ -9,21 +10,33 @@ export interface LaneCopy {
   to: string;
   isNamed: boolean;
   isClosed: boolean;
+  creation: NewLane;
 }
 
 /** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. */
 export async function copyLanes(source: Remuda, target: Remuda): Promise<LaneCopy[]> {
-  const copies: LaneCopy[] = [{ from: DEFAULT_LANE, to: DEFAULT_LANE, isNamed: true, isClosed: false }];
-  const existing = new Set<string>();
+  const copies = await mapLanes(source, target);
+  await createMissing(target, copies);
+  return copies;
+}
+
+export async function createMissing(target: Remuda, copies: LaneCopy[]): Promise<void> {
+  const existing = new Set<string>([DEFAULT_LANE]);
   for await (const { lane } of target.lanes()) existing.add(lane);
+  for (const { to, creation } of copies)
+    if (!existing.has(to)) await withinRate(target, () => target.createLane(creation));
+}
+
+/** The id that each lane of `source` has in `target`, whether it exists there or not. */
+export async function mapLanes(source: Remuda, target: Remuda): Promise<LaneCopy[]> {
+  const copies: LaneCopy[] = [{ from: DEFAULT_LANE, to: DEFAULT_LANE, isNamed: true, isClosed: false, creation: {} }];
   for await (const { lane, metadataHash, status } of source.lanes()) {
     if (lane === DEFAULT_LANE) continue;
     // A named lane carries its nonce as its metadata hash. The nonce of any other lane is unknown.
     const isNamed = (await source.laneId(metadataHash)) === lane;
     const laneNonce = isNamed ? metadataHash : lane;
     const to = await target.laneId(laneNonce);
-    if (!existing.has(to)) await withinRate(target, () => target.createLane({ laneNonce, metadataHash }));
-    copies.push({ from: lane, to, isNamed, isClosed: status === "closed" });
+    copies.push({ from: lane, to, isNamed, isClosed: status === "closed", creation: { laneNonce, metadataHash } });
   }
   return copies;
 }

@@ -4,6 +4,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { copyFast } from "./copy-fast.js";
+import { copyFiles } from "./copy-files.js";
 import { copyRecords } from "./copy-records.js";
 import { requireCurrent } from "./generation.js";
 import { revoke } from "./revocation.js";
@@ -20,7 +21,7 @@ export interface MigrateOptions extends Abortable {
   redirect(to: StreamAdmin): unknown;
   /**
    * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
-   * The default copies every document and retained record between streams of one class.
+   * The default copies every document and retained record between streams of one class. Files are always copied.
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
 }
@@ -94,20 +95,35 @@ async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions
 
 async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<MigrationResult> {
   if (!copy) return copyStream(from, to, { signal });
-  await using source = await from.connect();
-  await using target = await to.connect();
-  await abortable({ signal }, () => copy(source, target));
-  return { records: 0, hasGap: false, lanes: {} };
+  {
+    await using source = await from.connect();
+    await using target = await to.connect();
+    await abortable({ signal }, () => copy(source, target));
+  }
+  return withFiles(from, to, { signal }, async () => ({ records: 0, hasGap: false, lanes: {} }));
 }
 
 /** The default copy. Each lane without a name gets its old id as its nonce. */
 export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: Abortable): Promise<MigrationResult> {
   const { deliveryClass, config } = (await to.read()).stream;
+  return withFiles(from, to, options, (source, target) =>
+    deliveryClass === "fast" ? copyFast(source, target, config.maxMessageBytes) : copyRecords(source, target),
+  );
+}
+
+/** Runs `copy` with the owner's clients, and then copies the files. */
+function withFiles(
+  from: StreamAdmin,
+  to: StreamAdmin,
+  options: Abortable,
+  copy: (source: Remuda, target: Remuda) => Promise<MigrationResult>,
+): Promise<MigrationResult> {
+  const copyAll = async (source: Remuda, target: Remuda): Promise<MigrationResult> => {
+    const result = await copy(source, target);
+    const files = await copyFiles({ admin: from, remuda: source }, { admin: to, remuda: target }, options);
+    return files > 0 ? { ...result, files } : result;
+  };
   return from.owner.withClient((source) =>
-    to.owner.withClient((target) =>
-      abortable(options, () =>
-        deliveryClass === "fast" ? copyFast(source, target, config.maxMessageBytes) : copyRecords(source, target),
-      ),
-    ),
+    to.owner.withClient((target) => abortable(options, () => copyAll(source, target))),
   );
 }
