@@ -17,6 +17,8 @@ const wasm = new SharedModule(() => new URL("../../generated/testing/remuda_test
  */
 export async function memoryProvider(options: ProviderOptions = {}): Promise<MemoryProvider> {
   await init({ module_or_path: await wasm.load() });
+  // Files and presence make their requests from the page.
+  await import("./network.js");
   const host = newHost();
   const network = new Network(host, new (Broker as MemoryBrokerFactory)(host, ["--control", ...argumentsOf(options)]));
   const worker = () => new Worker(new URL("./worker.js", import.meta.url), { type: "module" });
