@@ -2,7 +2,9 @@
 import * as remuda from "remuda";
 import * as admin from "remuda/admin";
 import * as bps from "remuda/bps";
+import * as files from "remuda/files";
 import * as monitor from "remuda/monitor";
+import { presence } from "remuda/presence";
 import * as watchtower from "remuda/watchtower";
 
 const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -121,4 +123,5 @@ function texts(items) {
   );
 }
 
-Object.assign(window, { app: { admin, remuda, bps, monitor, watchtower, open, demo, bytes, until, outcome, sleep } });
+const entries = { admin, remuda, bps, files, monitor, presence, watchtower, testing: () => import("remuda/testing") };
+Object.assign(window, { app: { ...entries, open, demo, bytes, until, outcome, sleep } });

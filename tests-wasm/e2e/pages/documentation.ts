@@ -2,6 +2,7 @@
 import { auditing } from "./documented/auditing.js";
 import { documents } from "./documented/documents.js";
 import { Reader } from "./documented/reader.js";
+import { sharing } from "./documented/sharing.js";
 import { sources } from "./documented/sources.js";
 import { streams } from "./documented/streams.js";
 
@@ -9,6 +10,7 @@ const stories = {
   auditing,
   ...streams,
   ...sources,
+  ...sharing,
   ...{ yjs: documents.yjs, hooks: documents.hooks, documentSnapshots: documents.snapshots },
 };
 

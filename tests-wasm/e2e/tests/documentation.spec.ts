@@ -24,6 +24,8 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   gap: { blocks: ["docs-retention-2"], more: ["--no-ranges"] },
   groups: { blocks: ["docs-groups-1", "docs-groups-2", "docs-groups-3"], more: ["--class", "standard"] },
   paging: { blocks: ["docs-history-1"], more: ["--class", "standard"] },
+  files: { blocks: ["docs-files-1", "docs-files-2", "docs-files-3"] },
+  presence: { blocks: ["docs-presence-1", "docs-presence-2"], more: ["--class", "standard", "--encrypted"] },
   deadLetters: { blocks: ["docs-dead-letters-1"], more: ["--class", "standard"] },
   audits: { blocks: ["docs-inspect-1"] },
   feeds: { blocks: ["docs-watchtower-1"] },

@@ -10,7 +10,7 @@ import { last, until, utf8 } from "./reader.js";
 import { teamKey } from "./streams.js";
 
 /** Calls a hook as a component does, and tells each time what it gave. */
-function render(reader: Reader, name: string, use: () => unknown): () => void {
+export function render(reader: Reader, name: string, use: () => unknown): () => void {
   const told = reader.noted(name);
   const Component = () => {
     told(use() as never);
