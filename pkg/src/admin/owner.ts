@@ -10,10 +10,11 @@ import { Certificates } from "./authors.js";
 import type { Chain } from "./chain.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
+import { memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
-import { deriveSecret, signingKey } from "./keys.js";
+import { checkSecret, deriveSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
 import { openState, type StateFile, type StateStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
@@ -107,6 +108,11 @@ export class Owner {
       this.chain.providerLagMs,
       request.documents && (await this.predecessors()),
     );
+  }
+
+  /** The tag by which the provider knows a user of this stream. */
+  memberTag(user: string): Promise<string> {
+    return memberTag(checkSecret(this.#keys.root, "root"), this.streamId, user);
   }
 
   async readKeyStream(): Promise<StreamRecord> {
