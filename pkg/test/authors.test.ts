@@ -75,6 +75,16 @@ test("a certificate is fetched once, and again after a removal", async () => {
   expect(asked).toHaveLength(2);
 });
 
+test("a peer is named only by a current certificate for its own key", async () => {
+  const [{ verifier }, [zoe, removed]] = [reader(), file.certificates];
+  const pairs = [
+    [zoe.id, zoe.key],
+    [zoe.id, removed.key],
+    [removed.id, removed.key],
+  ];
+  expect(await Promise.all(pairs.map(([id, key]) => verifier.holder(id, key)))).toEqual(["Zoë", null, null]);
+});
+
 test("a certificate that the authority did not sign names nobody", async () => {
   const { verifier } = reader([file.falseCertificate]);
   expect(await verifier.check([subjectOf(file.vectors.at(-1))])).toMatchObject([{ author: null }]);

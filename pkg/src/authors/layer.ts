@@ -26,8 +26,8 @@ const QUEUES: Partial<Record<ClientEvent["type"], string>> = {
 };
 
 export class AuthorLayer implements Layer {
+  readonly verifier: Verifier;
   readonly #signer: Signer;
-  readonly #verifier: Verifier;
   readonly #repeats: Repeats;
   readonly #documents: DocumentChecks;
   readonly #queues = new Map<string, Promise<void>>();
@@ -35,12 +35,12 @@ export class AuthorLayer implements Layer {
   constructor(
     private readonly remuda: Remuda,
     source: CertificateSource,
-    identity: Identity,
+    readonly identity: Identity,
   ) {
     this.#signer = new Signer(remuda, identity);
-    this.#verifier = new Verifier(remuda, source);
+    this.verifier = new Verifier(remuda, source);
     this.#repeats = new Repeats(remuda);
-    this.#documents = new DocumentChecks(remuda, source, this.#verifier);
+    this.#documents = new DocumentChecks(remuda, source, this.verifier);
   }
 
   send(name: string, args: unknown[]): Promise<unknown> {
@@ -108,7 +108,7 @@ export class AuthorLayer implements Layer {
 
   async #check(records: Received[], { isFinal = true, isPatient = false } = {}): Promise<Verdict[]> {
     const subjects = records.map((record) => ({ ...record, place: placeOf(record) }));
-    const verdicts = await this.#verifier.check(subjects, isPatient);
+    const verdicts = await this.verifier.check(subjects, isPatient);
     return subjects.map(({ record, payload, place }, index): Verdict => {
       const verdict = verdicts[index] as Verdict;
       if (record !== "application") return { payload, author: null, authorship: "unsigned" };

@@ -50,6 +50,12 @@ export class Verifier {
     );
   }
 
+  /** The user of a certificate, if it is for this key and the user has not been removed. */
+  async holder(certificateId: string, key: string): Promise<string | null> {
+    const found = (await this.#directory.find([certificateId], false)).get(certificateId);
+    return typeof found === "object" && found.key === key && found.until === undefined ? found.user : null;
+  }
+
   /** `certificate` is undefined for the owner. */
   async #judge(
     { lane, messageId, place, isSnapshot = false }: Subject,

@@ -1,4 +1,5 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
+import type { AuthorLayer } from "../authors/layer.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
@@ -91,7 +92,8 @@ export class Announcer {
       const generation = Math.max(Number(known), target.generation);
       const key = target.encrypted ? await this.keys.require(generation) : null;
       const id = `${bytesToHex(grant.subarray(HOLDER_KEY_OFFSET, HOLDER_KEY_OFFSET + 32))}:${session}`;
-      sealed = { generation, state: await encode(json, key, lane, id) };
+      const certificateId = await (this.remuda.worker.layer as AuthorLayer | undefined)?.identity.certificateId();
+      sealed = { generation, state: await encode({ state: json, certificateId }, key, lane, id) };
     }
     try {
       await request(this.remuda, "presence-set", { lane, session, clock: ++this.#clock, ...sealed }, LIMITS);

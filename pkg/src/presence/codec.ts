@@ -4,6 +4,8 @@ import { concatenate } from "../common/concatenate.js";
 
 const MAX_STATE_BYTES = 2_048;
 const NONCE_BYTES = 12;
+/** On a stream with authors, the JSON follows "@" and the id of the peer's certificate. */
+const CERTIFIED = /^@([0-9a-f]{32})/;
 
 /** The JSON of a state, or null for no state. */
 export function toJson(state: unknown): string | null {
@@ -19,8 +21,19 @@ export function toJson(state: unknown): string | null {
   return text === "null" ? null : text;
 }
 
-export async function encode(json: string, key: CryptoKey | null, lane: string, id: string): Promise<string> {
-  let bytes = new TextEncoder().encode(json);
+export interface Content<State> {
+  state: State;
+  certificateId: string | undefined;
+}
+
+/** `state` is JSON. */
+export async function encode(
+  { state, certificateId }: Content<string>,
+  key: CryptoKey | null,
+  lane: string,
+  id: string,
+): Promise<string> {
+  let bytes = new TextEncoder().encode(certificateId ? `@${certificateId}${state}` : state);
   if (key) {
     const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
     bytes = concatenate([nonce, new Uint8Array(await crypto.subtle.encrypt(parameters(nonce, lane, id), key, bytes))]);
@@ -29,12 +42,20 @@ export async function encode(json: string, key: CryptoKey | null, lane: string, 
 }
 
 /** Returns null for a state that is malformed or was not encrypted for this lane and peer. Any member can send one. */
-export async function decode(text: string, key: CryptoKey | null, lane: string, id: string): Promise<unknown> {
+export async function decode(
+  text: string,
+  key: CryptoKey | null,
+  lane: string,
+  id: string,
+): Promise<Content<unknown> | null> {
   try {
     const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
     const [nonce, sealed] = [bytes.subarray(0, NONCE_BYTES), bytes.subarray(NONCE_BYTES)];
     const plain = key ? await crypto.subtle.decrypt(parameters(nonce, lane, id), key, sealed) : bytes;
-    return plain.byteLength > MAX_STATE_BYTES ? null : JSON.parse(new TextDecoder().decode(plain));
+    const content = new TextDecoder().decode(plain);
+    const [prefix = "", certificateId] = CERTIFIED.exec(content) ?? [];
+    if (plain.byteLength > prefix.length + MAX_STATE_BYTES) return null;
+    return { state: JSON.parse(content.slice(prefix.length)), certificateId };
   } catch {
     return null;
   }

@@ -2,6 +2,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
+import { openKeyStore } from "../keys/key-store.js";
 import { openVault, vaultName } from "../keys/member-vault.js";
 import { renew } from "../snapshots/page-request.js";
 
@@ -48,10 +49,12 @@ export class PresenceKeys {
 
   /** A key from the key stream, which the worker stores in the member's vault. */
   async #stored(generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
-    const { options } = this.remuda.setup;
+    const { options, profile } = this.remuda.setup;
     if (!options.keyStream || options.storage === "memory") return undefined;
     for (const isAdopted of options.mayAdopt ? [false, true] : [false]) {
-      const content = await (await openVault(vaultName(options, isAdopted))).load();
+      const content = await (
+        await openVault(vaultName(options, isAdopted), (name) => openKeyStore(name, profile))
+      ).load();
       const key = content && findStoredKey(content, generation);
       content?.fill(0);
       if (key) return key;

@@ -1,3 +1,4 @@
+import type { AuthorLayer } from "../authors/layer.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -17,6 +18,8 @@ export interface Peer<State = unknown> {
   readonly id: string;
   /** The Ed25519 key of the peer's grant, as 64 hex digits. The provider has checked the peer's signature. */
   readonly holderKey: string;
+  /** On a stream with `authors`: the user who is certified to hold `holderKey`, or null. */
+  readonly author?: string | null;
   /** The JSON value that the peer set. The peer chose it, so check it before use. */
   readonly state: State;
 }
@@ -43,6 +46,7 @@ export function presence<State = unknown>(remuda: Remuda, options: PresenceOptio
 
 /** The peers of one lane. It emits `change` when `peers`, `isConnected` or `error` changes. Made by `presence`. */
 export class Presence<State = unknown> extends EventTarget implements AsyncDisposable {
+  readonly #authors: AuthorLayer | undefined;
   readonly #poller: Poller;
   readonly #announcer: Announcer;
   readonly #watcher: Watcher;
@@ -64,6 +68,7 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     const { lane, state = null, signal } = toOptions(options);
     remuda.setup.lane(lane);
     signal?.throwIfAborted();
+    this.#authors = remuda.worker.layer as AuthorLayer | undefined;
     this.#poller = Poller.of(remuda);
     this.#announcer = new Announcer(remuda, this.#poller.keys, () => this.#end.signal.aborted || this.#emit());
     this.set(state);
@@ -146,8 +151,14 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     const open = async ({ id, generation, state }: Changes["changed"][number]): Promise<Peer<State | null>> => {
       // A new device may lack an earlier key. The peer sends its state again under the current one.
       const key = stream.encrypted ? await keys.find(generation) : null;
-      const value = key === undefined ? null : await decode(state, key, lane, id);
-      return { id, holderKey: id.slice(0, 64), state: value as State | null };
+      const content = key === undefined ? null : await decode(state, key, lane, id);
+      const peer = { id, holderKey: id.slice(0, 64), state: (content?.state ?? null) as State | null };
+      if (!this.#authors) return peer;
+      const certificateId = content?.certificateId;
+      return {
+        ...peer,
+        author: certificateId ? await this.#authors.verifier.holder(certificateId, peer.holderKey) : null,
+      };
     };
     const changed = await Promise.all(changes.changed.map(open));
     if (this.#end.signal.aborted) return;
@@ -155,7 +166,7 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     for (const peer of changed) {
       const known = this.#known.get(peer.id);
       if (peer.state === null) this.#known.delete(peer.id);
-      else if (known ? JSON.stringify(known.state) !== JSON.stringify(peer.state) : this.#known.size < MAX_PEERS)
+      else if (known ? JSON.stringify(known) !== JSON.stringify(peer) : this.#known.size < MAX_PEERS)
         this.#known.set(peer.id, peer as Peer<State>);
     }
     [this.#version, this.#failingSinceMs] = [changes.version, null];
