@@ -61,6 +61,15 @@ describe("the tree", () => {
     expect(() => catalog.place("a", "b", null)).toThrow("under itself");
   });
 
+  it("takes many pages in one change, in the order given", () => {
+    const catalog = new Catalog(new Y.Doc());
+    catalog.add("z", "Z", null);
+    let changes = 0;
+    catalog.watch(() => changes++);
+    catalog.addAll(["c", "b", "a"].map((lane) => ({ lane, title: lane, parent: null, room: null })));
+    expect([changes, catalog.outline().map(({ lane }) => lane)]).toEqual([1, ["z", "c", "b", "a"]]);
+  });
+
   it("keeps what is archived, and takes it out of sight", () => {
     const catalog = new Catalog(new Y.Doc());
     catalog.add("a", "A", null);

@@ -106,8 +106,20 @@ export class Catalog {
   }
 
   add(lane: string, title: string, parent: string | null, room: string | null = null): void {
-    const order = (this.children(parent).at(-1)?.order ?? 0) + 1;
-    this.#pages.set(lane, fields({ title, parent, order, room }));
+    this.addAll([{ lane, title, parent, room }]);
+  }
+
+  /** Adds each page after its siblings. The watchers run once. */
+  addAll(pages: readonly Pick<Page, "lane" | "room" | "title" | "parent">[]): void {
+    const children = this.#build();
+    const orders = new Map<string | null, number>();
+    this.doc.transact(() => {
+      for (const { lane, title, parent, room } of pages) {
+        const order = (orders.get(parent) ?? children.get(parent)?.at(-1)?.order ?? 0) + 1;
+        orders.set(parent, order);
+        this.#pages.set(lane, fields({ title, parent, order, room }));
+      }
+    });
   }
 
   rename(lane: string, title: string): void {

@@ -14,19 +14,16 @@ export async function importPages(
   files: readonly File[],
 ): Promise<{ lanes: string[]; errors: string[] }> {
   const schema = getSchema(CONTENT);
-  const lanes: string[] = [];
-  const errors: string[] = [];
-  for (const file of files) {
-    try {
-      const { title, content } = await readMarkdownFile(file);
-      const lane = await workspace.addPage(title, null);
-      prosemirrorJSONToYXmlFragment(schema, content, workspace.page(lane).doc.getXmlFragment(TEXT));
-      lanes.push(lane);
-    } catch (error) {
-      errors.push(messageOf(error));
-    }
-  }
-  return { lanes, errors };
+  // Everything is awaited before the first write. Each later wait would queue behind the saving of the pages before it.
+  const results = await Promise.allSettled(
+    files.map(async (file) => ({ ...(await readMarkdownFile(file)), ...(await workspace.newLane()), parent: null })),
+  );
+  const pages = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
+  workspace.catalog.addAll(pages);
+  for (const { lane, content } of pages)
+    prosemirrorJSONToYXmlFragment(schema, content, workspace.page(lane).doc.getXmlFragment(TEXT));
+  return { lanes: pages.map(({ lane }) => lane), errors };
 }
 
 export function exportPage(title: string, editor: Editor): void {

@@ -65,10 +65,16 @@ export class Workspace {
     return !this.#legacyHead && page?.room === null && !page.isEdited;
   }
 
-  /** Returns the new page's lane. It derives from a random name, so pages created offline cannot collide. */
-  async addPage(title: string, parent: string | null): Promise<string> {
+  /** A lane for a new page. It derives from a random name, so pages created offline cannot collide. */
+  async newLane(): Promise<{ lane: string; room: string }> {
     const room = randomHex();
     const { document: lane } = await lanesOf(await this.remuda, room);
+    return { lane, room };
+  }
+
+  /** Returns the new page's lane. */
+  async addPage(title: string, parent: string | null): Promise<string> {
+    const { lane, room } = await this.newLane();
     this.catalog.add(lane, title, parent, room);
     return lane;
   }
