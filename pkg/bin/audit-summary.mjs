@@ -2,13 +2,19 @@
 /** The lines of a report that say what was verified, against what, and who is to blame. */
 import { HEADLINES } from "remuda/verify";
 
-/** @import { AuditAssessment, AuditFinding, AuditResult } from "remuda/verify" */
+/** @import { AuditAssessment, AuditFinding, AuditResult, MissingRange } from "remuda/verify" */
 
 /** File names and a provider's words must not forge lines or move the cursor. @type {(text: string) => string} */
 export const printable = (text) => text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, "\ufffd");
 
 /** @type {(result: AuditResult) => string} */
 export const resultLine = (result) => `result: ${HEADLINES[result]}`;
+
+/** @type {(range: MissingRange) => string} */
+export function missingLine({ stream, after, before }) {
+  const [from, to] = [after, before].map(({ epoch, sequence }) => `${sequence}${epoch ? ` in epoch ${epoch}` : ""}`);
+  return `missing: everything between sequence ${from} and sequence ${to}, in stream ${stream}`;
+}
 
 /** @type {(report: Pick<AuditAssessment, "subject" | "trust">) => string[]} */
 export function trustLines({ subject, trust }) {

@@ -8,7 +8,7 @@ import { parseArgs } from "node:util";
 import { auditTogether, summarize } from "remuda/verify";
 
 import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
-import { assessmentLines, printable, resultLine, signer } from "./audit-summary.mjs";
+import { assessmentLines, missingLine, printable, resultLine, signer } from "./audit-summary.mjs";
 import { auditText } from "./audit-text.mjs";
 import { evidenceText, judgeEvidence } from "./evidence.mjs";
 
@@ -18,7 +18,7 @@ export const USAGE = `remuda audit FILE... [--strict] [--json] [--evidence DIR]
   Audits recordings, and finds forks between them.
   FILE                an audit file (plain, gzip, hex or base64), a folder, or - for standard input
 ${TRUST_USAGE}
-  --strict            fail unless everything is verified against your trust root
+  --strict            fail unless everything is verified against your trust root, with no hole
   --evidence DIR      save each fork as a small audit file
   Exit codes: 0 consistent, 1 violations, 2 undecodable, 3 could not run, 4 not verified with --strict.`;
 
@@ -62,7 +62,7 @@ export async function run(args) {
 }
 
 /** @type {(joint: JointReport, names: string[], skipped: string[]) => string} */
-function text({ files, forks, notes, result }, names, skipped) {
+function text({ files, forks, missing, notes, result }, names, skipped) {
   const lines = files.flatMap((report, index) => {
     const own = [
       ...(report.file.format.endsWith("-evidence") ? evidenceText : auditText)(report).split("\n"),
@@ -83,6 +83,7 @@ function text({ files, forks, notes, result }, names, skipped) {
   }
   if (forks.length > MAX_FORKS) lines.push(`split view: ${forks.length - MAX_FORKS} more; --json lists all`);
   const remarks = [
+    ...missing.map(missingLine),
     ...skipped.map((name) => `skipped: ${name} is not an audit file`),
     ...notes.map((note) => `note: ${note}`),
   ];

@@ -1,5 +1,5 @@
 /** The verdict and every code in plain words. Nothing is said that the report does not show. */
-import { type AuditAssessment, type AuditFinding, type AuditReport, type AuditResult, HEADLINES, type JointReport } from "remuda/verify";
+import { type AuditAssessment, type AuditFinding, type AuditReport, type AuditResult, HEADLINES, type JointReport, type MissingRange } from "remuda/verify";
 import type { ItemKind } from "remuda/inspect";
 import { grouped } from "../shared/dom.js";
 import type { Family } from "./protocol.js";
@@ -20,12 +20,20 @@ export function records({ assurance, records: all }: AuditReport): { proven: num
   return { proven, unproven: Math.max(all - proven, 0) };
 }
 
-export const TONES: Record<AuditResult, Tone> = { verified: "good", unconfirmed: "wait", "nothing-verified": "wait", violations: "bad" };
+export const TONES: Record<AuditResult, Tone> = { verified: "good", incomplete: "wait", unconfirmed: "wait", "nothing-verified": "wait", violations: "bad" };
 
 export const UNATTRIBUTED = "The provider, or anyone who held this file, could have caused this.";
 
 type Trusted = Pick<AuditAssessment, "trust"> | undefined;
-type Assessed = AuditReport & Pick<AuditAssessment, "result" | "trust" | "blame" | "file">;
+type Assessed = AuditReport & Pick<AuditAssessment, "result" | "trust" | "blame" | "file" | "missing">;
+
+const SHOWN_HOLES = 3;
+
+function missingWords(missing: readonly MissingRange[]): string {
+  const place = ({ epoch, sequence }: MissingRange["after"]): string => `record ${sequence}${epoch ? ` of epoch ${epoch}` : ""}`;
+  const holes = missing.slice(0, SHOWN_HOLES).map(({ after, before }) => `Everything between ${place(after)} and ${place(before)} is missing.`);
+  return [...holes, ...(missing.length > SHOWN_HOLES ? [`The saved report lists all ${missing.length} holes.`] : [])].join(" ");
+}
 
 const signer = (report: Trusted): string => (report?.trust.confirmed_by.length ? "The provider" : "An unconfirmed key");
 
@@ -54,7 +62,8 @@ export function verdictWords(report: Assessed, family: Family): VerdictWords {
   return words(
     `${proven > 0 ? counted(proven, "record is", "records are") : counted(report.signatures, "object is", "objects are")} signed by one key, with no contradiction.`,
     rest,
-    result === "verified" ? `The signer is confirmed by ${trust.confirmed_by.join(" and ")}.` : "Anyone could have made this file with a key of their own.",
+    missingWords(report.missing),
+    trust.confirmed_by.length > 0 ? `The signer is confirmed by ${trust.confirmed_by.join(" and ")}.` : "Anyone could have made this file with a key of their own.",
     ...trust.errors.map((error) => plain("", error)),
   );
 }
@@ -73,10 +82,11 @@ function violationWords(report: Assessed): [title: string, lead: string] {
 }
 
 /** `worst` describes the first file that has the joint result. */
-export function jointWords({ forks: [fork], files, result, notes }: JointReport, worst: VerdictWords, name: string): VerdictWords {
+export function jointWords({ forks: [fork], files, result, missing, notes }: JointReport, worst: VerdictWords, name: string): VerdictWords {
   if (fork) return { tone: "bad", title: `${signer(files[fork.files[0]])} signed two different histories`, lead: `These files contradict each other. ${signedBy(files[fork.files[0]])}` };
-  if (result === "verified") return { ...worst, lead: ["Your trust root confirms the signer of every file, and no fork was found between them.", ...notes].join(" ") };
-  return { ...worst, lead: `In ${name}: ${worst.lead}` };
+  if (result !== "verified" && result !== "incomplete") return { ...worst, lead: `In ${name}: ${worst.lead} ${missingWords(missing)}`.trim() };
+  const lead = [missingWords(missing), "Your trust root confirms the signer of every file, and no fork was found between them.", ...notes];
+  return { tone: TONES[result], title: HEADLINES[result], lead: lead.join(" ").trim() };
 }
 
 function evidenceWords(report: AuditReport, family: Family): VerdictWords {

@@ -18,7 +18,7 @@ function report(over: Partial<Report> = {}): Report {
   const base: AuditReport = { verdict: "consistent", items: 3, records: 2, signatures: 1, findings: [], evidence: [], assurance: [], not_checked: [], ...over };
   return {
     result: ({ consistent: "unconfirmed", violations: "violations", undecodable: "nothing-verified" } as const)[base.verdict],
-    trust: { confirmed_by: [], mismatches: [], errors: [], notes: [] },
+    missing: [], trust: { confirmed_by: [], mismatches: [], errors: [], notes: [] },
     blame: { contradictions: base.evidence, signed: [], unattributed: base.findings },
     file: { format: "audit", encodings: [], problem: null, sha256: null },
     ...base,
@@ -58,6 +58,12 @@ describe("the verdict in words", () => {
     expect(verdictWords(partly, "audit").lead).toContain("1 record has no proof in this file");
     expect(verdictWords(report({ assurance: [assured(2)] }), "audit").lead).not.toContain("no proof");
     expect(verdictWords(report({ items: 0, records: 0, result: "nothing-verified" }), "audit")).toEqual({ tone: "wait", title: "Nothing verified", lead: "This audit file is empty." });
+  });
+
+  test("is not green over a hole, and names it", () => {
+    const missing = [{ stream: id(1), after: { epoch: "0", sequence: "4" }, before: { epoch: "2", sequence: "0" } }];
+    const { tone, lead } = verdictWords(report({ result: "incomplete", missing }), "audit");
+    expect([tone, lead]).toEqual(["wait", expect.stringContaining("between record 4 of epoch 0 and record 0 of epoch 2")]);
   });
 
   test("puts a contradiction before a finding, and blames nobody for a damaged file", () => {

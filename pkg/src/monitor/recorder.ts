@@ -1,5 +1,6 @@
 /** Records one subscription of an in-memory client, from a chosen receipt on and in consecutive parts. */
 import type { AnySpec } from "../cbqs/options.js";
+import { unpack } from "../cbqs/page.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
 import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
@@ -54,6 +55,12 @@ export class Recorder {
     this.#isSubscribed = false;
     await this.remuda.worker.call("unsubscribe", [this.key]);
     return this.remuda.worker.call("stopRecording", []);
+  }
+
+  /** Whether the subscription started at a signed retention floor, and not merely at the head. */
+  async startsAtFloor(): Promise<boolean> {
+    const [first] = unpack(await this.remuda.worker.call("read", [this.key, 0n, 1]));
+    return first?.kind === "gap" && first.assurance === "retention-anchor";
   }
 
   acceptGap(): Promise<void> {

@@ -63,8 +63,9 @@ class Watch {
   #lastFile: Uint8Array | undefined;
   #needsStart = true;
   #isBehindFloor = false;
-  /** A first subscription has started at the signed floor by itself, and that is not reported yet. */
-  #hasStartedAtFloor = false;
+  /** A first subscription has skipped older records by itself, and that is not reported yet. */
+  #hasStartedLate = false;
+  #hasHole = false;
   #hasAcceptedGap = false;
   /** The stored receipt that the provider has yet to serve again. */
   #expected: Receipt | undefined;
@@ -86,7 +87,7 @@ class Watch {
     remuda.addEventListener("failure", ({ detail }) => this.#failed(detail));
     remuda.addEventListener("signed", ({ detail }) => this.#served(detail.objects));
     remuda.addEventListener("gap", () => {
-      this.#hasStartedAtFloor ||= !this.#hasAcceptedGap;
+      this.#hasStartedLate ||= !this.#hasAcceptedGap;
       this.#hasAcceptedGap = false;
     });
     for (const name of ["batch", "receipts"] as const) {
@@ -128,6 +129,7 @@ class Watch {
     }
     if (this.#fault) await this.#reportFault(this.#fault);
     let result: WatchSummary["result"] = trust.confirmed_by.length > 0 ? "verified" : "unconfirmed";
+    if (result === "verified" && this.#hasHole) result = "incomplete";
     if (this.#records === 0) result = "nothing-verified";
     if (this.#fault || this.#alarm === "rollback") result = "violations";
     return { result, records: this.#records, isStalled: this.#alarm === "stall" };
@@ -175,9 +177,10 @@ class Watch {
     const { recorder } = this;
     if (this.#needsStart) await this.#start();
     else if (recorder.status?.state === "failed") await this.#recover();
-    if (this.#hasStartedAtFloor) {
-      this.#hasStartedAtFloor = false;
-      await this.#emit({ type: "gap", message: "The oldest records expired before they were verified." });
+    if (this.#hasStartedLate) {
+      this.#hasStartedLate = false;
+      if (await recorder.startsAtFloor())
+        await this.#emit({ type: "gap", message: "The oldest records expired before they were verified." });
     }
     const batches = recorder.status?.verifiedBatches ?? 0n;
     const hasProgress = batches > this.#batches;
@@ -237,7 +240,7 @@ class Watch {
         return;
       }
       await this.#emit({ type: "gap", message: `Records before ${floor} expired before they were verified.` });
-      this.#hasAcceptedGap = true;
+      this.#hasAcceptedGap = this.#hasHole = true;
       await this.recorder.acceptGap();
     }
   }
@@ -268,7 +271,8 @@ class Watch {
     if (report.signatures + report.records + report.findings.length === 0) return;
     // The key came from the provider's node unless the user's trust root confirmed it.
     report.trust = { ...trust, mismatches: report.trust.mismatches };
-    if (report.result === "verified" && trust.confirmed_by.length === 0) report.result = "unconfirmed";
+    if (["verified", "incomplete"].includes(report.result) && trust.confirmed_by.length === 0)
+      report.result = "unconfirmed";
     const [found] = [...report.evidence, ...report.findings];
     if (found) this.#fault ??= { type: "violation", code: found.code, message: "The recording failed its audit." };
     const records = report.assurance.reduce((sum, { verified }) => sum + verified, 0);

@@ -3,14 +3,23 @@ import type { AuditEvidence, AuditFinding, AuditReport, AuditVerdict } from "./a
 import type { FileDescription } from "./file-decoding.js";
 import type { TrustReport } from "./trust.js";
 
-/** Only `verified` means that the provider you trust signed it. */
-export type AuditResult = "verified" | "unconfirmed" | "nothing-verified" | "violations";
+/** Only `verified` means that the provider you trust signed it, with no hole. `incomplete` is the same with holes. */
+export type AuditResult = "verified" | "incomplete" | "unconfirmed" | "nothing-verified" | "violations";
 
 /** Verified sequences, both ends included. `epoch` is null on a standard stream. */
 export interface CoveredRange {
   epoch: string | null;
   first: string;
   last: string;
+}
+
+/** A hole between two verified records. It can span whole epochs. `epoch` is null on a standard stream. */
+export interface MissingRange {
+  stream: string;
+  /** The last verified record before the hole. */
+  after: { epoch: string | null; sequence: string };
+  /** The first verified record after the hole. */
+  before: { epoch: string | null; sequence: string };
 }
 
 /** The chain, stream and provider key that an audit file claims to be about. Only a trust root confirms them. */
@@ -39,6 +48,8 @@ export interface AuditAssessment {
   trust: TrustReport;
   blame: AuditBlame;
   covered: CoveredRange[];
+  /** The holes between the ranges in `covered`. */
+  missing: MissingRange[];
   /** What this kind of recording cannot show. */
   cannot_detect: string[];
   /** For a damaged file, the report on the part before the damage. */
@@ -56,11 +67,13 @@ export interface SplitView extends AuditEvidence {
 /** The result of `auditTogether`: a report for each file, and the forks between the files. */
 export interface JointReport {
   verdict: AuditVerdict;
-  /** The worst of the files' results, or `violations` for a split view. */
+  /** The worst of the files' results, `violations` for a split view, or `incomplete` if only `missing` prevents `verified`. */
   result: AuditResult;
   /** In the order given. */
   files: (AuditReport & AuditAssessment)[];
   forks: SplitView[];
+  /** The holes that no file covers. */
+  missing: MissingRange[];
   /** Limits of this comparison. */
   notes: string[];
 }

@@ -1,7 +1,8 @@
-/** Turns the verifier's findings and a trust root into one of four results. */
-import type { AuditAssessment, AuditResult, CoveredRange, JointReport } from "./assessment-types.js";
+/** Turns the verifier's findings and a trust root into a result. */
+import type { AuditAssessment, AuditResult, CoveredRange, JointReport, MissingRange } from "./assessment-types.js";
 import type { FileDetails } from "./audit-glue.js";
 import type { AuditReport } from "./audit-types.js";
+import { mergeRanges, missingRanges } from "./coverage.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
 export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: "0.2.0" };
@@ -11,6 +12,7 @@ export const HEADLINES: Readonly<Record<AuditResult, string>> = {
   violations: "Violations found",
   "nothing-verified": "Nothing verified",
   unconfirmed: "Consistent, but the signer is not confirmed",
+  incomplete: "Signed by your provider, but part of the stream is missing",
   verified: "Verified against your trust root",
 };
 
@@ -67,13 +69,15 @@ export async function assess(
     report = { ...report, verdict: "violations", findings: [...trust.mismatches, ...findings] };
   }
   const hasViolations = findings.length + blame.contradictions.length + trust.mismatches.length > 0;
+  const missing = missingRanges([details]);
   return {
     ...report,
-    result: hasViolations ? "violations" : resultWithoutViolations(report, trust),
+    result: hasViolations ? "violations" : withHoles(resultWithoutViolations(report, trust), missing),
     subject: name && { chain_id: chainIdOf(name.context), ...name, provider_key: providerKey ?? null },
     trust,
     blame,
     covered: mergeRanges(details.covered),
+    missing,
     cannot_detect: judged ? limits(judged, details) : [],
     readable,
     file,
@@ -98,32 +102,29 @@ function limits({ assurance }: AuditReport, { hasLaneReplay, hasSnapshot }: File
   ].filter((text) => text !== false);
 }
 
-function mergeRanges(ranges: readonly CoveredRange[]): CoveredRange[] {
-  const order = ({ epoch, first }: CoveredRange): bigint => (BigInt(epoch ?? -1) << 64n) + BigInt(first);
-  const merged: CoveredRange[] = [];
-  for (const range of [...ranges].sort((a, b) => Number(order(a) - order(b)))) {
-    const last = merged.at(-1);
-    if (last?.epoch !== range.epoch || BigInt(range.first) > BigInt(last.last) + 1n) merged.push({ ...range });
-    else if (BigInt(range.last) > BigInt(last.last)) last.last = range.last;
-  }
-  return merged;
-}
-
 /** The verdict and result of several files together. */
 export function summarize({
   files,
   forks,
-}: Pick<JointReport, "files" | "forks">): Pick<JointReport, "verdict" | "result"> {
+  missing = [],
+}: Pick<JointReport, "files" | "forks"> & Partial<Pick<JointReport, "missing">>): Pick<
+  JointReport,
+  "verdict" | "result"
+> {
   if (forks.length > 0) return { verdict: "violations", result: "violations" };
+  // One file can fill the hole in another.
+  const results = files.map(({ result }) => (result === "incomplete" ? "verified" : result));
+  const result = (Object.keys(HEADLINES) as AuditResult[]).find((worst) => results.some((it) => it === worst));
   return {
     verdict:
       (["violations", "undecodable"] as const).find((worst) => files.some(({ verdict }) => verdict === worst)) ??
       "consistent",
-    result:
-      (Object.keys(HEADLINES) as AuditResult[]).find((worst) => files.some(({ result }) => result === worst)) ??
-      "nothing-verified",
+    result: withHoles(result ?? "nothing-verified", missing),
   };
 }
+
+const withHoles = (result: AuditResult, missing: readonly MissingRange[]): AuditResult =>
+  result === "verified" && missing.length > 0 ? "incomplete" : result;
 
 export function comparisonNotes(files: JointReport["files"], forgot: boolean): string[] {
   const signers = new Set(files.flatMap(({ subject }) => (subject ? JSON.stringify(subject) : [])));

@@ -19,6 +19,8 @@ export interface FileDetails {
   reads: string[];
   recent: string[];
   covered: CoveredRange[];
+  /** The last durable checkpoint and sequence before each epoch. */
+  transitions: { epoch: string; checkpoint: string; sequence?: string }[];
   signedFaults: number[];
   forks: (AuditEvidence & { file: number })[];
   forgot: boolean;

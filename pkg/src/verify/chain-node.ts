@@ -26,10 +26,27 @@ export interface ChainRead {
 }
 
 const TIMEOUT_MS = 15_000;
+/** The number of the chain that each Remuda provider keeps for itself. */
+const LOCAL_CHAIN_ID = "39039";
 
 /** Only the origin is shown, because a node's path often holds an API key. */
 export const nodeName = (node: ChainNode): string =>
   typeof node === "function" ? "your chain reader" : `node ${new URL(node).origin}`;
+
+async function inTime<T>(
+  aborted: AbortSignal | undefined,
+  ask: (signal: AbortSignal) => T | PromiseLike<T>,
+): Promise<T> {
+  // Node 20 can collect an `AbortSignal.timeout` that only `AbortSignal.any` refers to.
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+  const signal = aborted ? AbortSignal.any([timeout.signal, aborted]) : timeout.signal;
+  try {
+    return await abortable({ signal }, async () => ask(signal));
+  } finally {
+    clearTimeout(timer);
+  }
+}
 
 export async function readNode(
   node: ChainNode,
@@ -37,21 +54,32 @@ export async function readNode(
   at: ChainRead | null,
   aborted?: AbortSignal,
 ): Promise<Uint8Array | null> {
-  // Node 20 can collect an `AbortSignal.timeout` that only `AbortSignal.any` refers to.
-  const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
-  const signal = aborted ? AbortSignal.any([timeout.signal, aborted]) : timeout.signal;
-  try {
-    const block = at && { height: BigInt(at.height), hash: at.block };
-    const read = await abortable({ signal }, () =>
-      typeof node === "function"
-        ? node({ streamId, block, signal })
-        : fetchRead(node, streamId, block?.hash ?? null, signal),
-    );
-    return read?.byteLength ? new Uint8Array(read) : null;
-  } finally {
-    clearTimeout(timer);
-  }
+  const block = at && { height: BigInt(at.height), hash: at.block };
+  const read = await inTime(aborted, async (signal) =>
+    typeof node === "function"
+      ? node({ streamId, block, signal })
+      : fetchRead(node, streamId, block?.hash ?? null, signal),
+  );
+  return read?.byteLength ? new Uint8Array(read) : null;
+}
+
+/**
+ * Whether a node is a self-hosted provider, whose chain is its own word. Only that program guards `/registry` with a
+ * token. The demo provider stands in for a chain node.
+ */
+export async function isSelfHosted(node: ChainNode, chainId: string, aborted?: AbortSignal): Promise<boolean> {
+  if (typeof node === "function" || chainId !== LOCAL_CHAIN_ID) return false;
+  return inTime(aborted, async (signal) => {
+    const response = await fetch(route(node, "registry"), { signal, redirect: "error", cache: "no-store" });
+    await response.body?.cancel();
+    return response.status === 401;
+  });
+}
+
+function route(node: string | URL, path: string): URL {
+  const url = new URL(node);
+  url.pathname = `${url.pathname.replace(/\/+$/, "")}/${path}`;
+  return url;
 }
 
 async function fetchRead(
@@ -60,8 +88,7 @@ async function fetchRead(
   block: string | null,
   signal: AbortSignal,
 ): Promise<Uint8Array | null> {
-  const url = new URL(node);
-  url.pathname = `${url.pathname.replace(/\/+$/, "")}/cbqs/broker-state`;
+  const url = route(node, "cbqs/broker-state");
   url.searchParams.set("stream", streamId);
   if (block) url.searchParams.set("block", block);
   const response = await fetch(url, { signal, redirect: "error", cache: "no-store" });

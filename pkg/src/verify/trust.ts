@@ -4,7 +4,15 @@ import { hexToBytes } from "../common/hex.js";
 import type { Verifier } from "./audit-glue.js";
 import type { AuditFinding } from "./audit-types.js";
 import { type Encoded, invalid, toFixedHex, toPublicKey } from "./bytes.js";
-import { type ChainNode, type ChainRead, describeRead, nodeName, readNode, type StreamName } from "./chain-node.js";
+import {
+  type ChainNode,
+  type ChainRead,
+  describeRead,
+  isSelfHosted,
+  nodeName,
+  readNode,
+  type StreamName,
+} from "./chain-node.js";
 
 /** What you know from elsewhere than the file. Only `providerKey` or `node` confirms a signer. */
 export interface TrustRoot {
@@ -15,7 +23,7 @@ export interface TrustRoot {
   streamId?: Encoded | undefined;
   /** Ed25519, as PEM, DER, hex or base64. */
   providerKey?: Encoded | undefined;
-  /** Every node must confirm. */
+  /** Every node must agree. A self-hosted provider is its own node, so it can contradict but not confirm. */
   node?: ChainNode | readonly ChainNode[] | undefined;
 }
 
@@ -43,6 +51,7 @@ export class Trust {
   readonly #context: string | undefined;
   readonly #stream: string | undefined;
   readonly #latest = new Map<string, Promise<Uint8Array | null>>();
+  readonly #selfHosted = new Map<string, boolean>();
 
   constructor(
     readonly verifier: Verifier,
@@ -104,6 +113,7 @@ export class Trust {
     compare("verify/context-mismatch", "chain context", subject.context, this.#context);
     compare("verify/stream-mismatch", "stream", subject.stream, this.#stream);
     compare("verify/signature", "signing key", key, this.providerKey);
+    const witnesses = this.providerKey ? ["the pinned provider key"] : [];
     for (const [index, node] of this.nodes.entries()) {
       const name = nodeName(node);
       try {
@@ -116,6 +126,11 @@ export class Trust {
           mismatch("verify/stream-mismatch", `${name} has no stream ${subject.stream}`);
           continue;
         }
+        if (!this.#selfHosted.has(id))
+          this.#selfHosted.set(id, await isSelfHosted(node, chainIdOf(subject.context), this.signal));
+        if (!this.#selfHosted.get(id)) witnesses.push(name);
+        else if (!this.providerKey)
+          report.notes.push(`${name} is a self-hosted provider, which cannot confirm itself. Pin its provider key`);
         key ??= latest.providerKey;
         compare("verify/signature", "signing key", key, latest.providerKey, name);
         const { differing, gone } = await this.#compareReads(node, subject, latest, reads);
@@ -139,8 +154,8 @@ export class Trust {
       }
     }
     if (report.mismatches.length + report.errors.length === 0) {
-      report.confirmed_by = [...(this.providerKey ? ["the pinned provider key"] : []), ...this.nodes.map(nodeName)];
-      if (this.canConfirm && !this.#stream)
+      report.confirmed_by = witnesses;
+      if (witnesses.length > 0 && !this.#stream)
         report.notes.push("no stream is pinned, so check that this is the stream you meant");
     }
     return [report, key];

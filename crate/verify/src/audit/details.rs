@@ -33,6 +33,8 @@ pub struct AuditDetails {
     pub chain_reads: Vec<Vec<u8>>,
     /// The first and last verified sequence, by subscription number and broker epoch.
     pub covered: SortedMap<(usize, Option<u64>), [u64; 2]>,
+    /// The last durable checkpoint and sequence that each authentic transition names, by the epoch that it starts.
+    pub transitions: SortedMap<u64, (Bytes32, Option<u64>)>,
     /// The last two checkpoints or append receipts that a subscription verified, the later one last.
     pub recent: [Option<HeldObject>; 2],
     /// Items whose finding follows from signed bytes alone.

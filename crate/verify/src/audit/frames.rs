@@ -146,6 +146,9 @@ impl Judge {
         }
         if let Some(refusal) = first_failure {
             self.find(item, refusal);
+        } else {
+            let end = (transition.last_durable_checkpoint, transition.last_durable_sequence);
+            provenance.details.transitions.get_or_insert_with(transition.replacement_broker_epoch, || end);
         }
         failed.into_iter().for_each(|at| self.end(at));
     }
