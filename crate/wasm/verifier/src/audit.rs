@@ -127,6 +127,16 @@ fn write_details(json: &mut Json, details: &AuditDetails) {
         crate::describe::write_range(json, *epoch, *range);
         json.raw("}");
     });
+    json.next("transitions");
+    json.list(details.transitions.iter(), |json, (epoch, (checkpoint, sequence))| {
+        json.raw("{");
+        json.u64_field("epoch", *epoch);
+        json.hex_field("checkpoint", &checkpoint.0);
+        if let Some(sequence) = sequence {
+            json.u64_field("sequence", *sequence);
+        }
+        json.raw("}");
+    });
     json.next("forks");
     json.list(&details.forks, |json, fork| {
         json.raw("{\"code\":");
