@@ -1,5 +1,6 @@
 /** The auditor's page: takes files, pasted objects and recordings, and shows one result at a time. */
 import { decodeFile, HEADLINES, verifyReceipt } from "remuda/verify";
+import { takeAuditRequest } from "../shared/audit-request.js";
 import { byTestId, element, say } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { chip } from "../shared/source-view.js";
@@ -92,6 +93,22 @@ function tryOut(sample: Sample): void {
   );
 }
 
+/** The team wiki opens this page with its access endpoint and its trust root. */
+function startRequestedAudit(): void {
+  const request = takeAuditRequest();
+  if (!request) return;
+  const values = {
+    "trust-key": request.providerKey,
+    "trust-stream": request.streamId,
+    "trust-chain": request.context,
+    "record-node": request.url,
+    "record-token": request.token,
+    "record-source": "all",
+  };
+  for (const [id, value] of Object.entries(values)) byTestId<HTMLInputElement>(id).value = value;
+  for (const id of ["trust-form", "record"]) byTestId<HTMLFormElement>(id).requestSubmit();
+}
+
 setUpForms();
 setUpWatching(open);
 onSubmit("paste", checkPasted);
@@ -101,6 +118,7 @@ onSubmit("trust-form", () => {
   byTestId<HTMLDetailsElement>("trust").open = false;
   void current?.repeat();
 });
+startRequestedAudit();
 onFiles((files, skipped) => {
   void open({ files });
   if (skipped.length > 0)

@@ -91,6 +91,11 @@ function service({ title, team, stream }) {
     requireMember(c.req.raw);
     return c.json({ members: team.members });
   });
+  app.get("/trust", async (c) => {
+    requireMember(c.req.raw);
+    const { stream: record } = await stream.read();
+    return c.json({ providerKey: record.providerSigningKey, streamId: stream.streamId, context: stream.context });
+  });
   app.delete("/members/:key", async (c) => {
     const owner = requireOwner(c.req.raw);
     const user = knownUser(c.req.param("key"));

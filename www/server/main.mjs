@@ -1,23 +1,33 @@
 /** Runs a team's wiki. This process is the stream's owner: only its data folder holds the root key. */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { serve } from "@hono/node-server";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
 import { createApp, PAGES } from "./app.mjs";
+import { startProvider } from "./provider.mjs";
 import { recover } from "./recover.mjs";
 import { openState } from "./state.mjs";
 import { Team } from "./team.mjs";
 
-const USAGE = `Usage: node www/server/main.mjs --provider URL --data FOLDER [options]
+const USAGE = `Usage: node www/server/main.mjs --data FOLDER [options]
 
-  --provider URL  Public URL of a self-hosted provider. Set its token in REMUDA_OPERATOR_TOKEN.
-  --data FOLDER   Holds the root key and the members. Created if missing.
+  --data FOLDER   Holds the root key, the members and the data of the wiki's own provider. Created if missing.
   --title TEXT    Name of the wiki. Default: Wiki
   --host HOST     Address to listen on. Default: 127.0.0.1
   --port PORT     Default: 8400
   --url URL       Public URL of this server, if it is behind a proxy.
   --new-owner     Print an owner link even though the wiki has an owner.
+
+  --provider URL           Public URL of a running provider. Set its token in REMUDA_OPERATOR_TOKEN.
+                           Without it, the wiki starts its own provider, which takes:
+  --provider-port PORT     Default: 8339
+  --provider-url URL       Its public URL, if it is behind a proxy.
+  --provider-program PATH  A remuda-provider binary. Default: that of the platform package.
+
+  --export FILE   Save every page in a zip of Markdown, and exit. The provider must be running.
 
   --recover       After a restore, list the members and exit. Stop the server first. It takes:
   --remove NAME   A member to remove, by name or key. May be repeated.
@@ -29,6 +39,10 @@ async function main() {
   const { values } = parseArgs({
     options: {
       provider: { type: "string" },
+      "provider-port": { type: "string" },
+      "provider-url": { type: "string" },
+      "provider-program": { type: "string" },
+      export: { type: "string" },
       data: { type: "string" },
       title: { type: "string", default: "Wiki" },
       host: { type: "string", default: "127.0.0.1" },
@@ -43,24 +57,44 @@ async function main() {
     },
   });
   if (values.help) return console.log(USAGE);
-  const { provider, data, title, host, port } = values;
-  const token = process.env.REMUDA_OPERATOR_TOKEN;
-  if (!provider || !data) throw new Error(`--provider and --data are required.\n\n${USAGE}`);
+  const { data, title, host, port } = values;
+  if (!data) throw new Error(`--data is required.\n\n${USAGE}`);
+  if (values.provider && (values["provider-port"] || values["provider-url"] || values["provider-program"]))
+    throw new Error("--provider names a running provider, so it cannot be combined with the other --provider options.");
+  if (values.export !== undefined && (!values.export || values.recover))
+    throw new Error("--export needs a file name, and cannot be combined with --recover.");
   if (!values.recover && (values.remove || values.lost || values.yes))
     throw new Error("--remove, --lost and --yes need --recover.");
-  if (!token) throw new Error("Set REMUDA_OPERATOR_TOKEN to the provider's operator token.");
   if (!existsSync(PAGES)) throw new Error(`${PAGES} is missing. Run \`npm run build -w www\` to build the pages.`);
 
   const state = openState(data);
   const team = new Team(state);
-  if (!state.get("owner-keys")) {
-    if (team.members.length > 0 || values.recover)
-      throw new Error(`owner-keys.json is missing from ${data}. Restore it from a backup.`);
-    state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
-  }
+  const isNew = !state.get("owner-keys");
+  if (isNew && values.export) throw new Error(`${data} holds no wiki. Give the server's --data folder.`);
+  if (isNew && (team.members.length > 0 || values.recover))
+    throw new Error(`owner-keys.json is missing from ${data}. Restore it from a backup.`);
+  if (isNew && !values.provider) state.set("operator-token", JSON.stringify(randomBytes(32).toString("hex")));
+  const token = values.provider ? process.env.REMUDA_OPERATOR_TOKEN : JSON.parse(state.get("operator-token") ?? "null");
+  if (!token && values.provider) throw new Error("Set REMUDA_OPERATOR_TOKEN to the provider's operator token.");
+  if (!token) throw new Error(`The wiki in ${data} uses a separate provider. Give its URL with --provider.`);
+  if (isNew) state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
+
+  const providerPort = values["provider-port"] ?? "8339";
+  const provider = values.provider ?? values["provider-url"] ?? `http://127.0.0.1:${providerPort}`;
   const keys = JSON.parse(state.get("owner-keys") ?? "");
   const options = { node: provider, token, keys, state, name: "wiki" };
-  if (values.recover) return recover(team, options, values);
+  if (values.export) return exportTo(values.export, options, title);
+  if (!values.provider) {
+    if (!values.url && !(Number(port) > 0)) throw new Error("The provider must know the wiki's port. Set --port.");
+    const { origin } = new URL(values.url ?? `http://${host}:${port}`);
+    const [program, folder] = [values["provider-program"], join(data, "provider")];
+    await startProvider({ program, folder, port: providerPort, url: provider, origin, token });
+  }
+  if (values.recover) {
+    await recover(team, options, values);
+    // The wiki's own provider would keep this process alive.
+    process.exit(0);
+  }
   // A wiki that has members must not silently start again on an empty provider.
   const stream = await (team.members.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
 
@@ -75,6 +109,23 @@ async function main() {
   if (team.members.length === 0 || values["new-owner"])
     console.log(`Owner link (works once): ${page}#invite=${team.invite(true)}`);
   console.log(`The wiki is at ${page}`);
+}
+
+/** @type {(file: string, options: import("./recover.mjs").Owner & { state: import("./state.mjs").State }, title: string) => Promise<void>} */
+async function exportTo(file, options, title) {
+  const bundle = new URL("./dist/backup.js", import.meta.url);
+  if (!existsSync(bundle)) throw new Error("The export is not built. Run `npm run build -w www`.");
+  /** @type {typeof import("./backup.js")} */
+  const { backUp } = await import(bundle.href);
+  // The server may be running, and only one process may write its folder.
+  const changes = new Map();
+  /** @type {import("./state.mjs").State} */
+  const state = {
+    get: (key) => changes.get(key) ?? options.state.get(key),
+    set: (key, value) => changes.set(key, value),
+  };
+  const pages = await backUp(await openStream({ ...options, state }), title, file);
+  console.log(`Saved ${file}. Pages: ${pages}.`);
 }
 
 main().catch((error) => {

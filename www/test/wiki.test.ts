@@ -70,6 +70,25 @@ describe("the tree", () => {
     expect([changes, catalog.outline().map(({ lane }) => lane)]).toEqual([1, ["z", "c", "b", "a"]]);
   });
 
+  it("has every page in the tree or the archive, whatever two members do at once", () => {
+    const [docs, lanes] = [[new Y.Doc(), new Y.Doc()] as const, [..."abcdef"]];
+    const catalogs = docs.map((doc) => new Catalog(doc));
+    for (const lane of lanes) catalogs[0].add(lane, lane, null);
+    let state = 1;
+    const pick = <T>(from: T[]): T => from[(state = (state * 48_271) % 2_147_483_647) % from.length];
+    for (let round = 0; round < 100; round++) {
+      for (const [index, doc] of docs.entries()) Y.applyUpdate(doc, Y.encodeStateAsUpdate(docs[1 - index]));
+      for (const catalog of catalogs) {
+        expect([...catalog.outline(), ...catalog.archived].map(({ lane }) => lane).sort()).toEqual(lanes);
+        const [lane, parent, restored] = [pick(lanes), pick(lanes), pick(lanes)];
+        if (catalog.canPlace(lane, parent)) catalog.place(lane, parent, null);
+        catalog.archive(pick(lanes), true);
+        catalog.archive(restored, false);
+        expect(catalog.outline().map(({ lane }) => lane)).toContain(restored);
+      }
+    }
+  });
+
   it("keeps what is archived, and takes it out of sight", () => {
     const catalog = new Catalog(new Y.Doc());
     catalog.add("a", "A", null);

@@ -7,6 +7,7 @@ import * as Y from "yjs";
 import { plain } from "../audit/words.js";
 import { byTestId, digest, element, facts, say } from "../shared/dom.js";
 import { recordEvidence, showAlarm } from "./alarm.js";
+import { auditWiki } from "./audit.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
@@ -18,7 +19,12 @@ import type { Workspace } from "./workspace.js";
 
 const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\//;
 const MARK_MS = 150;
+/** With more unsent edits than this, the badge is drawn only every `BUSY_DRAW_MS`. */
+const MANY_EDITS = 10;
+const BUSY_DRAW_MS = 100;
 const STALL_MS = 15_000;
+/** A provider creates 256 lanes a minute, so the pages of a large import wait that long for their turn. */
+const NEW_PAGE_STALL_MS = 60_000 + STALL_MS;
 const CAUGHT: SaveState = {
   tone: "bad",
   label: "Check failed",
@@ -46,7 +52,10 @@ export class Assurance {
   readonly #badge = byTestId("badge");
 
   constructor(private readonly workspace: Workspace) {
-    this.#badge.addEventListener("click", () => this.#toggle(this.#sheet.hidden));
+    this.#badge.addEventListener("click", () => {
+      this.#toggle(this.#sheet.hidden);
+      byTestId("confirm").focus();
+    });
     byTestId("confirm").addEventListener("click", () => this.#toggleMarks());
     document.addEventListener("keydown", ({ key }) => key === "Escape" && this.#toggle(false));
     document.addEventListener("pointerdown", ({ target }) => {
@@ -77,6 +86,12 @@ export class Assurance {
     exchange.addEventListener("comparison", ({ detail }) => compared(detail));
     const compare = (): Promise<void> => openCompare(exchange, compared);
     byTestId("confirm").after(action("Compare with a teammate", { class: "plain", "data-testid": "compare" }, compare));
+    if (this.workspace.membership.info.kind === "team") {
+      const audit = (): Promise<void> => auditWiki(this.workspace);
+      byTestId("confirm").parentElement?.append(
+        action("Audit this wiki", { class: "plain", "data-testid": "audit" }, audit),
+      );
+    }
     this.#update();
   }
 
@@ -103,10 +118,12 @@ export class Assurance {
   readonly #update = (): void => {
     if (this.#isDue) return;
     this.#isDue = true;
-    queueMicrotask(() => {
+    const draw = (): void => {
       this.#isDue = false;
       this.#draw();
-    });
+    };
+    if (Number(this.#badge.dataset.pending) > MANY_EDITS) setTimeout(draw, BUSY_DRAW_MS);
+    else queueMicrotask(draw);
   };
 
   #draw(): void {
@@ -116,10 +133,9 @@ export class Assurance {
     const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
     const pending = all.reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
-    const confirmed = all
-      .filter(({ pendingDurable }) => pendingDurable > 0)
-      .map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID))
-      .join();
+    const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
+    const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();
+    const areNew = connection === "open" && waiting.every(({ durableDoc }) => durableDoc.store.clients.size === 0);
     if (confirmed !== this.#confirmed || pending < Number(this.#badge.dataset.pending)) this.#waitingSinceMs = null;
     this.#confirmed = confirmed;
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
@@ -130,7 +146,8 @@ export class Assurance {
       connection,
       isRemoved: membership.isRemoved,
       halted: status?.halted?.meaning ?? null,
-      isStalled: this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > STALL_MS,
+      isStalled:
+        this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > (areNew ? NEW_PAGE_STALL_MS : STALL_MS),
     });
     const { tone, label, detail } = this.#isCaught ? CAUGHT : state;
     for (const { verifiedRecords } of status?.subscriptions ?? [])
@@ -183,6 +200,7 @@ export class Assurance {
   }
 
   #toggle(isOpen: boolean): void {
+    if (!isOpen && this.#sheet.contains(document.activeElement)) this.#badge.focus();
     this.#sheet.hidden = !isOpen;
     this.#badge.setAttribute("aria-expanded", String(isOpen));
     this.#update();

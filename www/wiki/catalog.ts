@@ -10,12 +10,17 @@ export interface Page {
   parent: string | null;
   /** Its place among its siblings, ascending. */
   order: number;
+  /** Whether the page, or a page above it, was archived. */
   isArchived: boolean;
+  /** Whether the page itself was archived. */
+  isArchiveRoot: boolean;
   /** Whether a sample page differs from its starting text. */
   isEdited: boolean;
   /** Where it is now, when it was given a stream of its own. */
   movedTo: string | null;
 }
+
+export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo">>;
 
 export const UNTITLED = "Untitled";
 
@@ -59,11 +64,12 @@ export class Catalog {
 
   /** Pages that are not archived, in their order. */
   children(parent: string | null): Page[] {
-    return this.#build().get(parent) ?? [];
+    return (this.#build().get(parent) ?? []).filter(({ isArchived }) => !isArchived);
   }
 
+  /** Every page that is not in the tree, each followed by the pages below it. */
   get archived(): Page[] {
-    return this.all.filter(({ isArchived }) => isArchived).sort((left, right) => left.title.localeCompare(right.title));
+    return this.outline({ withArchived: true }).filter(({ isArchived }) => isArchived);
   }
 
   /** From the top down to the page's parent. */
@@ -78,8 +84,9 @@ export class Catalog {
   }
 
   /** Every page in the tree, each followed by the pages below it. */
-  outline(parent: string | null = null): Page[] {
-    return this.children(parent).flatMap((page) => [page, ...this.outline(page.lane)]);
+  outline({ withArchived = false } = {}): Page[] {
+    const below = (parent: string | null): Page[] => (this.#build().get(parent) ?? []).flatMap((page) => [page, ...below(page.lane)]);
+    return below(null).filter(({ isArchived }) => withArchived || !isArchived);
   }
 
   /** The page whose lane starts with these digits. */
@@ -110,14 +117,14 @@ export class Catalog {
   }
 
   /** Adds each page after its siblings. The watchers run once. */
-  addAll(pages: readonly Pick<Page, "lane" | "room" | "title" | "parent">[]): void {
+  addAll(pages: readonly NewPage[]): void {
     const children = this.#build();
     const orders = new Map<string | null, number>();
     this.doc.transact(() => {
-      for (const { lane, title, parent, room } of pages) {
+      for (const { lane, title, parent, room, isArchived, movedTo } of pages) {
         const order = (orders.get(parent) ?? children.get(parent)?.at(-1)?.order ?? 0) + 1;
         orders.set(parent, order);
-        this.#pages.set(lane, fields({ title, parent, order, room }));
+        this.#pages.set(lane, fields({ title, parent, order, room, ...(isArchived && { archived: true }), ...(movedTo && { movedTo }) }));
       }
     });
   }
@@ -126,9 +133,18 @@ export class Catalog {
     if (this.page(lane)?.title !== title) this.#pages.get(lane)?.set("title", title);
   }
 
-  /** An archived page keeps its lane and its text, and takes the pages below it out of the tree. */
+  /**
+   * An archived page keeps its lane and its text, and takes the pages below it into the archive.
+   * A page that is restored from below an archived page moves up to the nearest page in the tree.
+   */
   archive(lane: string, isArchived: boolean): void {
-    this.#pages.get(lane)?.set("archived", isArchived);
+    const page = this.page(lane);
+    if (!page) return;
+    const parent = this.ancestors(page).filter((above) => !above.isArchived).at(-1)?.lane ?? null;
+    this.doc.transact(() => {
+      if (!isArchived && parent !== page.parent) this.place(lane, parent, null);
+      this.#pages.get(lane)?.set("archived", isArchived);
+    });
   }
 
   markEdited(lane: string): void {
@@ -151,6 +167,7 @@ export class Catalog {
         parent: (page.get("parent") as string | null) ?? null,
         order: Number(page.get("order") ?? 0),
         isArchived: page.get("archived") === true,
+        isArchiveRoot: page.get("archived") === true,
         isEdited: page.get("edited") === true,
         movedTo: (page.get("movedTo") as string | undefined) ?? null,
       };
@@ -158,12 +175,15 @@ export class Catalog {
     }
     for (const made of this.#byLane.values()) {
       if (this.#isCutOff(made)) made.parent = null;
-      if (made.isArchived) continue;
       const siblings = children.get(made.parent);
       if (siblings) siblings.push(made);
       else children.set(made.parent, [made]);
     }
     for (const siblings of children.values()) siblings.sort((left, right) => left.order - right.order || (left.lane < right.lane ? -1 : 1));
+    const archived = [...this.#byLane.values()].filter(({ isArchived }) => isArchived);
+    for (const { lane } of archived) {
+      for (const below of children.get(lane) ?? []) if (!below.isArchived) archived.push(Object.assign(below, { isArchived: true }));
+    }
     return (this.#children = children);
   }
 

@@ -5,7 +5,7 @@ import { byTestId, element } from "../shared/dom.js";
 import { COMMENTS } from "./names.js";
 import { face } from "./people.js";
 
-interface Comment {
+export interface Comment {
   by: string;
   name: string;
   atMs: number;
@@ -23,8 +23,10 @@ export class Comments {
   readonly #list: Y.Array<Y.Map<string | number | boolean>>;
   readonly #items = element("ol");
   readonly #title = element("h2", { id: "comments-title" });
+  readonly #toggle = element("button", { type: "button", class: "quiet", "data-testid": "show-resolved" });
   readonly #changed = () => this.#draw();
   #quote = "";
+  #showsResolved = false;
 
   constructor(
     doc: Y.Doc,
@@ -32,7 +34,11 @@ export class Comments {
     private readonly me: () => { holderKey: string; name: string },
   ) {
     this.#list = doc.getArray(COMMENTS);
-    this.#where.replaceChildren(this.#title, this.#items, this.#form());
+    this.#where.replaceChildren(element("header", {}, this.#title, this.#toggle), this.#items, this.#form());
+    this.#toggle.addEventListener("click", () => {
+      this.#showsResolved = !this.#showsResolved;
+      this.#draw();
+    });
     this.#where.hidden = false;
     this.#list.observeDeep(this.#changed);
     this.#draw();
@@ -69,14 +75,20 @@ export class Comments {
   #draw(): void {
     const open = this.#list.toArray().filter((comment) => comment.get("isDone") !== true);
     this.#title.textContent = open.length === 0 ? "Comments" : `Comments (${open.length})`;
-    this.#items.replaceChildren(...open.map((comment) => this.#item(comment)));
+    const resolved = this.#list.length - open.length;
+    const focused = [...this.#items.children].findIndex((item) => item.contains(document.activeElement));
+    this.#toggle.hidden = resolved === 0;
+    this.#toggle.textContent = `${this.#showsResolved ? "Hide" : "Show"} resolved (${resolved})`;
+    this.#items.replaceChildren(...(this.#showsResolved ? this.#list.toArray() : open).map((comment) => this.#item(comment)));
+    if (focused >= 0) (this.#items.children[focused]?.querySelector("button") ?? this.#where.querySelector("textarea"))?.focus();
   }
 
   #item(comment: Y.Map<string | number | boolean>): HTMLLIElement {
-    const { by, name, atMs, text, quote } = comment.toJSON() as Comment;
+    const { by, name, atMs, text, quote, isDone } = comment.toJSON() as Comment;
     const date = new Date(atMs);
-    const done = element("button", { type: "button", class: "plain", "aria-label": `Done: ${text.slice(0, 40)}` }, "Done");
-    done.addEventListener("click", () => comment.set("isDone", true));
+    const label = isDone ? "Reopen" : "Done";
+    const done = element("button", { type: "button", class: "plain", "aria-label": `${label}: ${text.slice(0, 40)}` }, label);
+    done.addEventListener("click", () => comment.set("isDone", !isDone));
     return element(
       "li",
       { "data-testid": "comment" },
@@ -84,7 +96,7 @@ export class Comments {
       element(
         "div",
         {},
-        element("p", { class: "by" }, element("strong", {}, name), " ", element("time", { datetime: date.toISOString() }, WHEN.format(date))),
+        element("p", { class: "by" }, element("strong", {}, name), " ", element("time", { datetime: date.toISOString() }, WHEN.format(date)), isDone === true && element("span", { class: "resolved" }, "Resolved")),
         quote !== undefined && element("blockquote", {}, quote),
         element("p", {}, text),
       ),

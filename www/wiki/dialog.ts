@@ -23,6 +23,7 @@ export function action(label: string, attributes: Record<string, string>, run: (
   const button = element("button", { type: "button", ...attributes }, label);
   const wrong = element("span", { class: "wrong", role: "alert" });
   button.addEventListener("click", async () => {
+    const hadFocus = document.activeElement === button;
     button.disabled = true;
     wrong.textContent = "";
     try {
@@ -31,6 +32,10 @@ export function action(label: string, attributes: Record<string, string>, run: (
       wrong.textContent = thrown instanceof Error ? thrown.message : String(thrown);
     } finally {
       button.disabled = false;
+      // Disabling the button took the focus from it.
+      const dialog = document.activeElement?.closest("dialog");
+      if (hadFocus && dialog && !dialog.contains(button)) dialog.addEventListener("close", () => button.focus());
+      else if (hadFocus && document.activeElement === document.body) button.focus();
     }
   });
   return element("span", { class: "action" }, button, wrong);
@@ -56,8 +61,9 @@ export function confirmAction(question: string, consequence: string, label: stri
   cancel.focus();
 }
 
+/** `accept` lists file types. For "folder", the person chooses a whole folder. */
 export function chooseFiles(accept: string, chosen: (files: File[]) => void): void {
-  const input = element("input", { type: "file", accept, multiple: "" });
+  const input = element("input", { type: "file", multiple: "", ...(accept === "folder" ? { webkitdirectory: "" } : { accept }) });
   input.addEventListener("change", () => chosen([...(input.files ?? [])]));
   input.click();
 }

@@ -10,8 +10,9 @@ import type * as Y from "yjs";
 import { element } from "../shared/dom.js";
 import { Confirmations } from "./confirmed.js";
 import { ImageFiles } from "./content/images.js";
+import { KEY_HELP, NavigationKeys } from "./content/keys.js";
 import { followLink } from "./content/links.js";
-import { MarkdownPaste } from "./content/markdown.js";
+import { MarkdownPaste } from "./content/paste.js";
 import { CONTENT } from "./content/schema.js";
 import { TEXT } from "./names.js";
 import { tinted } from "./people.js";
@@ -67,12 +68,13 @@ export function openEditor(parts: EditorParts): Editor {
     // The other paste rules would turn `2 * 3 * 4` and `__init__` into formatting.
     enablePasteRules: ["link"],
     editorProps: {
-      attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "data-testid": "editor" },
+      attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "aria-description": KEY_HELP, "data-testid": "editor" },
       handleClick: (view, _position, event) => continueBelow(view, event),
       handleDOMEvents: { click: (_view, event) => followLink(event) },
     },
     extensions: [
       ...CONTENT,
+      NavigationKeys,
       MarkdownPaste,
       ImageFiles,
       Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),

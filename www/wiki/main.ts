@@ -3,7 +3,7 @@ import { byTestId, element, say } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
-import { UNTITLED } from "./catalog.js";
+import { showHeading } from "./content/links.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history.js";
@@ -14,18 +14,20 @@ import { messageOf, showError, showNote } from "./note.js";
 import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
-import { addressOf, asked, parameters } from "./route.js";
+import { addressOf, parameters, parseAddress } from "./route.js";
 import { Search } from "./search.js";
 import { hasStatus } from "./service.js";
 import { openShare } from "./share.js";
 import { drawTools } from "./tools.js";
-import { exportPage, importPages } from "./transfer.js";
 import { Tree } from "./tree.js";
 import { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
+const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.zip,image/*";
 const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may be missing until their author opens it again.";
+
+const transfer = () => import("./transfer/commands.js");
 
 class Wiki {
   readonly #tree: Tree;
@@ -73,10 +75,14 @@ class Wiki {
   /** Opens the page that the address names, or the first page if it names none. */
   #go(): void {
     const { catalog, tree } = this.workspace;
-    const wanted = asked();
-    const page = wanted === null ? catalog.first : catalog.find(wanted);
+    const wanted = parseAddress(location.hash);
+    const page = wanted === null ? catalog.first : catalog.find(wanted.prefix);
     byTestId<HTMLButtonElement>("share").disabled = !page;
-    if (page) return this.#open(page.lane);
+    if (page) {
+      this.#open(page.lane);
+      if (wanted?.anchor) showHeading(byTestId("text"), wanted.anchor);
+      return;
+    }
     this.#view.close();
     if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
     else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
@@ -138,14 +144,16 @@ class Wiki {
   }
 
   async #import(files: File[]): Promise<void> {
-    const { lanes, errors } = await importPages(this.workspace, files);
-    if (lanes[0]) this.#navigate(lanes[0]);
-    if (errors.length > 0) showError(errors.join(" "));
+    const shown = this.#view.page?.lane;
+    // A person who went to another page meanwhile stays there.
+    const open = (lane: string) => (!shown || this.#view.page?.lane === shown) && this.#navigate(lane);
+    await (await transfer()).importFiles(this.workspace, files, open);
   }
 
   #menu(isOpen: boolean): void {
     const menu = byTestId("menu");
     if (menu.hidden === !isOpen) return;
+    if (menu.contains(document.activeElement)) byTestId("more").focus();
     menu.hidden = !isOpen;
     byTestId("more").setAttribute("aria-expanded", String(isOpen));
     if (!isOpen) return;
@@ -171,40 +179,54 @@ class Wiki {
     if (page && editor) {
       menu.append(
         item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor)),
-        item("Export as Markdown", "export", () => exportPage(page.title, editor)),
+        item("Export as Markdown", "export", () => void transfer().then(({ exportPage }) => exportPage(this.workspace, page)).catch(showError)),
+        item("Print…", "print", () => print()),
       );
     }
-    if (!membership.isRemoved) menu.append(item("Import Markdown files…", "import", () => chooseFiles(".md,.markdown,.txt", (files) => void this.#import(files))));
+    const choose = (accept: string) => () => chooseFiles(accept, (files) => void this.#import(files).catch(showError));
+    if (menu.childElementCount > 0) menu.append(element("hr"));
+    if (!membership.isRemoved) menu.append(item("Import files or a zip…", "import", choose(IMPORTED)), item("Import a folder…", "import-folder", choose("folder")));
+    menu.append(item("Export the whole wiki", "export-all", () => void transfer().then(({ exportAll }) => exportAll(this.workspace)).catch(showError)));
     menu.querySelector("button")?.focus();
     menu.onkeydown = (event) => {
-      const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-      if (step === undefined) return;
-      event.preventDefault();
+      if (event.key === "Tab") return this.#menu(false);
       const items = [...menu.querySelectorAll("button")];
-      items[(items.indexOf(document.activeElement as HTMLButtonElement) + step + items.length) % items.length]!.focus();
+      const at = items.indexOf(document.activeElement as HTMLButtonElement);
+      const next = { ArrowDown: (at + 1) % items.length, ArrowUp: at - 1, Home: 0, End: -1 }[event.key];
+      if (next === undefined) return;
+      event.preventDefault();
+      items.at(next)?.focus();
     };
   }
 
   #archive(page: Page, isArchived: boolean): void {
     this.workspace.catalog.archive(page.lane, isArchived);
     if (isArchived) this.#navigate(page.parent);
+    else this.#tree.select(page.lane);
     say(byTestId("live"), isArchived ? `${page.title} is in the archive.` : `${page.title} is back.`);
   }
 
   #openArchive(): void {
-    const { archived } = this.workspace.catalog;
+    const { catalog } = this.workspace;
+    const { archived } = catalog;
+    const row = (page: Page) => {
+      const above = catalog.page(page.parent ?? "");
+      return element("li", {}, element("div", {}, element("a", { href: addressOf(page) }, page.title), above && element("small", {}, `under ${catalog.path(above)}`)));
+    };
     const dialog = openDialog(
       "archive",
       "Archive",
-      element("p", {}, "Archived pages keep their text and their history. Open one to read it or to restore it."),
+      element("p", {}, "Archived pages, and the pages below them, keep their text and their history. Open one to read it or to restore it."),
       archived.length === 0
         ? element("p", { class: "fine empty" }, "Nothing is archived. Use a page’s menu to archive it.")
-        : element("ul", { class: "people" }, ...archived.map((page) => element("li", {}, element("a", { href: addressOf(page) }, page.title || UNTITLED)))),
+        : element("ul", { class: "people" }, ...archived.map(row)),
     );
     dialog.addEventListener("click", ({ target }) => (target as Element).closest("a") && dialog.close());
   }
 
   #side(isOpen: boolean): void {
+    const closesOverFocus = !isOpen && document.body.dataset["side"] === "open" && byTestId("side").contains(document.activeElement);
+    if (closesOverFocus) byTestId("open-side").focus();
     document.body.dataset["side"] = isOpen ? "open" : "closed";
     byTestId("open-side").setAttribute("aria-expanded", String(isOpen));
     byTestId("scrim").hidden = !isOpen;

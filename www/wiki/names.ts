@@ -4,3 +4,5 @@
 export const TEXT = "text";
 /** Where its comments are. */
 export const COMMENTS = "comments";
+/** The document name of a team wiki's tree. */
+export const TREE = "wiki/tree";

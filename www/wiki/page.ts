@@ -107,7 +107,11 @@ export class PageView {
     this.#title.disabled = isReadOnly;
     byTestId("article").classList.toggle("read-only", isReadOnly);
     if (page.movedTo === null) {
-      showNote("page", page.isArchived && "This page is archived. Use the page menu to restore it.");
+      showNote(
+        "page",
+        page.isArchived &&
+          `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived. Use the page menu to restore this page.`,
+      );
     } else {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
       showNote("page", "This page has moved to another wiki. ", link);

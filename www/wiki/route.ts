@@ -6,8 +6,11 @@ const DIGITS = 12;
 
 export const addressOf = ({ lane }: Pick<Page, "lane">): string => `#/${lane.slice(0, DIGITS)}`;
 
-/** The beginning of the lane that the address names; null when it names none. */
-export const asked = (): string | null => /^#\/([0-9a-f]+)$/.exec(location.hash)?.[1] ?? null;
+/** Splits a page's address into the start of its lane and a heading's anchor, such as `#setup`. Null for other addresses. */
+export function parseAddress(hash: string): { prefix: string; anchor: string } | null {
+  const [, prefix, anchor = ""] = /^#\/([0-9a-f]+)(#.*)?$/.exec(hash) ?? [];
+  return prefix ? { prefix, anchor } : null;
+}
 
 /** A link for other people. It carries nothing about the sender. */
 export function linkTo(hash: string, node: string | null = new URLSearchParams(location.search).get("node")): string {

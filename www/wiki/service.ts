@@ -70,6 +70,11 @@ export class Service {
     return (await (await this.#request("POST", "invites")).json()).invite;
   }
 
+  /** The trust root for an audit, as the wiki server knows it. */
+  async trust(): Promise<{ providerKey: string; streamId: string; context: string }> {
+    return (await this.#request("GET", "trust")).json();
+  }
+
   async cancelInvites(): Promise<void> {
     await this.#request("DELETE", "invites");
   }

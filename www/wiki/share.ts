@@ -34,7 +34,10 @@ function moveSection(workspace: Workspace, page: Page): HTMLElement[] {
       item.dataset.state = index < step ? "done" : index === step ? "now" : "next";
   };
   const move = action("Move it out", { class: "plain", "data-testid": "move" }, async () => {
-    const href = await moveOut(workspace, page, node.value.replace(/\/+$/, ""), at);
+    const href = await moveOut(workspace, page, node.value.replace(/\/+$/, ""), at).catch((error: unknown) => {
+      steps.querySelector("[data-state=now]")?.setAttribute("data-state", "failed");
+      throw error;
+    });
     at(STEPS.length);
     move.remove();
     const link = element("a", { href, "data-testid": "moved" }, "Open it in the other wiki");

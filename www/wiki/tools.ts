@@ -48,6 +48,17 @@ const TABLE_COMMANDS = {
   deleteTable: "Delete table",
 } as const;
 
+/** In a closed list, these keys would choose an option at once, and so run its command. They open the list instead. */
+function openByKey(menu: HTMLSelectElement): HTMLSelectElement {
+  menu.addEventListener("keydown", (event) => {
+    const chooses = /^(Arrow.+|Page.+|Home|End|\S)$/u.test(event.key) && !event.ctrlKey && !event.metaKey && !event.altKey;
+    if (!chooses || !menu.showPicker) return;
+    event.preventDefault();
+    menu.showPicker();
+  });
+  return menu;
+}
+
 function styleMenu(editor: () => Editor | null): HTMLSelectElement {
   const menu = element("select", { "aria-label": "Text style", "data-testid": "text-style" }, new Option("Text"), ...LEVELS.map((level) => new Option(`Heading ${level}`)));
   menu.addEventListener("change", () => {
@@ -84,7 +95,7 @@ export function drawTools(editor: () => Editor | null, catalog: Catalog): void {
     });
     return button;
   });
-  bar().replaceChildren(styleMenu(editor), tableMenu(editor), ...made);
+  bar().replaceChildren(openByKey(styleMenu(editor)), openByKey(tableMenu(editor)), ...made);
   bar().querySelector("button")!.tabIndex = 0;
   bar().addEventListener("keydown", (event) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key];

@@ -12,9 +12,12 @@ globalThis.requestIdleCallback?.(() => (saysIdle = true));
 export class Turn {
   #begun = performance.now();
 
+  /** Work that a person waits for takes longer turns. */
+  constructor(private readonly shareMs = SHARE_MS) {}
+
   /** Resolves at once while this turn is short, else when the browser has time for the next one. */
   async share(): Promise<void> {
-    if (performance.now() - this.#begun < SHARE_MS) return;
+    if (performance.now() - this.#begun < this.shareMs) return;
     await (globalThis.document?.hidden ? afterOthers() : whenIdle());
     this.#begun = performance.now();
   }

@@ -7,10 +7,9 @@ import { Catalog } from "./catalog.js";
 import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
+import { TREE } from "./names.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
 
-/** The document name of a team wiki's tree. */
-const TREE = "wiki/tree";
 const REPORT_DELAY_MS = 500;
 
 export class Workspace {

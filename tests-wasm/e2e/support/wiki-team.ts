@@ -13,6 +13,9 @@ interface TeamWiki {
   start(): Promise<unknown>;
   startProvider(): Promise<unknown>;
   startServer(): Promise<unknown>;
+  /** Runs the server's command with more flags, to its end. */
+  run(...flags: string[]): Promise<{ code: number | string; stdout: string }>;
+  stopServer(): Promise<unknown>;
   recover(...flags: string[]): Promise<{ code: number | string; stdout: string }>;
   join(name: string, link: string): Promise<Member>;
 }
@@ -32,6 +35,8 @@ export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWik
       start: () => host.start().then(() => server.start()),
       startProvider: () => host.start(),
       startServer: () => server.start(),
+      stopServer: () => server.end(),
+      run: (...more) => programs.run([...command, ...more]),
       recover: (...more) => programs.run([...command, "--recover", ...more]),
       async join(name, link) {
         const member = await visit(link);

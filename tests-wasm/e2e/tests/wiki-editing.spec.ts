@@ -66,7 +66,7 @@ test("formatted text survives paste, export, import and a reload", async ({ team
     await ada.paste({
       "text/plain": "## Plan\n\nPier 4\nLeith\n\n- use Vec<String> or a <button> here\n- [run](javascript:alert(1))\n",
     });
-    await expect(editor.locator("li")).toHaveText(["use Vec<String> or a <button> here", "run"]);
+    await expect(editor.locator("li")).toHaveText(["use Vec<String> or a <button> here", "[run](javascript:alert(1))"]);
     expect(await editor.innerText()).toContain("Pier 4\nLeith");
     await expect(editor.locator("a")).toHaveCount(0);
     await editor.click({ position: { x: 20, y: (await editor.evaluate(({ clientHeight }) => clientHeight)) - 8 } });
@@ -82,7 +82,7 @@ test("formatted text survives paste, export, import and a reload", async ({ team
       file("old.md", Buffer.from("---\ntags: food\n---\n# Café\n", "latin1")),
       file("empty.md", Buffer.alloc(0)),
     ]);
-    await expect(ada.part("note")).toHaveText(/^photo.md is not a text file[^.]*\.[^.]*\.$/);
+    await expect(ada.part("note")).toContainText("Imported 3 pages. Could not import photo.md.");
     await expect(ada.part("tree").getByRole("treeitem")).toContainText(["Tide notes", "Café", "empty"]);
     await ada.part("more").click();
     const [download] = await Promise.all([page.waitForEvent("download"), ada.part("export").click()]);

@@ -3,6 +3,9 @@ const VERSION = "__VERSION__";
 const FILES = __FILES__;
 const CACHE = `remuda-audit-${VERSION}`;
 const kept = new Set(FILES.map((file) => new URL(file, self.registration.scope).href));
+const ROOT = self.registration.scope;
+/** A proxy can wait a minute for a dead server. */
+const PATIENCE_MS = 5_000;
 
 // The chat's WebAssembly is large, so its files are stored only when that page asks.
 const CHAT = /\/chat[.-]|remuda_(mls|streaming)/;
@@ -13,11 +16,25 @@ self.addEventListener("message", (event) => {
   event.waitUntil(stored.then(() => true, () => false).then((isStored) => event.ports[0].postMessage(isStored)));
 });
 
+/** The team wiki's bare address redirects to its page. That must work offline too. */
+async function keepRedirect(cache) {
+  const { redirected, url } = await fetch(ROOT, { cache: "no-cache" }).catch(() => ({}));
+  if (redirected && kept.has(url)) await cache.put(ROOT, Response.redirect(url));
+}
+
+/** Prefers the server's page, so that another build is noticed. A failing or silent server gives way to the stored page. */
+async function openPage(request, fromCache) {
+  const asked = fetch(request);
+  const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS));
+  const answer = await Promise.race([asked, late]).catch(() => undefined);
+  return answer && answer.status < 500 ? answer : ((await fromCache()) ?? asked);
+}
+
 self.addEventListener("install", (event) => {
   event.waitUntil(
     caches
       .open(CACHE)
-      .then((cache) => cache.addAll(requests(false)))
+      .then((cache) => Promise.all([cache.addAll(requests(false)), keepRedirect(cache)]))
       .then(() => self.skipWaiting()),
   );
 });
@@ -36,8 +53,9 @@ self.addEventListener("fetch", (event) => {
   if (event.request.method !== "GET") return;
   const address = new URL(event.request.url);
   address.search = address.hash = "";
-  if (!kept.has(address.href)) return;
+  const isRoot = address.href === ROOT && event.request.mode === "navigate";
+  if (!isRoot && !kept.has(address.href)) return;
   const fromCache = () => caches.open(CACHE).then((cache) => cache.match(address.href));
-  // A page itself is asked for anew, so that another build is noticed; what it consists of has its content in its name.
-  event.respondWith(address.href.endsWith(".html") ? fetch(event.request).catch(fromCache) : fromCache().then((found) => found ?? fetch(event.request)));
+  // Every file but a page has its content in its name.
+  event.respondWith(isRoot || address.href.endsWith(".html") ? openPage(event.request, fromCache) : fromCache().then((found) => found ?? fetch(event.request)));
 });

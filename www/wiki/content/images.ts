@@ -17,7 +17,8 @@ function toDataUrl(blob: Blob): Promise<string> {
   });
 }
 
-async function imageSource(file: File): Promise<string> {
+/** The data URL to store for an image file. Throws if the file is too large or is no image. */
+export async function imageSource(file: File): Promise<string> {
   if (file.size > MAX_FILE_BYTES) throw new Error(`${file.name} is larger than 30 MB. Choose a smaller image.`);
   const image = new Image();
   image.src = await toDataUrl(file);

@@ -1,22 +1,43 @@
 /** Following and editing links. */
 import type { Editor } from "@tiptap/core";
+import GithubSlugger from "github-slugger";
 import { element } from "../../shared/dom.js";
 import type { Catalog } from "../catalog.js";
 import { openDialog, submitForm } from "../dialog.js";
+import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
+import { isRelative, percentDecoded } from "./addresses.js";
 
 const PROTOCOLS = ["http:", "https:", "mailto:", "tel:"];
 
-/** Opens a clicked link: a wiki page in this tab, anything else in a new one. Alt-click only places the cursor. */
+/** Scrolls to the heading that an anchor such as `#setup` names, by GitHub's rules. */
+export function showHeading(text: HTMLElement, anchor: string): void {
+  const [slugger, wanted] = [new GithubSlugger(), percentDecoded(anchor.slice(1)).toLowerCase()];
+  const headings = [...text.querySelectorAll("h1, h2, h3, h4, h5, h6")];
+  headings.find(({ textContent }) => slugger.slug(textContent) === wanted)?.scrollIntoView();
+}
+
+/** Opens a wiki page in this tab, and anything else in a new one. `text` holds the link. */
+export function openLink(href: string, text: HTMLElement, isNewTab = false): void {
+  const url = URL.canParse(href, location.href) ? new URL(href, location.href) : null;
+  if (/^#(?!\/)/.test(href)) showHeading(text, href);
+  else if (isRelative(href) && !(url && isThisWiki(url)))
+    showError(`This link leads to ${href}, which is not a page of this wiki.`);
+  else if (!url || !PROTOCOLS.includes(url.protocol)) showError("Only web, email and telephone links can be opened.");
+  else if (isThisWiki(url) && !isNewTab) location.hash = url.hash;
+  else window.open(url, "_blank", "noopener,noreferrer");
+}
+
+/** Opens a clicked link. Alt-click only places the cursor. */
 export function followLink(event: MouseEvent): void {
   const link = (event.target as Element).closest("a");
   if (!link) return;
   event.preventDefault();
   const selection = getSelection();
   const isSelecting = selection && !selection.isCollapsed && link.contains(selection.anchorNode);
-  if (event.altKey || isSelecting || !link.getAttribute("href") || !PROTOCOLS.includes(link.protocol)) return;
-  if (isThisWiki(new URL(link.href)) && !event.ctrlKey && !event.metaKey) location.hash = link.hash;
-  else window.open(link.href, "_blank", "noopener,noreferrer");
+  const href = link.getAttribute("href");
+  if (href && !event.altKey && !isSelecting)
+    openLink(href, event.currentTarget as HTMLElement, event.ctrlKey || event.metaKey);
 }
 
 function toAddress(text: string): string {

@@ -1,19 +1,43 @@
 /** The nodes and marks that a page can contain. */
-import type { Extensions } from "@tiptap/core";
+import { type Extensions, getSchema } from "@tiptap/core";
+import { Code } from "@tiptap/extension-code";
 import { Image } from "@tiptap/extension-image";
 import { TaskItem, TaskList } from "@tiptap/extension-list";
 import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
+import { isUnsafe } from "./addresses.js";
+
+/** Yjs stores marks only on text, so an image holds its link in attributes. */
+const LinkedImage = Image.extend({
+  addAttributes() {
+    const ofLink = (name: string) => ({
+      default: null,
+      rendered: false,
+      parseHTML: (image: HTMLElement) => image.closest("a")?.getAttribute(name) ?? null,
+    });
+    return { ...this.parent?.(), href: ofLink("href"), linkTitle: ofLink("title") };
+  },
+  renderHTML({ node: { attrs }, HTMLAttributes }) {
+    const image = ["img", { ...HTMLAttributes, referrerpolicy: "no-referrer" }] as const;
+    const isLink = typeof attrs.href === "string" && !isUnsafe(attrs.href);
+    return isLink ? ["a", { href: attrs.href, title: attrs.linkTitle, rel: "noopener noreferrer" }, image] : image;
+  },
+});
 
 export const CONTENT: Extensions = [
   // Yjs provides undo. A trailing node would change a page when it is opened.
   StarterKit.configure({
     undoRedo: false,
     trailingNode: false,
+    code: false,
     link: { openOnClick: false, defaultProtocol: "https" },
   }),
+  // By default, code cannot be bold or part of a link.
+  Code.extend({ excludes: "code" }),
   TaskList,
   TaskItem.configure({ nested: true }),
   TableKit.configure({ table: { renderWrapper: true } }),
-  Image.configure({ inline: true, allowBase64: true, HTMLAttributes: { referrerpolicy: "no-referrer" } }),
+  LinkedImage.configure({ inline: true, allowBase64: true }),
 ];
+
+export const SCHEMA = getSchema(CONTENT);

@@ -1,0 +1,28 @@
+/** Asks the auditor to record a stream. The request goes through session storage, so no link can set a trust root. */
+
+const KEY = "remuda-audit-request";
+
+export interface AuditRequest {
+  /** An access endpoint. */
+  url: string;
+  token: string;
+  providerKey: string;
+  streamId: string;
+  context: string;
+}
+
+/** Returns the auditor's tab, or null if the browser blocked it. */
+export function openAuditor(request: AuditRequest): Window | null {
+  // A new tab starts with a copy of its opener's session storage.
+  sessionStorage.setItem(KEY, JSON.stringify(request));
+  const tab = window.open("./audit.html");
+  sessionStorage.removeItem(KEY);
+  return tab;
+}
+
+/** Returns the request once. */
+export function takeAuditRequest(): AuditRequest | null {
+  const request: AuditRequest | null = window.opener ? JSON.parse(sessionStorage.getItem(KEY) ?? "null") : null;
+  if (request) sessionStorage.removeItem(KEY);
+  return request;
+}

@@ -1,0 +1,92 @@
+/** The menu's import and export commands, with their progress and result. This module loads on first use. */
+import { save } from "../../audit/save.js";
+import { counted } from "../../audit/words.js";
+import { element, grouped } from "../../shared/dom.js";
+import type { Page } from "../catalog.js";
+import { imageSource } from "../content/images.js";
+import { action } from "../dialog.js";
+import { writeMarkdown } from "../markdown/write.js";
+import { messageOf, showNote } from "../note.js";
+import type { Workspace } from "../workspace.js";
+import { catchUp } from "./catch-up.js";
+import { encodingQuestion, openReport } from "./dialogs.js";
+import { contentOf, exportWiki } from "./export.js";
+import { importWiki } from "./import.js";
+import { fileName } from "./paths.js";
+import { Report } from "./report.js";
+
+const PROGRESS_MS = 250;
+const PATIENCE_MS = 15_000;
+const NAMED_FAILURES = 3;
+
+type Topic = "import" | "export";
+
+function progress(topic: Topic): (step: string, done: number, all: number) => void {
+  let dueMs = 0;
+  return (step, done, all) => {
+    if (performance.now() < dueMs && done < all) return;
+    dueMs = performance.now() + PROGRESS_MS;
+    const bar = element("progress", { value: String(done), max: String(all), "aria-label": step });
+    showNote(topic, `${step} page ${grouped(done)} of ${grouped(all)}…`, bar);
+  };
+}
+
+function showResult(topic: Topic, text: string, more: HTMLElement | false = false): void {
+  const dismiss = action("Dismiss", { class: "plain" }, async () => showNote(topic));
+  showNote(topic, text, element("span", { class: "buttons" }, more, dismiss));
+}
+
+/** `open` shows the first new page, while the others are still being added. */
+export async function importFiles(workspace: Workspace, files: File[], open: (lane: string) => void): Promise<void> {
+  const report = new Report();
+  const sentences: string[] = [];
+  const running = new AbortController();
+  addEventListener("beforeunload", (event) => event.preventDefault(), { signal: running.signal });
+  showNote("import", "Opening the files…");
+  try {
+    const options = { report, imageSource, askEncoding: encodingQuestion(), onProgress: progress("import") };
+    const count = await importWiki(workspace, files, { ...options, onFirstPage: open });
+    sentences.push(count > 0 ? `Imported ${counted(count, "page")}.` : "No page was imported.");
+  } catch (error) {
+    sentences.push(`The import stopped. ${messageOf(error)}`);
+  } finally {
+    running.abort();
+  }
+  const failed = [...report.failed];
+  const names = failed.length > NAMED_FAILURES ? counted(failed.length, "file") : failed.join(", ");
+  if (failed.length > 0) sentences.push(`Could not import ${names}.`);
+  if (report.notes.size > failed.length)
+    sentences.push(`The report has notes on ${counted(report.notes.size - failed.length, "file")}.`);
+  const summary = sentences.join(" ");
+  const attributes = { class: "plain", "data-testid": "import-report" };
+  const show = action("Show the report", attributes, async () => openReport(summary, report));
+  showResult("import", summary, report.notes.size > 0 && show);
+}
+
+export async function exportAll(workspace: Workspace): Promise<void> {
+  const { catalog, library, membership, tree } = workspace;
+  showNote("export", "Fetching the latest edits…");
+  try {
+    const patienceMs = (await workspace.remuda).status.connection === "open" ? PATIENCE_MS : 0;
+    await catchUp([tree], patienceMs);
+    let [known, behind] = [-1, 0];
+    // Other members can add pages during the wait.
+    while (known !== catalog.size) {
+      known = catalog.size;
+      for (const { lane } of catalog.all) workspace.read(lane);
+      behind = (await catchUp(library.providers, patienceMs)).length;
+    }
+    const [{ title }, show, count] = [membership.info, progress("export"), counted(catalog.size, "page")];
+    const zip = await exportWiki(workspace, title, (done, all) => show("Exporting", done, all));
+    save(`${fileName(title)} ${new Date().toISOString().slice(0, 10)}.zip`, zip);
+    const caveat = " This device is not up to date, so text may be missing. Export again when the badge says Saved.";
+    showResult("export", `Exported ${count}.${behind > 0 ? caveat : ""}`);
+  } catch (error) {
+    showResult("export", `Nothing was exported. ${messageOf(error)}`);
+  }
+}
+
+export function exportPage(workspace: Workspace, { lane, title }: Page): void {
+  const markdown = writeMarkdown(title, contentOf(workspace.read(lane)));
+  save(`${fileName(title)}.md`, new Blob([markdown], { type: "text/markdown" }));
+}

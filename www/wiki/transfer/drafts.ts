@@ -1,0 +1,193 @@
+/** Reads the Markdown files of an import, and arranges them as a tree of pages that do not exist yet. */
+import type { JSONContent } from "@tiptap/core";
+import type { Comment } from "../comments.js";
+import { SCHEMA } from "../content/schema.js";
+import { readMarkdownFile } from "../markdown/file.js";
+import { Turn } from "../turn.js";
+import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
+import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
+import { folded, folderOf, join, nameOf, withoutExtension } from "./paths.js";
+import type { Report } from "./report.js";
+import type { SourceFile } from "./sources.js";
+
+const MAX_PAGES = 10_000;
+const MAX_FILE_BYTES = 5 << 20;
+const MAX_TEXT_BYTES = 200 << 20;
+const READ_AHEAD = 50;
+const TURN_MS = 100;
+export const MARKDOWN = /\.(md|markdown|mdown|mkd|mdx|txt)$/i;
+/** Files that belong to tools, not to the documents. */
+export const HIDDEN = /^(.*?\/)?(\.(?!\.\/)[^/]*|__MACOSX|node_modules|Thumbs\.db|desktop\.ini)(?=\/|$)/;
+/** The names of a folder's own page, best first. */
+const INDEX_NAMES = ["index", "_index", "readme"];
+
+export interface Draft {
+  /** The file, or the folder for a page that only holds others. */
+  path: string;
+  /** The folder that this page stands for. */
+  folder?: string;
+  title: string;
+  parent: Draft | null;
+  rank: number;
+  blocks: JSONContent[];
+  comments: Comment[];
+  isArchived: boolean;
+  movedTo: string | null;
+  /** Whether it comes from this wiki's own export. */
+  isExported: boolean;
+}
+
+export interface Reading {
+  report: Report;
+  /** Resolves to an encoding, or to null to skip the file. */
+  askEncoding(path: string, bytes: Uint8Array, guess: string): Promise<string | null>;
+  onProgress(step: "Reading" | "Adding", done: number, all: number): void;
+}
+
+type Exported = ManifestPage & { rank: number };
+
+const newDraft = (path: string): Draft => ({
+  path,
+  title: "",
+  parent: null,
+  rank: Infinity,
+  blocks: [],
+  comments: [],
+  isArchived: false,
+  movedTo: null,
+  isExported: false,
+});
+
+/** Returns each page before its children. `manifests` are the paths of the exports' `wiki.json` files. */
+export async function readDrafts(
+  files: readonly SourceFile[],
+  reading: Reading,
+): Promise<{ drafts: Draft[]; manifests: string[] }> {
+  const visible = files.filter(({ path }) => !HIDDEN.test(path));
+  const texts = visible.filter(({ path }) => MARKDOWN.test(path));
+  if (texts.length > MAX_PAGES)
+    throw new Error(`These are ${texts.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
+  if (texts.reduce((sum, { size }) => sum + (size > MAX_FILE_BYTES ? 0 : size), 0) > MAX_TEXT_BYTES)
+    throw new Error("These files hold more than 200 MB of text. Import fewer.");
+  const { manifests, exported } = await readManifests(visible, reading.report);
+  const drafts: Draft[] = [];
+  const turn = new Turn(TURN_MS);
+  for (let from = 0; from < texts.length; from += READ_AHEAD) {
+    const batch = texts.slice(from, from + READ_AHEAD);
+    const contents = await Promise.allSettled(batch.map(readBounded));
+    for (const [index, content] of contents.entries()) {
+      const { path } = batch[index] as SourceFile;
+      try {
+        if (content.status === "rejected") throw content.reason;
+        const text = await decode(path, content.value, reading);
+        drafts.push(await toDraft(path, text, exported.get(folded(path)), reading.report));
+      } catch (error) {
+        reading.report.fail(path, error);
+      }
+      exported.delete(folded(path));
+      reading.onProgress("Reading", from + index + 1, texts.length);
+      await turn.share();
+    }
+  }
+  for (const { path } of exported.values()) reading.report.fail(path, `${MANIFEST} lists it, but the file is missing`);
+  return { drafts: arrange(drafts, new Set(["", ...manifests.map(folderOf)])), manifests };
+}
+
+async function readBounded(file: SourceFile): Promise<Uint8Array> {
+  if (file.size > MAX_FILE_BYTES) throw new Error("It is larger than 5 MB. Split it into smaller files");
+  return file.read();
+}
+
+async function readManifests(
+  files: SourceFile[],
+  report: Report,
+): Promise<{ manifests: string[]; exported: Map<string, Exported> }> {
+  const [manifests, exported] = [[] as string[], new Map<string, Exported>()];
+  for (const { path, size, read } of files.filter(({ path }) => nameOf(path) === MANIFEST)) {
+    try {
+      if (size > MAX_TEXT_BYTES) throw new Error("It is larger than 200 MB");
+      const manifest = parseManifest(new TextDecoder().decode(await read()));
+      if (manifest) manifests.push(path);
+      for (const [rank, page] of manifest?.pages.entries() ?? [])
+        exported.set(folded(join(folderOf(path), page.path)), { ...page, rank });
+    } catch (error) {
+      report.fail(path, error, "The pages come without their comments, order and archive state.");
+    }
+  }
+  return { manifests, exported };
+}
+
+async function decode(path: string, bytes: Uint8Array, { askEncoding, report }: Reading): Promise<string> {
+  let text = decodeUnicode(bytes);
+  if (text === null ? bytes.includes(0) : text.includes("\0")) throw new Error("It is not a text file");
+  if (text !== null) return text;
+  const guess = guessEncoding(bytes);
+  const encoding = guess.isSure ? guess.encoding : await askEncoding(path, bytes, guess.encoding);
+  if (!encoding) throw new Error("Its text encoding is unknown. Save it as UTF-8");
+  text = decodeAs(encoding, bytes);
+  report.note(path, `It is not UTF-8, and was read as ${encoding}.`);
+  if (text === null) report.note(path, `Bytes that are not valid ${encoding} are shown as \ufffd.`);
+  return text ?? new TextDecoder(encoding).decode(bytes);
+}
+
+async function toDraft(path: string, text: string, exported: Exported | undefined, report: Report): Promise<Draft> {
+  const draft = newDraft(path);
+  if (exported) {
+    const { rank, comments, isArchived, movedTo = null, title, sha256, content } = exported;
+    Object.assign(draft, { rank, comments, isArchived: isArchived === true, movedTo, isExported: true });
+    if (sha256 === (await markdownHash(text)) && fitsSchema(content))
+      return { ...draft, title, blocks: content.content ?? [] };
+    report.note(path, `It differs from ${MANIFEST}, so the page was made from the Markdown.`);
+  }
+  const { title, rank, blocks, notes } = readMarkdownFile(text);
+  for (const note of notes) report.note(path, note);
+  return { ...draft, title, blocks, rank: exported?.rank ?? rank };
+}
+
+function fitsSchema(doc: JSONContent): boolean {
+  try {
+    if (doc.content?.length !== 0) SCHEMA.nodeFromJSON(doc).check();
+    return doc.type === "doc";
+  } catch {
+    return false;
+  }
+}
+
+/** A folder's page is the file of the same name beside it, or its index file, or else a new, empty page. */
+function arrange(files: Draft[], roots: ReadonlySet<string>): Draft[] {
+  const byStem = new Map(files.map((draft) => [folded(withoutExtension(draft.path)), draft]));
+  const folders = new Map<string, Draft>();
+  const children = new Map<Draft | null, Set<Draft>>();
+  const place = (draft: Draft, parent: Draft | null): void => {
+    draft.parent = parent;
+    children.set(parent, (children.get(parent) ?? new Set<Draft>()).add(draft));
+  };
+  const indexOf = (folder: string): Draft | undefined =>
+    INDEX_NAMES.map((name) => byStem.get(folded(join(folder, name)))).find(Boolean);
+  const pageOf = (folder: string): Draft | null => {
+    if (roots.has(folder)) return folder ? pageOf(folderOf(folder)) : null;
+    const known = folders.get(folder);
+    if (known) return known;
+    const [above, beside] = [pageOf(folderOf(folder)), byStem.get(folded(folder))];
+    const page = beside ?? indexOf(folder) ?? newDraft(folder);
+    folders.set(folder, page);
+    // The folder `a/index` has the page of the folder `a`.
+    if (page === above) return page;
+    page.folder = folder;
+    page.title ||= nameOf(folder);
+    place(page, above);
+    return page;
+  };
+  const home = files.some(({ path }) => path.includes("/")) ? indexOf("") : undefined;
+  if (home && !home.isExported) home.rank = -Infinity;
+  for (const draft of files) {
+    const parent = pageOf(folderOf(draft.path));
+    if (parent !== draft) place(draft, parent);
+  }
+  for (const draft of files) draft.title ||= withoutExtension(nameOf(draft.path));
+  const below = (parent: Draft | null): Draft[] =>
+    [...(children.get(parent) ?? [])]
+      .sort((left, right) => Number(left.rank > right.rank) - Number(left.rank < right.rank))
+      .flatMap((draft) => [draft, ...below(draft)]);
+  return below(null);
+}

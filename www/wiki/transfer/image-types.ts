@@ -1,0 +1,19 @@
+/** The image formats that an import stores in pages and an export writes as files. */
+
+const TYPES = new Map(
+  Object.entries({
+    png: "image/png",
+    jpg: "image/jpeg",
+    jpeg: "image/jpeg",
+    gif: "image/gif",
+    webp: "image/webp",
+    avif: "image/avif",
+    bmp: "image/bmp",
+    ico: "image/x-icon",
+    svg: "image/svg+xml",
+  }),
+);
+
+export const imageType = (path: string): string | undefined => TYPES.get(path.replace(/^.*\./s, "").toLowerCase());
+
+export const imageExtension = (type: string): string | undefined => [...TYPES].find(([, known]) => known === type)?.[0];

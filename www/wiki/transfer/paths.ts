@@ -1,0 +1,39 @@
+/** File names and relative paths in a folder or zip. Paths use `/` and have none at either end. */
+
+const MAX_NAME_BYTES = 100;
+/** Windows cannot create these, and an import skips the last two. */
+const RESERVED = /^((con|prn|aux|nul|com\d|lpt\d)(\.|$)|__MACOSX$|node_modules$)/i;
+
+export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
+export const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
+export const withoutExtension = (path: string): string => path.replace(/(?<=[^/])\.\w+$/, "");
+
+/** The form in which file systems that ignore case and Unicode composition compare names. */
+export const folded = (path: string): string => path.normalize("NFC").toLowerCase();
+
+/** Joins paths and resolves `.` and `..`. A result above the root starts with `..`. */
+export function join(...paths: string[]): string {
+  const parts: string[] = [];
+  for (const part of paths.join("/").split(/[/\\]/)) {
+    if (part === ".." && (parts.at(-1) ?? "..") !== "..") parts.pop();
+    else if (part && part !== ".") parts.push(part);
+  }
+  return parts.join("/");
+}
+
+/** The address with which the file `from` links to the file `to`. */
+export function relativeAddress(from: string, to: string): string {
+  const [source, target] = [from.split("/").slice(0, -1), to.split("/")];
+  let shared = 0;
+  while (shared < source.length && source[shared] === target[shared]) shared++;
+  const path = "../".repeat(source.length - shared) + target.slice(shared).join("/");
+  return path.replace(/[%#\s]/g, encodeURIComponent);
+}
+
+/** A name for a title that is valid on Windows, macOS and Linux, and is neither hidden nor a path. */
+export function fileName(title: string): string {
+  const plain = title.normalize("NFC").replace(/[<>:"/\\|?*\p{Cc}\p{Cs}\u202a-\u202e\u2066-\u2069]/gu, "-");
+  const { read } = new TextEncoder().encodeInto(plain, new Uint8Array(MAX_NAME_BYTES));
+  const name = plain.slice(0, read).replace(/^[\s.]+|[\s.]+$/g, "") || "Untitled";
+  return RESERVED.test(name) ? `_${name}` : name;
+}
