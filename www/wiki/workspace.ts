@@ -7,10 +7,9 @@ import { Catalog } from "./catalog.js";
 import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
+import { TREE } from "./names.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
 
-/** The document name of a team wiki's tree. */
-const TREE = "wiki/tree";
 const REPORT_DELAY_MS = 500;
 
 export class Workspace {
@@ -65,10 +64,16 @@ export class Workspace {
     return !this.#legacyHead && page?.room === null && !page.isEdited;
   }
 
-  /** Returns the new page's lane. It derives from a random name, so pages created offline cannot collide. */
-  async addPage(title: string, parent: string | null): Promise<string> {
+  /** A lane for a new page. It derives from a random name, so pages created offline cannot collide. */
+  async newLane(): Promise<{ lane: string; room: string }> {
     const room = randomHex();
     const { document: lane } = await lanesOf(await this.remuda, room);
+    return { lane, room };
+  }
+
+  /** Returns the new page's lane. */
+  async addPage(title: string, parent: string | null): Promise<string> {
+    const { lane, room } = await this.newLane();
     this.catalog.add(lane, title, parent, room);
     return lane;
   }
