@@ -5,6 +5,7 @@ import { indexedDB } from "fake-indexeddb";
 import { expect, onTestFinished, test } from "vitest";
 import { DatabaseFile, fileName } from "../src/node/storage/file.js";
 import { decodeKey, encodeKey } from "../src/node/storage/keys.js";
+import { SentMessages } from "../src/node/storage/sent-messages.js";
 import { findDriver } from "../src/node/storage/sqlite.js";
 import { Transaction } from "../src/node/storage/transaction.js";
 
@@ -47,4 +48,19 @@ test("every commit is synced, and a full disk refuses the whole transaction", as
   };
   expect([await write(10, 1 << 20), await write(20)]).toEqual(["QuotaExceededError", undefined]);
   expect(file.statement("SELECT key FROM rows").all().map(decodeKey)).toEqual([20]);
+});
+
+test("the last 100,000 message ids of each outbox are remembered", () => {
+  const folder = mkdtempSync(join(tmpdir(), "remuda-sqlite-"));
+  const sent = new SentMessages({ folder, driver: findDriver() });
+  onTestFinished(() => {
+    sent.close();
+    rmSync(folder, { recursive: true });
+  });
+  const [own, other] = ["own", "other"].map((user) => ({ user, stream: "stream" }));
+  const row = (entry: bigint) => ({ entry, message: entry.toString(16).padStart(128, "0"), record: null });
+  sent.add(other, [row(1n)]);
+  sent.add(own, [row(1n), row(2n), row(100_001n)]);
+  expect([1n, 2n].map((entry) => sent.find(own, row(entry).message))).toEqual([undefined, row(2n)]);
+  expect(sent.find(other, row(1n).message)).toEqual(row(1n));
 });
