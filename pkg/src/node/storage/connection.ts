@@ -8,6 +8,7 @@ import { Transaction } from "./transaction.js";
 
 export class Connection extends Emitter {
   readonly #stores: string[];
+  readonly #generation: number;
   #upgrade: Transaction | undefined;
   #isClosed = false;
 
@@ -16,6 +17,7 @@ export class Connection extends Emitter {
     private readonly closed: () => void,
   ) {
     super();
+    this.#generation = file.generation;
     this.#stores = file.statement("SELECT name FROM stores ORDER BY name").all() as string[];
   }
 
@@ -30,7 +32,11 @@ export class Connection extends Emitter {
     if (missing !== undefined) throw new DOMException(`There is no object store ${missing}.`, "NotFoundError");
     const transaction = new Transaction(this.file, stores, mode);
     this.file.enqueue(
-      async () => void (await transaction.run()),
+      async () => {
+        // An upgrade or deletion may have been ahead of it in the queue.
+        if (this.#generation === this.file.generation) await transaction.run();
+        else transaction.fail(new DOMException("The database was upgraded or deleted.", "UnknownError"));
+      },
       (thrown) => transaction.fail(toDomException(thrown)),
     );
     return transaction;

@@ -95,10 +95,11 @@ function connect({ file, connections }: Opened): Connection {
 }
 
 /** Asks the open connections to close, and waits until they have. */
-async function closeOthers({ connections }: Opened, request: StorageRequest): Promise<void> {
+async function closeOthers({ file, connections }: Opened, request: StorageRequest): Promise<void> {
   for (const connection of [...connections.keys()]) connection.emit("versionchange");
   if (connections.size > 0) request.emit("blocked");
   await Promise.all(connections.values());
+  file.generation += 1;
 }
 
 /** Makes a factory this thread's IndexedDB. The WebAssembly finds it there, and checks the classes of its objects. */

@@ -27,6 +27,8 @@ export function fileName(database: string): string {
 }
 
 export class DatabaseFile {
+  /** Rises before each upgrade or deletion. */
+  generation = 0;
   #sql: Sqlite.Database | undefined;
   readonly #statements = new Map<string, Sqlite.Statement>();
   #queue: Promise<unknown> = Promise.resolve();
