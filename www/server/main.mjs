@@ -77,12 +77,14 @@ async function main() {
   const token = values.provider ? process.env.REMUDA_OPERATOR_TOKEN : JSON.parse(state.get("operator-token") ?? "null");
   if (!token && values.provider) throw new Error("Set REMUDA_OPERATOR_TOKEN to the provider's operator token.");
   if (!token) throw new Error(`The wiki in ${data} uses a separate provider. Give its URL with --provider.`);
+  // Pages of an earlier release cannot read signed edits, so only a new wiki has them.
+  if (isNew) state.set("authors", "true");
   if (isNew) state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
 
   const providerPort = values["provider-port"] ?? "8339";
   const provider = values.provider ?? values["provider-url"] ?? `http://127.0.0.1:${providerPort}`;
   const keys = JSON.parse(state.get("owner-keys") ?? "");
-  const options = { node: provider, token, keys, state, name: "wiki" };
+  const options = { node: provider, token, keys, state, name: "wiki", authors: state.get("authors") !== null };
   if (values.export) return exportTo(values.export, options, title);
   if (!values.provider) {
     if (!values.url && !(Number(port) > 0)) throw new Error("The provider must know the wiki's port. Set --port.");
