@@ -128,7 +128,7 @@ export class LiveIterator extends ReadableIterator<LiveItem> {
   override async return(): Promise<IteratorResult<LiveItem, undefined>> {
     this.#waiting.length = 0;
     this.#ended(null);
-    return { done: true, value: undefined };
+    return this.done();
   }
 
   protected override async advance(): Promise<IteratorResult<LiveItem, undefined>> {

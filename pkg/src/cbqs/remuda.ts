@@ -9,6 +9,7 @@ import { Holdings } from "./holdings.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource, Numbered } from "../runtime/items.js";
 import type { Spawn } from "../runtime/supervisor.js";
+import { ReadableGenerator } from "../runtime/readable.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
@@ -429,7 +430,11 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   }
 
   /** What waits to be appended, then the newest of what has ended, ascending. Throws a `store/…`, `client/closed`, the reason of `signal`. */
-  async *outbox(options: { signal?: AbortSignal } = {}): AsyncIterableIterator<OutboxEntry> {
+  outbox(options: { signal?: AbortSignal } = {}): AsyncIterableIterator<OutboxEntry> {
+    return new ReadableGenerator(this.#outbox(options));
+  }
+
+  async *#outbox(options: { signal?: AbortSignal }): AsyncGenerator<OutboxEntry, void, undefined> {
     let page: OutboxEntry[];
     let after = 0n;
     do {
@@ -501,7 +506,11 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * - `client/invalid-argument` or `client/closed`.
    * - The reason of `signal`.
    */
-  async *lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
+  lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
+    return new ReadableGenerator(this.#listLanes(options));
+  }
+
+  async *#listLanes(options: { signal?: AbortSignal; pageSize?: number }): AsyncGenerator<Lane, void, undefined> {
     const { signal, pageSize: limit = LANES_A_PAGE } = options;
     if (!(limit >= 1)) throw invalid("pageSize", "at least 1", limit);
     let after: string | null = null;

@@ -57,7 +57,7 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
 
   override async return(): Promise<IteratorResult<T, undefined>> {
     this.#finish();
-    return { done: true, value: undefined };
+    return this.done();
   }
 
   protected override async advance(): Promise<IteratorResult<T, undefined>> {

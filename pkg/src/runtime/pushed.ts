@@ -41,7 +41,7 @@ export class PushIterator<T> extends ReadableIterator<T> {
   override async return(): Promise<IteratorResult<T, undefined>> {
     this.left(this.waiting.splice(0));
     this.#ended(null);
-    return { done: true, value: undefined };
+    return this.done();
   }
 
   /** Takes one more to wait for its consumer. */

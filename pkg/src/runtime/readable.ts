@@ -1,6 +1,8 @@
 /** An iterator that is a `ReadableStream` too, and ends with its scope. Calls of `next` that overlap are answered one after the other. */
 export abstract class ReadableIterator<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   #turn: Promise<unknown> = Promise.resolve();
+  readonly #asking = new Set<(result: IteratorResult<T, undefined>) => void>();
+  #isReturned = false;
 
   [Symbol.asyncIterator](): this {
     return this;
@@ -8,13 +10,26 @@ export abstract class ReadableIterator<T> implements AsyncIterableIterator<T>, A
 
   /** The next one, in order. */
   next(): Promise<IteratorResult<T, undefined>> {
-    const turn = this.#turn.then(() => this.advance());
-    this.#turn = turn.catch(() => undefined);
-    return turn;
+    return new Promise((resolve, reject) => {
+      this.#asking.add(resolve);
+      if (this.#isReturned) this.done();
+      this.#turn = this.#turn
+        .then(() => this.advance())
+        .then(resolve, reject)
+        .then(() => this.#asking.delete(resolve));
+    });
   }
 
   /** Ends it, a `next` that is waiting included. */
   abstract return(): Promise<IteratorResult<T, undefined>>;
+
+  /** Ends every `next` that waits, even for a worker or the network. Returns the result of `return`. */
+  protected done(): IteratorResult<T, undefined> {
+    const done = { done: true, value: undefined } as const;
+    this.#isReturned = true;
+    for (const resolve of this.#asking) resolve(done);
+    return done;
+  }
 
   protected abstract advance(): Promise<IteratorResult<T, undefined>>;
 
@@ -50,8 +65,10 @@ export class ReadableGenerator<T> extends ReadableIterator<T> {
     this.#generator = generator;
   }
 
-  override return(): Promise<IteratorResult<T, undefined>> {
-    return this.#generator.return() as Promise<IteratorResult<T, undefined>>;
+  override async return(): Promise<IteratorResult<T, undefined>> {
+    // A generator takes this only after its current step.
+    void this.#generator.return();
+    return this.done();
   }
 
   protected override advance(): Promise<IteratorResult<T, undefined>> {
