@@ -92,6 +92,11 @@ pub fn payload_of(envelope: &[u8]) -> Option<Bytes> {
     inner_bytes(envelope.envelope?)
 }
 
+/// When the backend stored a received `ServerEnvelope`, in nanoseconds since 1970, if it says so.
+pub fn server_ns_of(envelope: &[u8]) -> Option<u64> {
+    Some(ServerEnvelope::decode(envelope).ok()?.meta?.server_ns).filter(|ns| *ns > 0)
+}
+
 /// The `welcome_metadata` of a received `ServerEnvelope`, if it holds a welcome.
 pub fn welcome_metadata_of(envelope: &[u8]) -> Option<Bytes> {
     let Payload::WelcomeMessage(message) = ServerEnvelope::decode(envelope).ok()?.envelope?.payload? else {

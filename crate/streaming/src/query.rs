@@ -7,6 +7,7 @@ use prost::bytes::Bytes;
 use prost::Message;
 
 use crate::bound::{MAX_NEWEST_TOPICS, MAX_QUERY_LIMIT, MAX_QUERY_TOPICS};
+use crate::envelope::hash_of;
 use crate::prefix::OrderedPrefix;
 use crate::proto;
 use crate::sequence::{SequenceId, Target};
@@ -65,6 +66,15 @@ struct RawQueryResponse {
     continuation: Option<proto::query_response::Continuation>,
 }
 
+/// The newest row of a topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Head {
+    /// The beginning, for a topic without rows.
+    pub sequence_id: SequenceId,
+    /// Its hash, if the backend sent one.
+    pub message_hash: Option<[u8; 32]>,
+}
+
 /// A question for the head of each topic, and the judge of its answer. What it answers is a target: it advances nothing
 /// (STR-062).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,24 +110,32 @@ impl NewestQuery {
     /// [`StreamRefused::Protobuf`]; [`StreamRefused::EnvelopeShape`] of a result without topic or meta;
     /// [`StreamRefused::Targets`] for a topic that was not asked for or is there twice; [`StreamRefused::SequenceRange`].
     pub fn answer(self, message: Bytes) -> Result<Vec<(Topic, Target)>, StreamRefused> {
+        Ok(self.heads(message)?.into_iter().map(|(topic, head)| (topic, Target(head.sequence_id))).collect())
+    }
+
+    /// As [`NewestQuery::answer`], with the hash of each head.
+    ///
+    /// # Errors
+    /// As [`NewestQuery::answer`].
+    pub fn heads(self, message: Bytes) -> Result<Vec<(Topic, Head)>, StreamRefused> {
         let response = proto::QueryNewestResponse::decode(message).map_err(|_| StreamRefused::Protobuf)?;
-        let mut heads: BTreeMap<Topic, Option<SequenceId>> =
+        let mut heads: BTreeMap<Topic, Option<Head>> =
             self.places.in_order().iter().map(|(topic, _)| (*topic, None)).collect();
         for result in response.results {
             let topic = result.topic.ok_or(StreamRefused::EnvelopeShape)?;
             let topic = Topic::from_bytes(&topic.topic).map_err(|_| StreamRefused::Targets)?;
+            let message_hash = result.meta.as_ref().and_then(|meta| hash_of(meta.message_hash.as_ref()));
             let cursor = result.meta.map(|meta| meta.cursor.unwrap_or_default());
             match heads.entry(topic) {
                 Entry::Occupied(mut head) if head.get().is_none() => {
                     // A result without meta says the same as no result.
-                    head.insert(Some(SequenceId::new(cursor.unwrap_or_default().sequence_id)?));
+                    let sequence_id = SequenceId::new(cursor.unwrap_or_default().sequence_id)?;
+                    head.insert(Some(Head { sequence_id, message_hash }));
                 }
                 _ => return Err(StreamRefused::Targets),
             }
         }
-        let head = |(topic, _): &(Topic, SequenceId)| {
-            (*topic, Target(heads.get(topic).copied().flatten().unwrap_or_default()))
-        };
+        let head = |(topic, _): &(Topic, SequenceId)| (*topic, heads.get(topic).copied().flatten().unwrap_or_default());
         Ok(self.places.in_order().iter().map(head).collect())
     }
 }

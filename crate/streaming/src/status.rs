@@ -125,9 +125,10 @@ impl GrpcStatus {
     }
 
     /// Whether the same request can succeed later. A bare HTTP error comes from a proxy, so the backend has not judged it.
+    /// A gRPC-aware proxy answers UNIMPLEMENTED while it has no route, as during a deploy.
     pub fn is_retryable(&self) -> bool {
         let is_transient = self.code().reopens() || self.http_status.is_some() || self.details.retry_after_ms.is_some();
-        is_transient && !self.suggests_splitting()
+        (is_transient || self.code() == GrpcCode::Unimplemented) && !self.suggests_splitting()
     }
 
     /// The code.

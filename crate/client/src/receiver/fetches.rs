@@ -64,6 +64,11 @@ impl Fetches {
         wanted.not_before_ms = 0;
     }
 
+    /// Drops every wish. Answers to earlier questions are ignored.
+    pub(super) fn restart(&mut self) {
+        *self = Self { last_id: self.last_id, ..Self::default() };
+    }
+
     /// Fetches rows that were dropped from memory, once the store has room for them.
     pub fn defer(&mut self, topic: Topic, through: SequenceId, received: Received) {
         self.want(topic, through, received);

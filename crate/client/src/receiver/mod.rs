@@ -129,6 +129,15 @@ impl Receiver {
         self.run(now_ms);
     }
 
+    /// Drops every cursor, stream, query and unstored row, because a stored position moved back.
+    /// [`Receiver::set_interests`] must follow before any other input.
+    pub fn restart(&mut self) {
+        self.streams.restart();
+        self.fetches.restart();
+        self.received.clear();
+        (self.inbox, self.receiving) = (Inbox::default(), None);
+    }
+
     /// Nobody waits for what is fetched of this topic any more.
     pub fn give_up(&mut self, topic: &Topic) {
         self.fetches.give_up(topic);

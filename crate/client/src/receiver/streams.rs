@@ -151,6 +151,14 @@ impl StaticStreams {
         }
     }
 
+    /// Cancels every stream, so that the topics are opened again from their current cursors.
+    pub(super) fn restart(&mut self) {
+        self.events.extend(core::mem::take(&mut self.streams).into_keys().map(StreamEvent::Cancelled));
+        self.replaced.clear();
+        self.to_open.clear();
+        self.settled = false;
+    }
+
     /// The head of an answer.
     pub fn handle_head(&mut self, id: StreamId, http_status: u16, headers: &[(&str, &str)], now_ms: u64) {
         let Some(stream) = self.streams.get_mut(&id) else { return };

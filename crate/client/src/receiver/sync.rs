@@ -86,6 +86,13 @@ impl SyncRun {
         self.enrolled.entry(topic).or_insert(Enrolled { target: None, obligation: None, blocked: None });
     }
 
+    /// Measures a topic again, because its position may have moved back.
+    pub fn reopen(&mut self, topic: &Topic) {
+        if let Some(enrolled) = self.enrolled.get_mut(topic) {
+            enrolled.obligation = None;
+        }
+    }
+
     /// The next question for targets: up to 1,000 topics that have none.
     pub fn poll_newest(&mut self) -> Option<NewestQuery> {
         let without =

@@ -60,6 +60,8 @@ impl TopicStatus {
             }
         });
         match (is_reached || self.is_left, self.blocked) {
+            // A row beyond the target also stops every later message of its group.
+            (true, Some(block)) if self.processed.is_some() && !self.is_left => Processing::Blocked(block),
             (true, _) => Processing::Complete,
             (false, Some(block)) => Processing::Blocked(block),
             (false, None) => Processing::Pending,
@@ -78,12 +80,14 @@ pub struct Summary {
     pub complete: usize,
     /// Those whose head waits for something.
     pub blocked: usize,
+    /// Whether the scope is known in full, and no registration is pending (STR-025).
+    pub is_settled: bool,
 }
 
 impl Summary {
     /// Whether everything is complete and nothing is pending.
     pub const fn is_caught_up(&self) -> bool {
-        self.complete == self.topics
+        self.is_settled && self.complete == self.topics
     }
 }
 
@@ -92,6 +96,7 @@ impl Summary {
 pub struct CatchUp {
     generation: u64,
     connection: ConnectionState,
+    is_settled: bool,
     topics: BTreeMap<Topic, TopicStatus>,
 }
 
@@ -120,7 +125,8 @@ impl CatchUp {
 
     /// The scope in numbers.
     pub fn summary(&self) -> Summary {
-        let mut summary = Summary { topics: self.topics.len(), ..Summary::default() };
+        let is_settled = self.is_settled && (self.connection == ConnectionState::Connected || self.topics.is_empty());
+        let mut summary = Summary { topics: self.topics.len(), is_settled, ..Summary::default() };
         for status in self.topics.values() {
             summary.active += usize::from(status.target.is_some());
             match status.processing() {
@@ -154,6 +160,14 @@ impl CatchUp {
         self.generation = self.generation.saturating_add(1);
         before.retain(|_, status| status.processing() != Processing::Complete);
         before.into_iter().collect()
+    }
+
+    pub(super) fn set_settled(&mut self, is_settled: bool) {
+        self.is_settled = is_settled;
+    }
+
+    pub(super) fn clear_targets(&mut self) {
+        self.topics.values_mut().for_each(|status| status.target = None);
     }
 
     pub(super) fn set_connection(&mut self, connection: ConnectionState) {

@@ -67,7 +67,7 @@ fn fix(status: &GrpcStatus) -> &'static str {
 
 impl From<SendRefusal> for Failure {
     fn from(refusal: SendRefusal) -> Self {
-        let SendRefusal::Backend(number) = refusal else { return SendRefused::Processor.into() };
+        let SendRefusal::Backend(number) = refusal else { return SendRefused::from(refusal).into() };
         let code = GrpcCode::from_number(number);
         let fix = match code {
             GrpcCode::Aborted => {

@@ -12,6 +12,7 @@
 //! is ready waits longer than that (STR-072).
 
 mod catch_up;
+mod checks;
 mod failure;
 mod processing;
 mod publication;
@@ -25,7 +26,7 @@ use remuda_position::topic::interest::{changes, interests, Changes};
 use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS};
 use remuda_position::topic::processing::Progress;
 use remuda_position::topic::processor::Processor;
-use remuda_position::topic::receipt::{receive, received, ReceiptRefused};
+use remuda_position::topic::receipt::{receive_marking, received, ReceiptRefused};
 use remuda_position::topic::store::{RecallingStore, TopicStore};
 use remuda_position::StoreError;
 use remuda_streaming::method::Method;
@@ -35,6 +36,7 @@ use crate::receiver::{self, QueryId, Receiver, ReceiverEvent, StreamEnd, StreamI
 
 pub use crate::receiver::CallFailure;
 pub use catch_up::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
+use checks::Checks;
 use processing::Work;
 use sending::Sends;
 pub use syncs::SyncId;
@@ -42,6 +44,9 @@ use syncs::Syncs;
 
 /// The pause between stream replacements during a backlog of welcomes, in milliseconds per followed topic.
 const FOLLOW_PAUSE_MS: u64 = 4;
+
+/// A longer pause between two steps means that the device slept, in milliseconds.
+const SLEEP_MS: u64 = 5_000;
 
 /// What the driver sends, or no longer reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,6 +92,10 @@ pub enum TopicEvent {
     },
     /// Messages are deliverable that were not.
     Messages,
+    /// An envelope was processed, or a send advanced.
+    Progress,
+    /// The backend lacks rows that were received. The topic is read again after this position.
+    Rewound(Topic, SequenceId),
     /// A stream ended, and is opened again by itself.
     StreamEnded(StreamEnd),
     /// The backend blames the request: nothing is opened until what is followed changes.
@@ -107,6 +116,8 @@ enum Asked {
     Page(QueryId),
     Targets(SyncId, remuda_streaming::query::NewestQuery),
     Publish(Topic),
+    Heads(remuda_streaming::query::NewestQuery),
+    Mark(Topic, remuda_streaming::query::OrderedQuery),
 }
 
 /// What goes out of the engine.
@@ -119,11 +130,12 @@ struct Outbound {
 }
 
 impl Outbound {
-    fn call(&mut self, asked: Asked, method: Method, message: Vec<u8>) {
+    fn call(&mut self, asked: Asked, method: Method, message: Vec<u8>) -> CallId {
         self.last_call = self.last_call.saturating_add(1);
         let call = CallId(self.last_call);
         self.calls.insert(call, asked);
         self.requests.push_back(Request::Call { call, method, message });
+        call
     }
 
     fn tell(&mut self, event: TopicEvent) {
@@ -167,12 +179,16 @@ pub struct TopicEngine<S, P> {
     work: Work,
     syncs: Syncs,
     sends: Sends,
+    checks: Checks,
     out: Outbound,
     /// Whether it has streams and sends; else it does what it is asked for.
     is_owner: bool,
     /// What was last seen of the database.
     seen: Option<Changes>,
     check_at_ms: u64,
+    stepped_at_ms: u64,
+    /// Whether the scope may lack a group that a welcome has installed.
+    is_scope_stale: bool,
     /// While welcomes are being installed, the interests are not read again before this time.
     follow_at_ms: u64,
     /// Whose turn it was last.
@@ -197,7 +213,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             out: Outbound::default(),
             is_owner: true,
             seen: None,
+            checks: Checks::default(),
             check_at_ms: 0,
+            stepped_at_ms: now_ms,
+            is_scope_stale: true,
             follow_at_ms: 0,
             turn: Turn::Process,
             waits_for_room: false,
@@ -257,6 +276,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             },
             Some(Asked::Targets(sync, query)) => self.handle_targets(sync, query, answer, now_ms).await?,
             Some(Asked::Publish(group)) => self.handle_publication(group, answer, now_ms).await?,
+            Some(Asked::Heads(query)) => self.handle_heads(call, query, answer, now_ms),
+            Some(Asked::Mark(topic, query)) => self.handle_mark(call, (topic, query), answer, now_ms),
         }
         self.drain();
         Ok(())
@@ -274,12 +295,17 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     pub async fn step(&mut self, now_ms: u64) -> Result<(), StoreError> {
         let is_healthy =
             self.catch_up.connection() == ConnectionState::Connected && !self.receiver.are_queries_failing();
+        if now_ms.saturating_sub(core::mem::replace(&mut self.stepped_at_ms, now_ms)) > SLEEP_MS {
+            self.sends.expire_heads();
+        }
         self.work.waits.handle_time(now_ms, is_healthy);
         self.receiver.handle_time(now_ms);
         self.drain();
         if now_ms >= self.check_at_ms {
             self.check_at_ms = now_ms.saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS);
             self.look(now_ms).await?;
+        } else if self.checks.wake_at().is_some_and(|at| at <= now_ms) {
+            self.check(now_ms).await?;
         } else if let Some(turn) = self.turn.following().into_iter().find(|turn| self.is_due(*turn, now_ms)) {
             self.turn = turn;
             match turn {
@@ -303,7 +329,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     /// Commits what the receiver has ready.
     async fn receive(&mut self, now_ms: u64) -> Result<(), StoreError> {
         let Some(batch) = self.batch.take() else { return Ok(()) };
-        let receipts = match receive(&self.store, &self.limits, batch).await {
+        let receipts = match receive_marking(&self.store, &self.limits, batch, self.processor.is_strict()).await {
             Err(StoreError::Conflict) => Ok(None),
             receipts => receipts.map(Some),
         };
@@ -330,7 +356,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// When the next step is due; in the past: now.
     pub fn wake_at(&self) -> u64 {
-        let work = [self.receiver.wake_at(), self.work.turns.wake_at(), self.sends.wake_at()];
+        let work = [self.receiver.wake_at(), self.work.turns.wake_at(), self.sends.wake_at(), self.checks.wake_at()];
         let ready = self.batch.is_some().then_some(0);
         work.into_iter().flatten().chain(ready).fold(self.check_at_ms, u64::min)
     }
@@ -342,10 +368,15 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// What changed in the database, by whichever tab.
     async fn look(&mut self, now_ms: u64) -> Result<(), StoreError> {
+        let mut now = changes(&self.store).await?;
+        if self.seen.is_some_and(|seen| seen.rewinds != now.rewinds) {
+            self.restart(now_ms).await?;
+        }
         if !self.is_owner {
+            self.seen = Some(now);
             return self.look_at_syncs(now_ms).await;
         }
-        let mut now = changes(&self.store).await?;
+        let stored_interests = now.interests;
         if let Some(seen) = self.seen.filter(|_| now_ms < self.follow_at_ms && self.work.is_joining(now_ms)) {
             now.interests = seen.interests;
         }
@@ -359,11 +390,26 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             // Another tab received them, and may not have lived to process them (STR-078).
             self.wake_pending(&interests(&self.store).await?);
         }
+        if core::mem::replace(&mut self.is_scope_stale, stored_interests != now.interests) {
+            self.out.tell(TopicEvent::CatchUp);
+        }
         // A group that was just joined or created may have sends that waited for it.
         if before.map(|before| (before.sends, before.interests)) != Some((now.sends, now.interests)) {
             self.sends.learn(remuda_position::topic::sending::open_sends(&self.store).await?, now_ms);
         }
         self.look_at_syncs(now_ms).await
+    }
+
+    /// Continues from the stored positions, after one of them moved back.
+    async fn restart(&mut self, now_ms: u64) -> Result<(), StoreError> {
+        self.receiver.restart();
+        self.batch = None;
+        self.catch_up.clear_targets();
+        if self.is_owner {
+            self.follow(now_ms).await?;
+        }
+        let targets = self.syncs.reopen();
+        self.fetch(&targets, now_ms).await
     }
 
     /// Has the streams follow what the database follows.
@@ -413,12 +459,16 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 receiver::Output::Event(event) => self.learn(event),
             }
         }
+        self.catch_up.set_settled(!self.is_scope_stale && self.checks.is_connection_checked());
     }
 
     fn learn(&mut self, event: ReceiverEvent) {
         match event {
             ReceiverEvent::Started(targets) => {
                 self.sends.handle_connected();
+                if self.processor.is_strict() {
+                    self.checks.handle_started(targets.iter().map(|(topic, _)| *topic));
+                }
                 self.catch_up.handle_started(targets);
             }
             ReceiverEvent::Received(topic, received) => {
@@ -426,10 +476,14 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.work.handle_received(topic, received);
             }
             ReceiverEvent::Reconnecting(end) => {
+                self.sends.expire_heads();
+                self.checks.handle_disconnected();
                 self.catch_up.set_connection(ConnectionState::Reconnecting);
                 self.out.tell(TopicEvent::StreamEnded(end));
             }
             ReceiverEvent::Failed(status) => {
+                self.sends.expire_heads();
+                self.checks.handle_disconnected();
                 self.catch_up.set_connection(ConnectionState::Failed);
                 self.out.tell(TopicEvent::StreamFailed(status));
             }

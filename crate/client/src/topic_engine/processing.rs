@@ -14,6 +14,7 @@ use remuda_position::topic::welcome::{process_welcomes, unresolved};
 use remuda_position::StoreError;
 use remuda_streaming::{SequenceId, Topic, TopicKind};
 
+use super::checks::Ticket;
 use super::{TopicEngine, TopicEvent};
 
 /// What is being processed. Nothing of it is durable: the database says it again.
@@ -27,6 +28,8 @@ pub(super) struct Work {
     /// The welcomes of each topic that this round has not attempted yet.
     rounds: BTreeMap<Topic, VecDeque<SequenceId>>,
     joined_at_ms: u64,
+    /// By group and anchor: the head that a waiting welcome has asked for.
+    prefixes: BTreeMap<(Topic, SequenceId), Ticket>,
 }
 
 impl Work {
@@ -44,6 +47,11 @@ impl Work {
         for dependency in self.requested.extract_if(.., |dependency| is_there(dependency)) {
             self.dependencies.handle_resolution(dependency, Resolution::Ready);
         }
+    }
+
+    /// Whether a welcome waits for the rows of this group.
+    pub fn awaits_prefix(&self, group: &Topic) -> bool {
+        self.prefixes.keys().any(|(awaited, _)| awaited == group)
     }
 
     /// Forgets what a topic waited for; returns what is not needed any more.
@@ -101,6 +109,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     ) -> Result<(), StoreError> {
         match steps {
             Ok(steps) => {
+                let waits = |step: &Step| matches!(step, Step::Blocked { .. } | Step::Retry { .. });
+                if !steps.iter().flatten().all(waits) {
+                    self.out.tell(TopicEvent::Progress);
+                }
                 for (topic, steps) in topics.iter().zip(steps) {
                     self.work.turns.handle_step(*topic, steps.last(), now_ms);
                     for step in &steps {
@@ -126,11 +138,21 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let round = self.work.rounds.entry(*topic).or_default();
         if round.is_empty() {
             let open = unresolved(&self.store, topic, SequenceId::MAX).await?;
+            if self.catch_up.topics().get(topic).is_some_and(|status| status.unresolved != open.first().copied()) {
+                // This tab or another one may have joined a group.
+                (self.is_scope_stale, self.check_at_ms) = (true, 0);
+            }
+            if open.is_empty() {
+                self.work.prefixes.clear();
+                self.work.blocked.remove(topic);
+            }
             self.catch_up.handle_unresolved(topic, open.first().copied());
             round.extend(open);
         }
         let (Some(&first), Some(&last)) = (round.front(), round.back()) else { return Ok(alloc::vec![Step::Idle]) };
-        let steps = process_welcomes(&self.store, &self.processor, topic, first..=last, now_ms).await?;
+        let head = |(key, ticket): (&(Topic, SequenceId), &Ticket)| Some((*key, self.checks.head(&key.0, *ticket)?));
+        let heads = self.work.prefixes.iter().filter_map(head).collect();
+        let steps = process_welcomes(&self.store, &self.processor, topic, first..=last, &heads, now_ms).await?;
         let through = steps.last().map_or(last, |(at, _)| *at);
         round.retain(|at| *at > through);
         Ok(steps.into_iter().map(|(_, step)| step).collect())
@@ -146,14 +168,16 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
             self.work.parents_of(&topic).into_iter().for_each(|parent| self.work.turns.wake(parent));
             self.sends.wake(&topic, now_ms);
+        } else if matches!(step, Step::Idle) {
+            self.sends.wake_awaiting(&topic, now_ms);
         }
         // A topic is also idle after another tab has processed its rows.
         if (moved || matches!(step, Step::Idle)) && core::mem::take(&mut self.waits_for_room) {
             self.receiver.handle_capacity(now_ms);
         }
         match step {
-            Step::Joined { sequence_id, group, .. } => {
-                self.syncs.enroll(&topic, *sequence_id, *group);
+            Step::Joined { group, .. } => {
+                self.is_scope_stale = true;
                 // It is followed since, and may have rows already.
                 self.work.turns.wake(*group);
                 self.work.joined_at_ms = now_ms;
@@ -182,6 +206,11 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     /// Asks for what a head waits for.
     async fn need(&mut self, topic: Topic, block: Block, now_ms: u64) -> Result<(), StoreError> {
         let before = self.work.blocked.insert(topic, block);
+        if let (Block::GroupPrefix { group, through }, true) = (block, self.processor.is_strict()) {
+            // The anchor may not exist, so the group is fetched through its head instead.
+            self.work.prefixes.entry((group, through)).or_insert_with(|| self.checks.request([group]));
+            return Ok(());
+        }
         if let (Some(Block::Identity(known)), Block::Identity(reference)) = (before, block) {
             // It was asked for, and is still absent.
             if known == reference {

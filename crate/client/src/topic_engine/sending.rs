@@ -3,21 +3,36 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use remuda_position::topic::limits::RECEIVER_FALLBACK_INTERVAL_MS;
+use remuda_position::topic::limits::{ACTIVE_DATABASE_POLL_INTERVAL_MS, RECEIVER_FALLBACK_INTERVAL_MS};
 use remuda_position::topic::processing::progress;
 use remuda_position::topic::processor::Processor;
-use remuda_position::topic::sending::{handle_published, handle_refused, next_send, NextSend, ToPublish};
+use remuda_position::topic::sending::{
+    handle_published, handle_refused, next_send_at, withdraw_receipt, NextSend, SampledHead, ToPublish,
+};
 use remuda_position::topic::state::read_state;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::StoreError;
 use remuda_streaming::{Bytes, GrpcCode, SequenceId, Topic};
 
+use super::checks::Ticket;
 use super::publication::{Next, Publication};
 use super::{Asked, CallFailure, TopicEngine, TopicEvent};
 use crate::receiver::StreamsConfig;
 
 /// How often one send is prepared again in one epoch. A processor that always rejects its own envelope stops here.
 const MAX_REPLACEMENTS: u32 = 8;
+
+/// A head that the group has not reached by then is sampled again, because its row may have expired. In milliseconds.
+const HEAD_PATIENCE_MS: u64 = 10_000;
+
+/// The head that a group's sends wait for.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    ticket: Ticket,
+    /// The sends before this number were queued before the request.
+    covers: u64,
+    asked_at_ms: u64,
+}
 
 #[derive(Clone, Copy, Debug)]
 enum Sending {
@@ -29,6 +44,8 @@ enum Sending {
     Awaited(SequenceId, u64),
     /// Fetched: ordered processing says the rest.
     Fetched,
+    /// Waits for a check of the group.
+    Checking,
 }
 
 /// The groups with something to send.
@@ -38,6 +55,7 @@ pub(super) struct Sends {
     publications: BTreeMap<Topic, Publication>,
     /// For each group: the number and epoch of the send that was last prepared again, and how often.
     replacements: BTreeMap<Topic, ((u64, u64), u32)>,
+    samples: BTreeMap<Topic, Sample>,
     /// Whether the last call got no response.
     is_offline: bool,
     config: StreamsConfig,
@@ -50,6 +68,7 @@ impl Sends {
             groups: BTreeMap::new(),
             publications: BTreeMap::new(),
             replacements: BTreeMap::new(),
+            samples: BTreeMap::new(),
             is_offline: false,
             config,
             failures: 0,
@@ -71,6 +90,25 @@ impl Sends {
         }
     }
 
+    /// Another tab may have processed the awaited envelope.
+    pub fn wake_awaiting(&mut self, group: &Topic, now_ms: u64) {
+        if let Some(sending @ Sending::Fetched) = self.groups.get_mut(group) {
+            *sending = Sending::Due(now_ms);
+        }
+    }
+
+    /// The connection broke or the device slept, so every group may have changed unseen.
+    pub fn expire_heads(&mut self) {
+        for group in core::mem::take(&mut self.samples).into_keys() {
+            self.wake_awaiting(&group, 0);
+        }
+    }
+
+    /// The pause after this many failures.
+    pub fn delay_ms(&mut self, failures: u32) -> u64 {
+        self.config.backoff.delay_ms(failures, self.config.entropy.jitter())
+    }
+
     /// A stream started, so sends that waited for the network go now.
     pub fn handle_connected(&mut self) {
         if core::mem::take(&mut self.is_offline) {
@@ -86,7 +124,7 @@ impl Sends {
     pub fn wake_at(&self) -> Option<u64> {
         let at = |sending: &Sending| match sending {
             Sending::Due(at) | Sending::Awaited(_, at) => Some(*at),
-            Sending::InFlight | Sending::Fetched => None,
+            Sending::InFlight | Sending::Fetched | Sending::Checking => None,
         };
         self.groups.values().filter_map(at).min()
     }
@@ -105,12 +143,34 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             self.sends.groups.insert(group, Sending::Fetched);
             return self.fetch(&[(group, through)], now_ms).await;
         }
-        let next = match next_send(&self.store, &self.processor, &group).await {
+        let sample = self.sends.samples.get(&group).copied();
+        let sampled = sample.and_then(|Sample { ticket, covers, .. }| {
+            Some(SampledHead { head: self.checks.head(&group, ticket)?, covers })
+        });
+        let next = match next_send_at(&self.store, &self.processor, &group, sampled).await {
             Err(StoreError::Conflict) => return Ok(()),
             next => next?,
         };
+        if !matches!(next, NextSend::Behind | NextSend::Held) {
+            self.out.tell(TopicEvent::Progress);
+        }
         match next {
+            NextSend::NeedsHead(covers) => {
+                if sample.is_none() || sampled.is_some() {
+                    let ticket = self.checks.request([group]);
+                    self.sends.samples.insert(group, Sample { ticket, covers, asked_at_ms: now_ms });
+                }
+                self.sends.groups.insert(group, Sending::Checking);
+            }
+            NextSend::Behind | NextSend::Held => {
+                let is_old = sample.is_some_and(|sample| now_ms.saturating_sub(sample.asked_at_ms) > HEAD_PATIENCE_MS);
+                if is_old && next == NextSend::Behind {
+                    self.sends.samples.remove(&group);
+                }
+                self.sends.groups.insert(group, Sending::Due(now_ms.saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS)));
+            }
             NextSend::None => {
+                self.sends.samples.remove(&group);
                 self.sends.groups.remove(&group);
                 self.sends.publications.remove(&group);
                 self.sends.replacements.remove(&group);
@@ -120,6 +180,29 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.sends.groups.insert(group, Sending::Awaited(through, fallback));
             }
             NextSend::Publish(sent) => self.publish(group, sent).await?,
+        }
+        Ok(())
+    }
+
+    /// A check has sampled this head. The sends and welcomes that wait for it continue.
+    pub(super) async fn handle_sampled(
+        &mut self,
+        group: Topic,
+        head: SequenceId,
+        now_ms: u64,
+    ) -> Result<(), StoreError> {
+        let sending = self.sends.groups.get(&group).copied();
+        let is_lost = sending.is_some() && withdraw_receipt(&self.store, &group, head).await?;
+        if is_lost {
+            self.sends.publications.remove(&group);
+            self.receiver.give_up(&group);
+        }
+        if is_lost || matches!(sending, Some(Sending::Checking)) {
+            self.sends.wake(&group, now_ms);
+        }
+        if sending.is_some() || self.work.awaits_prefix(&group) {
+            self.work.turns.wake(group);
+            self.fetch(&[(group, head)], now_ms).await?;
         }
         Ok(())
     }
@@ -173,7 +256,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.out.tell(TopicEvent::CallFailed(failure));
             }
             Next::Retry(failure) => {
-                let delay = self.sends.config.backoff.delay_ms(self.sends.failures, self.sends.config.entropy.jitter());
+                let delay = self.sends.delay_ms(self.sends.failures);
+                self.sends.samples.remove(&group);
                 self.sends.failures = self.sends.failures.saturating_add(1);
                 self.sends.is_offline = failure == CallFailure::Unreachable;
                 self.sends.groups.insert(group, Sending::Due(now_ms.saturating_add(delay)));

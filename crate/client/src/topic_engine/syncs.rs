@@ -5,13 +5,15 @@ use alloc::vec::Vec;
 
 use remuda_position::topic::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
 use remuda_position::topic::obligation::{measure_all, Obligation};
-use remuda_position::topic::processor::Processor;
+use remuda_position::topic::processor::{Block, Processor};
 use remuda_position::topic::store::TopicStore;
+use remuda_position::topic::welcome::joined_through;
 use remuda_position::StoreError;
 use remuda_streaming::method::Method;
 use remuda_streaming::query::NewestQuery;
-use remuda_streaming::{Bytes, SequenceId, Topic};
+use remuda_streaming::{Bytes, SequenceId, Topic, TopicKind};
 
+use super::checks::Ticket;
 use super::{Asked, CallFailure, TopicEngine, TopicEvent};
 use crate::receiver::{QueryId, SyncOutcome, SyncRun};
 
@@ -24,6 +26,8 @@ struct Sync {
     run: SyncRun,
     /// Targets are not asked for before then: the last question had no answer.
     ask_at_ms: u64,
+    /// For a strict processor: a position counts only after this check has compared it with the backend.
+    checks: BTreeMap<Topic, Ticket>,
 }
 
 /// The syncs that are not over.
@@ -34,13 +38,16 @@ pub(super) struct Syncs {
 }
 
 impl Syncs {
-    /// A welcome of `topic` at this place has joined a group: a sync through it waits for that as well (STR-041).
-    pub fn enroll(&mut self, topic: &Topic, sequence_id: SequenceId, group: Topic) {
+    /// Measures every topic again, and returns the targets to fetch.
+    pub fn reopen(&mut self) -> Vec<(Topic, SequenceId)> {
+        let mut wanted = Vec::new();
         for sync in self.runs.values_mut() {
-            if sync.run.target(topic).is_some_and(|target| target.through() >= sequence_id) {
-                sync.run.enroll(group);
+            for (topic, target) in sync.run.targets().collect::<Vec<_>>() {
+                sync.run.reopen(&topic);
+                wanted.push((topic, target.through()));
             }
         }
+        wanted
     }
 }
 
@@ -49,8 +56,14 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     pub fn sync(&mut self, topics: impl IntoIterator<Item = Topic>, timeout_ms: Option<u64>, now_ms: u64) -> SyncId {
         self.syncs.last_id = self.syncs.last_id.saturating_add(1);
         let id = SyncId(self.syncs.last_id);
+        let topics: Vec<_> = topics.into_iter().collect();
+        let mut checks = BTreeMap::new();
+        if self.processor.is_strict() {
+            let ticket = self.checks.request(topics.iter().copied());
+            checks.extend(topics.iter().map(|topic| (*topic, ticket)));
+        }
         let run = SyncRun::start(topics, now_ms, timeout_ms);
-        self.syncs.runs.insert(id, Sync { run, ask_at_ms: 0 });
+        self.syncs.runs.insert(id, Sync { run, ask_at_ms: 0, checks });
         self.wake();
         id
     }
@@ -110,13 +123,43 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 let message = query.to_bytes();
                 self.out.call(Asked::Targets(*id, query), Method::QueryNewest, message);
             }
+            let mut joined = Vec::new();
             for (topic, obligation) in measure_all(&self.store, &sync.run.open()).await? {
+                let is_checked = sync.checks.get(&topic).is_none_or(|at| self.checks.head(&topic, *at).is_some());
+                if obligation == Obligation::Complete && !is_checked {
+                    continue;
+                }
+                let welcomes = sync.run.target(&topic).filter(|_| topic.kind() == TopicKind::Welcome);
+                let is_received = |through| match &obligation {
+                    Obligation::Complete => true,
+                    Obligation::Unfinished { received, .. } => received.sequence_id() >= through,
+                };
+                if let Some(target) = welcomes.filter(|target| is_received(target.through())) {
+                    let groups = joined_through(&self.store, &topic, target.through()).await?;
+                    let is_last_look = obligation == Obligation::Complete;
+                    joined.extend(groups.into_iter().map(|group| (group, is_last_look)));
+                }
                 if let Obligation::Unfinished { target, received, .. } = &obligation {
                     if target.is_reached_by(received.sequence_id()) {
                         self.work.turns.wake(topic);
                     }
                 }
-                sync.run.handle_measured(&topic, obligation, self.work.blocked.get(&topic).copied());
+                // The wait for a prefix ends by itself, unless that group is blocked too.
+                let lasts = |block: &Block| match block {
+                    Block::GroupPrefix { group, .. } if self.processor.is_strict() => {
+                        self.work.blocked.contains_key(group)
+                    }
+                    _ => true,
+                };
+                sync.run.handle_measured(&topic, obligation, self.work.blocked.get(&topic).copied().filter(lasts));
+            }
+            // Any tab may have installed them, also before the target was known (STR-041).
+            for (group, is_last_look) in joined {
+                sync.run.enroll(group);
+                if is_last_look {
+                    sync.run.reopen(&group);
+                    self.check_at_ms = 0;
+                }
             }
             if let Some(outcome) = sync.run.poll_outcome(now_ms) {
                 over.push((*id, outcome));

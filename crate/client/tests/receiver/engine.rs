@@ -415,6 +415,51 @@ fn sends_are_in_order_once_each_and_a_refusal_is_told_and_holds_nobody_up() {
     assert_eq!(world.of(1), ["one", "three"]);
 }
 
+#[test]
+fn unimplemented_from_a_proxy_loses_no_send() {
+    let mut world = World::new(&[1]);
+    world.publications.extend([(12, false), (12, false)]);
+    now(enqueue(&world.store, &group(1), b"one")).expect("a store");
+    world.advance(10_000);
+    assert_eq!(world.of(1), ["one"]);
+}
+
+/// STR-041: the welcome is installed before the sync knows its target, or by another tab.
+#[test]
+fn a_sync_includes_a_group_that_was_joined_before_its_target_was_known() {
+    let mut world = World::new(&[]);
+    let welcomes = topic(TopicKind::Welcome, 5);
+    world.backend.publish(welcomes, b"j\x03", 0, 0);
+    now(follow(&world.store, &[welcomes])).expect("a store");
+    world.advance(1_000);
+    world.backend.publish(group(3), &payload(3, b"waits"), 0, world.now_ms);
+    world.kill();
+    world.engine = TopicEngine::for_syncs(Rc::clone(&world.store), Letters, config(9), world.now_ms);
+    world.engine.sync([welcomes], None, world.now_ms);
+    world.advance(2_000);
+    assert_eq!((world.sync_outcome(), world.of(3)), (SyncOutcome::Complete, vec!["waits".to_owned()]));
+}
+
+/// STR-025.
+#[test]
+fn the_scope_is_not_caught_up_while_a_joined_group_is_missing_or_a_later_row_is_blocked() {
+    let mut world = World::new(&(10..200).collect::<Vec<_>>());
+    assert!(!world.engine.catch_up().summary().is_caught_up(), "the scope is not read yet");
+    let welcomes = topic(TopicKind::Welcome, 5);
+    now(follow(&world.store, &[welcomes])).expect("a store");
+    world.backend.publish(group(3), &payload(3, b"one"), 0, 0);
+    world.backend.publish(welcomes, b"j\x03", 0, 0);
+    while !world.engine.catch_up().summary().is_caught_up() {
+        assert!(world.now_ms < 5_000, "it never catches up");
+        world.advance(50);
+    }
+    assert_eq!(world.of(3), ["one"]);
+    world.backend.publish(group(3), &payload(3, b"i\x01"), 0, world.now_ms);
+    world.advance(1_000);
+    let summary = world.engine.catch_up().summary();
+    assert_eq!((summary.blocked, summary.is_caught_up()), (1, false));
+}
+
 /// STR-078: what another tab wrote is found by a fresh check, without a message of the network.
 #[test]
 fn what_another_tab_received_or_processed_is_found() {

@@ -8,8 +8,6 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_streaming::{Topic, TopicKind};
-use remuda_wire::codec::VersionOne;
-use remuda_wire::Canonical;
 
 use super::key::{Key, KeyRange};
 use super::processing::Progress;
@@ -51,11 +49,7 @@ async fn change(store: &impl TopicStore, topics: &[Topic], is_followed: bool) ->
 
 /// Has a commit say that what is followed has changed with it.
 pub(crate) async fn mark_changed(transaction: &mut Transaction, store: &impl TopicStore) -> Result<(), StoreError> {
-    let key = Key::interests();
-    transaction.load(store, core::slice::from_ref(&key), &[]).await?;
-    let revision = transaction.decoded::<NumberRow>(&key)?.map_or(0, |row| row.number);
-    transaction.put(key, NumberRow { version: VersionOne, number: revision.saturating_add(1) }.to_bytes());
-    Ok(())
+    transaction.count(store, Key::interests()).await
 }
 
 /// Numbers that rise with what whoever owns the network has to look at.
@@ -65,6 +59,8 @@ pub struct Changes {
     pub interests: u64,
     /// With [`super::sending::open_sends`].
     pub sends: u64,
+    /// With every position that moved back.
+    pub rewinds: u64,
     /// Rows of all topics that are received and not yet handled, by whichever tab.
     pub pending: u64,
 }
@@ -75,18 +71,18 @@ pub struct Changes {
 /// [`StoreError`].
 pub async fn changes(store: &impl TopicStore) -> Result<Changes, StoreError> {
     let kinds = [TopicKind::Group, TopicKind::Welcome, TopicKind::Identity].map(Key::kind);
-    let keys = [Key::interests(), Key::sends()].into_iter().chain(kinds).map(KeyRange::one);
+    let keys = [Key::interests(), Key::sends(), Key::rewinds()].into_iter().chain(kinds).map(KeyRange::one);
     let rows = store.read(&keys.collect::<Vec<_>>()).await?;
     let number = |row: &[Entry]| match row.first() {
         Some((_, value)) => decode::<NumberRow>(value).map(|row| row.number),
         None => Ok(0),
     };
-    let [interests, sends, kinds @ ..] = rows.as_slice() else { return Err(StoreError::Corrupt) };
+    let [interests, sends, rewinds, kinds @ ..] = rows.as_slice() else { return Err(StoreError::Corrupt) };
     let mut pending = 0u64;
     for (_, value) in kinds.iter().flatten() {
         pending = pending.saturating_add(decode::<KindRow>(value)?.rows);
     }
-    Ok(Changes { interests: number(interests)?, sends: number(sends)?, pending })
+    Ok(Changes { interests: number(interests)?, sends: number(sends)?, rewinds: number(rewinds)?, pending })
 }
 
 /// What is followed now, with what is durable of each, from one snapshot.

@@ -40,11 +40,17 @@ tables! {
     CHANGES = 15;
     SENDING = 16;
     SEND = 17;
+    MARK = 18;
+    SEAL = 19;
 }
+
+/// The tables that hold keys, plaintext or envelopes.
+const SECRET_TABLES: [u8; 5] = [PENDING, STATE, SNAPSHOT, MESSAGE, SEND];
 
 /// The numbers of [`CHANGES`]: each rises with what whoever owns the network has to look at.
 const INTERESTS: u8 = 0;
 const SENDS: u8 = 1;
+const REWINDS: u8 = 2;
 
 impl Key {
     /// Its bytes, in whose order rows are.
@@ -119,6 +125,23 @@ impl Key {
 
     pub(crate) fn sends() -> Self {
         Self::of(&[&[CHANGES, SENDS]])
+    }
+
+    pub(crate) fn rewinds() -> Self {
+        Self::of(&[&[CHANGES, REWINDS]])
+    }
+
+    pub(crate) fn mark(topic: &Topic, slot: u64) -> Self {
+        Self::of(&[&[MARK], &topic.to_bytes(), &slot.to_be_bytes()])
+    }
+
+    pub(crate) fn seal() -> Self {
+        Self::of(&[&[SEAL]])
+    }
+
+    /// Whether its row is encrypted at rest.
+    pub(crate) fn is_secret(&self) -> bool {
+        self.0.first().is_some_and(|table| SECRET_TABLES.contains(table))
     }
 
     pub(crate) fn sending(group: &Topic) -> Self {
@@ -211,6 +234,10 @@ impl KeyRange {
 
     pub(crate) fn all_sending() -> Self {
         Self::table(SENDING)
+    }
+
+    pub(crate) fn secret_tables() -> [Self; 5] {
+        SECRET_TABLES.map(Self::table)
     }
 
     /// Every row of a table: no key is as short as the end.

@@ -13,6 +13,9 @@
 //! | [`dependency`] | STR-075, STR-076: bounded requests, exact-N references, the healthy wait |
 //! | [`consumer`], [`reader`], [`message`] | STR-090 to STR-104 |
 //! | [`sending`] | STR-110 to STR-114: one prepared attempt at a time |
+//! | [`outbox`] | listing and cancelling sends |
+//! | [`rewind`] | reading a topic again after the backend lost rows |
+//! | [`sealed`] | STR-064: encryption at rest |
 //! | [`interest`] | STR-022, STR-085: what the database follows |
 //! | [`obligation`] | STR-013, STR-043: when a fixed target is reached |
 //! | [`limits`] | STR-066, STR-079: the internal limits and timers |
@@ -30,13 +33,16 @@ pub mod limits;
 pub mod memory;
 pub mod message;
 pub mod obligation;
+pub mod outbox;
 pub mod place;
 pub mod processing;
 pub mod processor;
 pub mod prune;
 pub mod reader;
 pub mod receipt;
+pub mod rewind;
 pub(crate) mod row;
+pub mod sealed;
 pub mod sending;
 pub mod state;
 pub mod store;

@@ -263,17 +263,23 @@ async fn attempt(
         }
     };
     let mut row = transaction.topic(topic)?;
+    let is_interim = matches!(outcome, Outcome::Interim(_));
+    if let Outcome::RejectedWithState(_, state) = &outcome {
+        transaction.put(Key::state(topic), state.clone());
+    }
     match outcome {
-        Outcome::Applied(mut applied) => {
+        Outcome::Applied(mut applied) | Outcome::Interim(mut applied) => {
             row.processed = sequence_id.get();
             transaction.take_pending(topic, &mut row, key, pending.envelope.len())?;
-            if let Some(own) = own {
-                own.applied(transaction, topic, applied.follow_up.take());
+            match own {
+                Some(own) if is_interim => own.superseded(transaction, topic),
+                Some(own) => own.applied(transaction, topic, applied.follow_up.take()),
+                None => {}
             }
             let messages = apply(transaction, store, topic, row, applied).await?;
             Ok(Attempted { step: Step::Applied { sequence_id, messages: 0 }, messages })
         }
-        Outcome::Rejected(reason) => {
+        Outcome::Rejected(reason) | Outcome::RejectedWithState(reason, _) => {
             row.processed = sequence_id.get();
             transaction.take_pending(topic, &mut row, key, pending.envelope.len())?;
             if let Some(own) = own {

@@ -121,6 +121,10 @@ pub enum Outcome {
     Joined(Join),
     /// Supported input that validation definitively rejects.
     Rejected(RejectionReason),
+    /// A rejection that the group's state records. The epoch does not change.
+    RejectedWithState(RejectionReason, Vec<u8>),
+    /// Our own envelope is applied, but it was not the queued content. The send is prepared again.
+    Interim(Applied),
     /// Valid or unsupported work that cannot go on.
     Blocked(Block),
     /// A transient failure.
@@ -132,6 +136,8 @@ pub enum Outcome {
 pub struct Preparation<'a> {
     /// To whom.
     pub group: Topic,
+    /// The send's number in its group.
+    pub number: u64,
     /// The group's epoch.
     pub epoch: u64,
     /// The group's state after everything that is processed.
@@ -181,5 +187,24 @@ pub trait Processor {
     /// [`PrepareRefused`], which is what a processor says that only receives.
     fn prepare(&self, _preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
         Err(PrepareRefused)
+    }
+
+    /// Whether the processor rejects every replay, and every message of another epoch, as MLS does.
+    ///
+    /// The engine then encrypts a send only after processing the group through a fresh head, and drops an attempt whose epoch
+    /// has ended. It also reads a topic again when the backend has lost rows of it.
+    fn is_strict(&self) -> bool {
+        false
+    }
+
+    /// Whether a send must wait. It is offered again after each change of the group.
+    fn holds(&self, _preparation: &Preparation<'_>) -> bool {
+        false
+    }
+
+    /// Judges a welcome for a group that has the state `stored`, and returns the state to install.
+    /// `None` leaves the decision to the positions and epochs (STR-082).
+    fn rejoin(&self, _join: &Join, _stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
+        None
     }
 }

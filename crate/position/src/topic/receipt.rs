@@ -11,6 +11,7 @@ use super::evidence::PrefixEvidence;
 use super::key::{Key, KeyRange};
 use super::limits::{Limit, ReceiptLimits};
 use super::place::Received;
+use super::rewind::put_mark;
 use super::row::{decode, KindRow, PendingRow, TopicRow};
 use super::store::{Entry, TopicStore};
 use super::transaction::{Transaction, ATTEMPTS};
@@ -54,10 +55,23 @@ pub async fn receive<E: PrefixEvidence>(
     limits: &ReceiptLimits,
     prefixes: Vec<E>,
 ) -> Result<Vec<Receipt>, StoreError> {
+    receive_marking(store, limits, prefixes, false).await
+}
+
+/// As [`receive`]. With `marks`, it also records the last row of each topic for [`super::rewind::marks`].
+///
+/// # Errors
+/// As [`receive`].
+pub async fn receive_marking<E: PrefixEvidence>(
+    store: &impl TopicStore,
+    limits: &ReceiptLimits,
+    prefixes: Vec<E>,
+    marks: bool,
+) -> Result<Vec<Receipt>, StoreError> {
     let prefixes: Vec<_> = prefixes.into_iter().map(PrefixEvidence::into_prefix).collect();
     let mut attempt = 1;
     loop {
-        match attempt_once(store, limits, &prefixes, attempt).await {
+        match attempt_once(store, limits, &prefixes, attempt, marks).await {
             Err(StoreError::Conflict) if attempt < ATTEMPTS => attempt += 1,
             answer => return answer,
         }
@@ -69,6 +83,7 @@ async fn attempt_once(
     limits: &ReceiptLimits,
     prefixes: &[OrderedPrefix],
     attempt: usize,
+    marks: bool,
 ) -> Result<Vec<Receipt>, StoreError> {
     let topics: BTreeSet<_> = prefixes.iter().map(OrderedPrefix::topic).collect();
     let kinds: BTreeSet<_> = topics.iter().map(Topic::kind).collect();
@@ -94,6 +109,11 @@ async fn attempt_once(
     }
     plan.take(&mut offers);
     plan.write(&mut transaction, &offers)?;
+    for offer in offers.iter().filter(|_| marks) {
+        if let Some(last) = offer.new.iter().take(offer.taken).next_back() {
+            put_mark(&mut transaction, &offer.prefix.topic(), last)?;
+        }
+    }
     let receipts = offers.iter().map(|offer| offer.receipt(&plan)).collect();
     if is_recalled && transaction.is_empty() {
         // Nothing would be compared: what is refused has to be so now.

@@ -19,9 +19,8 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::{object, union, Bytes32, Canonical};
 
 use super::key::{Key, KeyRange};
-use super::limits::Limit;
 use super::processor::{Preparation, PrepareRefused, Prepared, Processor};
-use super::row::{decode, NumberRow, Phase, MAX_VALUE_BYTES};
+use super::row::{decode, Phase, MAX_VALUE_BYTES};
 use super::store::TopicStore;
 use super::transaction::{Transaction, ATTEMPTS};
 use crate::store::StoreError;
@@ -61,6 +60,8 @@ union! {
         Backend(status: u32) = 1,
         /// The processor, which prepares no such message.
         Processor = 2,
+        /// The application, before it was prepared.
+        Cancelled = 3,
     }
 }
 
@@ -105,6 +106,7 @@ remuda_wire::verdicts! {
         Unconfirmed = "unconfirmed", "STR-111", "The outcome is not known yet. The client resends the same bytes.", Retry;
         Backend = "backend-refused", "STR-111", "The backend refused the message for good. Check its size and your rights.", FixRequest;
         Processor = "processor-refused", "STR-110", "The processor's `prepare` refused the message. Check the group and the content.", FixRequest;
+        Cancelled = "cancelled", "STR-110", "The send was cancelled before it was published. Send it again if it is still needed.", Surface;
     }
 }
 
@@ -113,6 +115,7 @@ impl From<SendRefusal> for SendRefused {
         match refusal {
             SendRefusal::Backend(_) => Self::Backend,
             SendRefusal::Processor => Self::Processor,
+            SendRefusal::Cancelled => Self::Cancelled,
         }
     }
 }
@@ -137,6 +140,21 @@ pub enum NextSend {
     Publish(ToPublish),
     /// The backend has it at this place: what it came to is for ordered processing to say.
     Published(SequenceId),
+    /// A strict processor needs a fresh head. One that is sampled from now on covers the sends before this number.
+    NeedsHead(u64),
+    /// The group is not processed through the sampled head yet.
+    Behind,
+    /// The processor holds the send back.
+    Held,
+}
+
+/// A group's head on the backend.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SampledHead {
+    /// The sequence id of its newest row.
+    pub head: SequenceId,
+    /// The sends before this number were queued before the sample.
+    pub covers: u64,
 }
 
 /// What became of a send.
@@ -165,10 +183,7 @@ pub async fn enqueue(store: &impl TopicStore, group: &Topic, content: &[u8]) -> 
         let row = SendRow { version: VersionOne, content, state: SendState::Waiting };
         transaction.put(Key::send(group, number), row.to_bytes());
         transaction.put(Key::sending(group), SendingRow { next: number.saturating_add(1), ..sending }.to_bytes());
-        transaction.load(store, &[Key::sends()], &[]).await?;
-        let changes = transaction.decoded::<NumberRow>(&Key::sends())?.map_or(0, |row| row.number);
-        let changes = NumberRow { version: VersionOne, number: changes.saturating_add(1) };
-        transaction.put(Key::sends(), changes.to_bytes());
+        transaction.count(store, Key::sends()).await?;
         match transaction.commit(store).await {
             Err(StoreError::Conflict) => {}
             committed => return committed.map(|()| number),
@@ -201,8 +216,21 @@ pub async fn next_send(
     processor: &impl Processor,
     group: &Topic,
 ) -> Result<NextSend, StoreError> {
+    next_send_at(store, processor, group, None).await
+}
+
+/// As [`next_send`]. A strict processor's send proceeds only after the group is processed through `sampled`.
+///
+/// # Errors
+/// As [`next_send`].
+pub async fn next_send_at(
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    group: &Topic,
+    sampled: Option<SampledHead>,
+) -> Result<NextSend, StoreError> {
     for _ in 0..ATTEMPTS {
-        match try_next(store, processor, group).await {
+        match try_next(store, processor, group, sampled).await {
             Err(StoreError::Conflict) | Ok(None) => {}
             Ok(Some(next)) => return Ok(next),
             Err(error) => return Err(error),
@@ -216,10 +244,34 @@ async fn try_next(
     store: &impl TopicStore,
     processor: &impl Processor,
     group: &Topic,
+    sampled: Option<SampledHead>,
 ) -> Result<Option<NextSend>, StoreError> {
     let mut transaction = Transaction::default();
     let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(Some(NextSend::None)) };
     let number = sending.first;
+    if processor.is_strict() && matches!(row.state, SendState::Waiting | SendState::Prepared(_)) {
+        transaction.load(store, &[Key::topic(group)], &[]).await?;
+        let topic = transaction.topic(group)?;
+        match sampled.filter(|sampled| number < sampled.covers) {
+            _ if topic.phase != Phase::Active => return Ok(Some(NextSend::None)),
+            None => return Ok(Some(NextSend::NeedsHead(sending.next))),
+            Some(sampled) if topic.processed() < sampled.head => return Ok(Some(NextSend::Behind)),
+            Some(_) => {}
+        }
+        match &row.state {
+            // Every member rejects these bytes now. Only a member whom the commit removed could read them.
+            SendState::Prepared(attempt) if attempt.base_epoch != topic.epoch => {
+                OwnAttempt { sending, row }.superseded(&mut transaction, group);
+                return transaction.commit(store).await.map(|()| None);
+            }
+            // New bytes got an old position, so the backend may have been restored.
+            SendState::Prepared(PreparedRow { published: Some(at), .. }) if at.sequence_id <= topic.processed => {
+                withdraw_receipt(store, group, SequenceId::BEGINNING).await?;
+                return Ok(Some(NextSend::NeedsHead(sending.next)));
+            }
+            _ => {}
+        }
+    }
     match row.state {
         SendState::Prepared(PreparedRow { published: Some(published), base_epoch, .. }) => {
             transaction.load(store, &[Key::topic(group)], &[]).await?;
@@ -246,7 +298,10 @@ async fn try_next(
             let envelopes = envelopes.iter().map(|envelope| envelope.to_vec()).collect();
             Ok(Some(NextSend::Publish(ToPublish { number, payload_id: None, envelopes })))
         }
-        SendState::Refused(_) => Err(StoreError::Corrupt),
+        SendState::Refused(_) => {
+            advance(&mut transaction, group, sending);
+            transaction.commit(store).await.map(|()| None)
+        }
         SendState::Waiting => {
             let beside = transaction.load(store, &[Key::topic(group)], &[KeyRange::one(Key::state(group))]).await?;
             let topic = transaction.topic(group)?;
@@ -255,8 +310,16 @@ async fn try_next(
                 return Ok(Some(NextSend::None));
             }
             let state = beside.into_iter().flatten().next().map(|(_, state)| state);
-            let preparation =
-                Preparation { group: *group, epoch: topic.epoch, state: state.as_deref(), content: &row.content };
+            let preparation = Preparation {
+                group: *group,
+                number,
+                epoch: topic.epoch,
+                state: state.as_deref(),
+                content: &row.content,
+            };
+            if processor.holds(&preparation) {
+                return Ok(Some(NextSend::Held));
+            }
             let prepared = processor.prepare(&preparation);
             match prepared.and_then(|mut prepared| Ok((prepared.state.take(), attempt(prepared, topic.epoch, number)?)))
             {
@@ -323,6 +386,37 @@ pub async fn handle_published(
     .await
 }
 
+/// Deletes the backend's receipt of the current attempt if it lies beyond `head`. The same bytes are then published again.
+/// Returns whether it did.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn withdraw_receipt(store: &impl TopicStore, group: &Topic, head: SequenceId) -> Result<bool, StoreError> {
+    let mut transaction = Transaction::default();
+    let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(false) };
+    let SendState::Prepared(attempt) = row.state else { return Ok(false) };
+    if attempt.published.is_none_or(|published| published.sequence_id <= head.get()) {
+        return Ok(false);
+    }
+    let state = SendState::Prepared(PreparedRow { published: None, ..attempt });
+    transaction.put(Key::send(group, sending.first), SendRow { state, ..row }.to_bytes());
+    transaction.commit(store).await.map(|()| true)
+}
+
+/// Discards the current attempt, because the state that prepared it is replaced.
+pub(crate) async fn discard_attempt(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    group: &Topic,
+) -> Result<(), StoreError> {
+    if let Some((sending, row @ SendRow { state: SendState::Prepared(_), .. })) =
+        first(transaction, store, group).await?
+    {
+        OwnAttempt { sending, row }.superseded(transaction, group);
+    }
+    Ok(())
+}
+
 /// The backend will never take it.
 ///
 /// # Errors
@@ -385,23 +479,6 @@ pub async fn outcome(store: &impl TopicStore, group: &Topic, number: u64) -> Res
         }
         _ => SendOutcome::Open(None),
     })
-}
-
-/// The numbers and contents of a group's sends that are not applied or refused yet, in order.
-///
-/// # Errors
-/// [`StoreError`].
-pub async fn queued(store: &impl TopicStore, group: &Topic) -> Result<Vec<(u64, Vec<u8>)>, StoreError> {
-    let limit = Limit { rows: usize::MAX, bytes: usize::MAX };
-    let range = KeyRange { first: Key::send(group, 0), last: Key::send(group, u64::MAX), limit };
-    let mut queued = Vec::new();
-    for (key, value) in store.read(&[range]).await?.into_iter().flatten() {
-        let row: SendRow = decode(&value)?;
-        if matches!(row.state, SendState::Waiting | SendState::Prepared(_)) {
-            queued.push((key.last_number().ok_or(StoreError::Corrupt)?, row.content.to_vec()));
-        }
-    }
-    Ok(queued)
 }
 
 /// Deletes the content of a refused send. The refusal stays, and what is still to be sent is not touched.

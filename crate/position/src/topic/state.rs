@@ -2,10 +2,12 @@
 
 use alloc::vec::Vec;
 
-use remuda_streaming::Topic;
+use remuda_streaming::{SequenceId, Topic};
 
+use super::interest::mark_changed;
 use super::key::Key;
 use super::row::Phase;
+use super::sending::discard_attempt;
 use super::store::TopicStore;
 use super::transaction::Transaction;
 use crate::store::StoreError;
@@ -49,5 +51,32 @@ pub async fn replace_state(
         return Err(StoreError::Conflict);
     }
     transaction.put_state(topic, state)?;
+    transaction.commit(store).await
+}
+
+/// Ends this installation's part in a group without telling its members. The state becomes `state` if it still equals `expected`.
+/// Pending envelopes are deleted. Stored messages and queued sends stay, and a later welcome can install the group again.
+///
+/// # Errors
+/// [`StoreError::Conflict`] when another writer changed the group; any other [`StoreError`].
+pub async fn deactivate(
+    store: &impl TopicStore,
+    group: &Topic,
+    expected: &[u8],
+    state: Vec<u8>,
+) -> Result<(), StoreError> {
+    let mut transaction = Transaction::default();
+    transaction.load(store, &[Key::topic(group), Key::state(group)], &[]).await?;
+    if transaction.get(&Key::state(group)) != Some(expected) {
+        return Err(StoreError::Conflict);
+    }
+    let mut row = transaction.topic(group)?;
+    transaction.drop_pending(store, group, &mut row, SequenceId::MAX).await?;
+    // A later join must fetch the deleted rows again.
+    (row.phase, row.processed) = (Phase::Inactive, row.received);
+    transaction.put_topic(group, row);
+    transaction.put(Key::state(group), state);
+    discard_attempt(&mut transaction, store, group).await?;
+    mark_changed(&mut transaction, store).await?;
     transaction.commit(store).await
 }

@@ -3,11 +3,12 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use remuda_streaming::{Topic, TopicKind};
+use remuda_streaming::{SequenceId, Topic, TopicKind};
+use remuda_wire::codec::VersionOne;
 use remuda_wire::Canonical;
 
 use super::key::{Key, KeyRange};
-use super::row::{decode, DatabaseRow, KindRow, TopicRow};
+use super::row::{decode, DatabaseRow, KindRow, NumberRow, PendingRow, TopicRow};
 use super::store::{Change, Entry, TopicStore};
 use crate::store::StoreError;
 
@@ -114,6 +115,33 @@ impl Transaction {
         (kind.rows, kind.bytes) = (kind.rows.saturating_sub(1), kind.bytes.saturating_sub(bytes));
         self.put(Key::kind(topic.kind()), kind.to_bytes());
         self.remove(key);
+        Ok(())
+    }
+
+    /// Deletes the pending envelopes of a loaded topic up to `through`.
+    pub(crate) async fn drop_pending(
+        &mut self,
+        store: &impl TopicStore,
+        topic: &Topic,
+        row: &mut TopicRow,
+        through: SequenceId,
+    ) -> Result<(), StoreError> {
+        let range = (row.pending_rows > 0).then(|| KeyRange::all_pending(topic, through));
+        let rows = self.load(store, &[Key::kind(topic.kind())], range.as_slice()).await?;
+        for (key, value) in rows.into_iter().flatten() {
+            // An earlier step of this transaction may have deleted it.
+            if !self.writes.contains_key(&key) {
+                self.take_pending(topic, row, key, decode::<PendingRow>(&value)?.envelope.len())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds one to a counter of changes.
+    pub(crate) async fn count(&mut self, store: &impl TopicStore, key: Key) -> Result<(), StoreError> {
+        self.load(store, core::slice::from_ref(&key), &[]).await?;
+        let number = self.decoded::<NumberRow>(&key)?.map_or(0, |row| row.number).saturating_add(1);
+        self.put(key, NumberRow { version: VersionOne, number }.to_bytes());
         Ok(())
     }
 

@@ -1,10 +1,12 @@
 //! Welcomes: independent of each other, and joins that never rewind a group (STR-080 to STR-086, STR-115).
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use remuda_streaming::{SequenceId, Topic, TopicKind};
-use remuda_wire::Canonical;
+use remuda_wire::codec::VersionOne;
+use remuda_wire::{object, Canonical};
 
 use super::interest::mark_changed;
 use super::key::{Key, KeyRange};
@@ -12,10 +14,48 @@ use super::limits::{MAX_ADMISSION, WELCOME_RETENTION_MS};
 use super::message::{load_numbers, number_messages, NewMessage};
 use super::processing::Step;
 use super::processor::{Attempt, Block, Join, JoinAnchor, Outcome, Processor, RejectionReason};
+use super::rewind::record_rewind;
 use super::row::{decode, PendingRow, Phase, RejectedRow, TopicRow};
+use super::sending::discard_attempt;
 use super::store::{Entry, TopicStore};
 use super::transaction::{Transaction, ATTEMPTS};
 use crate::store::StoreError;
+
+/// By group and anchor: the group's head, sampled after that welcome arrived. It ends the wait for an anchor that the backend lacks.
+pub type PrefixHeads = BTreeMap<(Topic, SequenceId), SequenceId>;
+
+object! {
+    /// The welcome that installed a group. The row is empty for a created group, and in earlier releases.
+    #[derive(Copy)]
+    pub struct DiscoveryRow {
+        version: VersionOne,
+        welcomes: Topic,
+        sequence_id: u64,
+    }
+}
+
+/// The followed groups that welcomes of `topic` up to `through` have installed, in any tab (STR-041).
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn joined_through(
+    store: &impl TopicStore,
+    topic: &Topic,
+    through: SequenceId,
+) -> Result<Vec<Topic>, StoreError> {
+    let mut answers = store.read(&[KeyRange::discoveries(), KeyRange::all_followed()]).await?.into_iter();
+    let discoveries = answers.next().unwrap_or_default();
+    let followed: BTreeMap<_, _> = answers.flatten().collect();
+    let mut groups = Vec::new();
+    for (key, value) in discoveries.iter().filter(|(_, value)| !value.is_empty()) {
+        let (row, group) = (decode::<DiscoveryRow>(value)?, key.only_topic().ok_or(StoreError::Corrupt)?);
+        let is_unfollowed = followed.get(&Key::followed(&group)).is_some_and(|flag| flag == &[0]);
+        if row.welcomes == *topic && row.sequence_id <= through.get() && !is_unfollowed {
+            groups.push(group);
+        }
+    }
+    Ok(groups)
+}
 
 /// The welcomes at or below `through` that are neither installed nor rejected: what a barrier through it waits for.
 ///
@@ -47,7 +87,8 @@ pub async fn process_welcome(
     sequence_id: SequenceId,
     now_ms: u64,
 ) -> Result<Step, StoreError> {
-    let mut steps = process_welcomes(store, processor, topic, sequence_id..=sequence_id, now_ms).await?;
+    let mut steps =
+        process_welcomes(store, processor, topic, sequence_id..=sequence_id, &PrefixHeads::new(), now_ms).await?;
     Ok(steps.pop().map_or(Step::Idle, |(_, step)| step))
 }
 
@@ -60,12 +101,13 @@ pub async fn process_welcomes(
     processor: &impl Processor,
     topic: &Topic,
     range: RangeInclusive<SequenceId>,
+    heads: &PrefixHeads,
     now_ms: u64,
 ) -> Result<Vec<(SequenceId, Step)>, StoreError> {
     let (first, last) = (Key::pending(topic, *range.start()), Key::pending(topic, *range.end()));
     let range = KeyRange { first, last, limit: MAX_ADMISSION };
     for _ in 0..ATTEMPTS {
-        match attempt(store, processor, topic, range.clone(), now_ms).await {
+        match attempt(store, processor, topic, range.clone(), heads, now_ms).await {
             Err(StoreError::Conflict) => {}
             steps => return steps,
         }
@@ -78,6 +120,7 @@ async fn attempt(
     processor: &impl Processor,
     topic: &Topic,
     range: KeyRange,
+    heads: &PrefixHeads,
     now_ms: u64,
 ) -> Result<Vec<(SequenceId, Step)>, StoreError> {
     let mut transaction = Transaction::default();
@@ -95,7 +138,7 @@ async fn attempt(
             identities: &[],
             own: None,
         });
-        judged.push((Welcome { topic, sequence_id, key, pending }, outcome));
+        judged.push((Welcome { topic, sequence_id, key, pending, heads }, outcome));
     }
     // Two reads serve all the joins.
     let joins = judged.iter().filter_map(|(_, outcome)| match outcome {
@@ -107,7 +150,7 @@ async fn attempt(
     load_numbers(&mut transaction, store, joins.flat_map(|join| &join.messages)).await?;
     let mut steps = Vec::with_capacity(judged.len());
     for (welcome, outcome) in judged {
-        steps.push((welcome.sequence_id, settle(&mut transaction, store, &welcome, outcome, now_ms).await?));
+        steps.push((welcome.sequence_id, settle(&mut transaction, store, processor, &welcome, outcome, now_ms).await?));
     }
     transaction.commit(store).await?;
     Ok(steps)
@@ -116,17 +159,18 @@ async fn attempt(
 async fn settle(
     transaction: &mut Transaction,
     store: &impl TopicStore,
+    processor: &impl Processor,
     welcome: &Welcome<'_>,
     outcome: Outcome,
     now_ms: u64,
 ) -> Result<Step, StoreError> {
     let sequence_id = welcome.sequence_id;
     let settled = match outcome {
-        Outcome::Joined(join) => install(transaction, store, welcome, join).await?,
-        Outcome::Rejected(reason) => Settled::Rejected(reason),
+        Outcome::Joined(join) => install(transaction, store, processor, welcome, join).await?,
+        Outcome::Rejected(reason) | Outcome::RejectedWithState(reason, _) => Settled::Rejected(reason),
         Outcome::Blocked(block) => Settled::Waits(Step::Blocked { sequence_id, block }),
         // Nothing but a join applies a welcome.
-        Outcome::Retry | Outcome::Applied(_) => Settled::Waits(Step::Retry { sequence_id }),
+        Outcome::Retry | Outcome::Applied(_) | Outcome::Interim(_) => Settled::Waits(Step::Retry { sequence_id }),
     };
     Ok(match settled {
         Settled::Installed { group, messages } => {
@@ -152,6 +196,7 @@ struct Welcome<'a> {
     sequence_id: SequenceId,
     key: Key,
     pending: PendingRow,
+    heads: &'a PrefixHeads,
 }
 
 impl Welcome<'_> {
@@ -187,8 +232,9 @@ enum Settled {
 async fn install(
     transaction: &mut Transaction,
     store: &impl TopicStore,
+    processor: &impl Processor,
     welcome: &Welcome<'_>,
-    join: Join,
+    mut join: Join,
 ) -> Result<Settled, StoreError> {
     let anchor = join.anchor.place();
     let is_group = join.group.kind() == TopicKind::Group;
@@ -197,7 +243,24 @@ async fn install(
     }
     let group = join.group;
     let mut row = transaction.topic(&group)?;
-    match judge(&row, anchor, join.epoch) {
+    let mut rejoin = None;
+    if row.phase != Phase::Absent {
+        transaction.load(store, &[Key::state(&group)], &[]).await?;
+        rejoin = transaction.get(&Key::state(&group)).and_then(|stored| processor.rejoin(&join, stored));
+    }
+    let prefix_end = welcome.heads.get(&(group, anchor)).map_or(anchor, |head| anchor.min(*head));
+    let is_replacement = rejoin.is_some();
+    let verdict = match rejoin {
+        None => judge(&row, anchor, join.epoch),
+        Some(Err(RejectionReason::StaleWelcome)) => Verdict::Reject(RejectionReason::StaleWelcome),
+        Some(_) if row.phase == Phase::Active && row.processed() < prefix_end => Verdict::PrefixFirst,
+        Some(Err(reason)) => Verdict::Reject(reason),
+        Some(Ok(state)) => {
+            join.state = state;
+            Verdict::Install
+        }
+    };
+    match verdict {
         Verdict::Install => {}
         Verdict::Reject(reason) => return Ok(Settled::Rejected(reason)),
         Verdict::PrefixFirst => {
@@ -205,20 +268,26 @@ async fn install(
             return Ok(Settled::Waits(Step::Blocked { sequence_id: welcome.sequence_id, block }));
         }
     }
-    // What the anchor covers is not processed again; what lies above it waits for the joined state.
-    let covered = (row.pending_rows > 0).then(|| KeyRange::all_pending(&group, anchor));
-    let covered = transaction.load(store, &[Key::kind(TopicKind::Group)], covered.as_slice()).await?;
-    for (key, value) in covered.into_iter().flatten() {
-        let bytes = decode::<PendingRow>(&value)?.envelope.len();
-        transaction.take_pending(&group, &mut row, key, bytes)?;
+    if is_replacement {
+        discard_attempt(transaction, store, &group).await?;
     }
+    // The old state could not read the rows after the anchor, so they are fetched again.
+    if row.processed() > anchor {
+        transaction.drop_pending(store, &group, &mut row, SequenceId::MAX).await?;
+        row.received = anchor.get();
+        record_rewind(transaction, store, &group, anchor).await?;
+    }
+    // What the anchor covers is not processed again; what lies above it waits for the joined state.
+    transaction.drop_pending(store, &group, &mut row, anchor).await?;
     row.processed = anchor.get();
     row.received = row.received.max(anchor.get());
     row.epoch = join.epoch;
     row.phase = Phase::Active;
     transaction.put_topic(&group, row);
     transaction.put(Key::state(&group), join.state);
-    transaction.put(Key::discovered(&group), Vec::new());
+    let discovery =
+        DiscoveryRow { version: VersionOne, welcomes: *welcome.topic, sequence_id: welcome.sequence_id.get() };
+    transaction.put(Key::discovered(&group), discovery.to_bytes());
     // Whatever was said of it before it was joined anew.
     transaction.remove(Key::followed(&group));
     mark_changed(transaction, store).await?;

@@ -6,6 +6,7 @@ mod processing;
 mod receipt;
 mod redb;
 mod review;
+mod sealed;
 mod sending;
 mod support;
 mod turns;

@@ -1,6 +1,7 @@
 //! STR-103, STR-110 to STR-114: one attempt, its exact bytes, and what ordered processing makes of it.
 
 use remuda_position::topic::consumer::Scope;
+use remuda_position::topic::outbox::{cancel, outbox, Stage};
 use remuda_position::topic::processing::Step;
 use remuda_position::topic::reader::{beginning, ReplayReader};
 use remuda_position::topic::sending::{
@@ -123,6 +124,26 @@ fn a_refusal_is_told_until_it_is_dismissed_and_holds_nobody_up() {
     assert_eq!([0, numbers[2] + 1].map(|number| outcome_of(&store, number)), [SendOutcome::Unknown; 2]);
     assert_eq!(now(outcome(&store, &group(2), 1)), Ok(SendOutcome::Unknown));
     assert_eq!(now(open_sends(&store)), Ok(vec![group(1)]));
+}
+
+#[test]
+fn only_a_send_without_an_attempt_is_cancelled_and_a_refused_one_stays_listed() {
+    let store = store_with_groups(&[1]);
+    let numbers = [send(&store, b"a one"), send(&store, b"a two"), send(&store, b"a three")];
+    let first = to_publish(&store);
+    assert_eq!(
+        [numbers[0], numbers[1], 9].map(|number| now(cancel(&store, &group(1), number))),
+        [false, true, false].map(Ok)
+    );
+    now(handle_refused(&store, &group(1), &first, 3)).expect("a store");
+    assert_eq!(to_publish(&store).number, numbers[2]);
+    assert_eq!(outcome_of(&store, numbers[1]), SendOutcome::Refused(SendRefusal::Cancelled));
+    let listed = now(outbox(&store, &group(1))).expect("a store");
+    let listed: Vec<_> = listed.iter().map(|unsent| (unsent.content.as_slice(), unsent.stage)).collect();
+    assert_eq!(
+        listed,
+        [(b"a one".as_slice(), Stage::Refused(SendRefusal::Backend(3))), (b"a three".as_slice(), Stage::Sending)]
+    );
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! One group: sending, committing and receiving.
 
 use ::tls_codec::{Deserialize, Serialize};
+use openmls::framing::errors::{MessageDecryptionError, SecretTreeError};
 use openmls::prelude::*;
 use openmls_rust_crypto::OpenMlsRustCrypto;
 use wasm_bindgen::prelude::{wasm_bindgen, JsError};
 
-use crate::installation::{validate, Installation, KEY_BYTES};
+use crate::installation::{config, validate, Installation, KEY_BYTES};
 use crate::storage::{self, StoredGroup, VERSION};
 
 /// A leaf of the group's tree.
@@ -45,7 +46,8 @@ pub struct Outgoing {
 /// What an incoming message was.
 #[wasm_bindgen(getter_with_clone)]
 pub struct Received {
-    /// `application`, `proposal` or `commit` if it was applied. Otherwise `malformed`, `epoch`, `invalid` or `expired`.
+    /// `application`, `proposal` or `commit` if it was applied. Otherwise `malformed`, `epoch` (an earlier one), `later-epoch`,
+    /// `undecryptable`, `too-far-ahead`, `invalid-commit`, `invalid` or `expired`.
     pub kind: String,
     /// The authenticated sender, if it was applied.
     pub sender: Option<Member>,
@@ -53,6 +55,11 @@ pub struct Received {
     pub content: Vec<u8>,
     /// The members that a commit removed, even if it added them again.
     pub removed: Vec<Member>,
+    /// Its authenticated data.
+    pub aad: Vec<u8>,
+    /// Whether it proposes the removal of its own sender.
+    #[wasm_bindgen(js_name = isLeaving)]
+    pub is_leaving: bool,
 }
 
 /// A loaded group.
@@ -80,7 +87,11 @@ impl Group {
             .filter(|stored| stored.version == VERSION)
             .ok_or_else(unreadable)?;
         let provider = storage::import(&stored.entries);
-        let group = MlsGroup::load(provider.storage(), &stored.id)?.ok_or_else(unreadable)?;
+        let mut group = MlsGroup::load(provider.storage(), &stored.id)?.ok_or_else(unreadable)?;
+        // Groups of earlier releases have a lower limit of skipped messages.
+        if group.configuration() != config().join_config() {
+            group.set_configuration(provider.storage(), config().join_config())?;
+        }
         Ok(Self { provider, group, proposals: serde_json::from_slice(stored.proposals.as_slice())? })
     }
 
@@ -123,6 +134,27 @@ impl Group {
         Ok(self.group.create_message(&self.provider, signer, content)?.tls_serialize_detached()?)
     }
 
+    /// The encoded size of the ratchet tree, which every welcome contains.
+    #[wasm_bindgen(js_name = treeBytes)]
+    pub fn tree_bytes(&self) -> usize {
+        ::tls_codec::Size::tls_serialized_len(&self.group.export_ratchet_tree())
+    }
+
+    /// Sets the authenticated data of the next message or commit.
+    #[wasm_bindgen(js_name = setAad)]
+    pub fn set_aad(&mut self, aad: Vec<u8>) {
+        self.group.set_aad(aad);
+    }
+
+    /// Proposes the removal of this installation. Another member must commit it.
+    pub fn leave(&mut self, signer: &Installation) -> Result<Vec<u8>, JsError> {
+        self.group.clear_pending_commit(self.provider.storage())?;
+        let proposal = self.group.leave_group(&self.provider, signer)?;
+        // The backend may refuse it, and a group with a pending proposal cannot send.
+        self.group.clear_pending_proposals(self.provider.storage())?;
+        Ok(proposal.tls_serialize_detached()?)
+    }
+
     /// Stages a commit. `packages` are the concatenated key packages to add, and `keys` the signature keys to remove.
     pub fn commit(&mut self, signer: &Installation, mut packages: &[u8], keys: &[u8]) -> Result<Outgoing, JsError> {
         // A commit that is still pending here was refused by the backend.
@@ -153,14 +185,23 @@ impl Group {
 
     /// Applies another member's message. Unless the result has a sender, the group must not be saved.
     pub fn receive(&mut self, message: &[u8]) -> Result<Received, JsError> {
-        let refused =
-            |kind: &str| Ok(Received { kind: kind.into(), sender: None, content: Vec::new(), removed: Vec::new() });
+        let refused = |kind: &str| {
+            Ok(Received {
+                kind: kind.into(),
+                sender: None,
+                content: Vec::new(),
+                removed: Vec::new(),
+                aad: Vec::new(),
+                is_leaving: false,
+            })
+        };
         let Ok(Ok(message)) = MlsMessageIn::tls_deserialize_exact(message).map(MlsMessageIn::try_into_protocol_message)
         else {
             return refused("malformed");
         };
         if message.epoch() != self.group.epoch() {
-            return refused("epoch");
+            let is_later = message.epoch() > self.group.epoch() && message.group_id() == self.group.group_id();
+            return refused(if is_later { "later-epoch" } else { "epoch" });
         }
         if message.is_external() {
             return refused("invalid");
@@ -176,14 +217,24 @@ impl Group {
             Err(ProcessMessageError::ValidationError(ValidationError::KeyPackageVerifyError(
                 KeyPackageVerifyError::LifetimeError(_),
             ))) => return refused("expired"),
+            Err(ProcessMessageError::ValidationError(ValidationError::UnableToDecrypt(error))) => {
+                return refused(match error {
+                    MessageDecryptionError::AeadError => "undecryptable",
+                    MessageDecryptionError::SecretTreeError(SecretTreeError::TooDistantInTheFuture) => "too-far-ahead",
+                    _ => "invalid",
+                })
+            }
+            Err(ProcessMessageError::InvalidCommit(_)) => return refused("invalid-commit"),
             Err(_) => return refused("invalid"),
         };
         let Sender::Member(index) = processed.sender() else { return refused("invalid") };
-        let sender = self.group.member_at(*index).map(Member::from);
-        let mut removed = Vec::new();
+        let (index, aad) = (*index, processed.aad().to_vec());
+        let sender = self.group.member_at(index).map(Member::from);
+        let (mut removed, mut is_leaving) = (Vec::new(), false);
         let (kind, content) = match processed.into_content() {
             ProcessedMessageContent::ApplicationMessage(message) => ("application", message.into_bytes()),
             ProcessedMessageContent::ProposalMessage(proposal) => {
+                is_leaving = matches!(proposal.proposal(), Proposal::Remove(remove) if remove.removed() == index);
                 self.proposals.push(*proposal);
                 ("proposal", Vec::new())
             }
@@ -196,6 +247,6 @@ impl Group {
             // Our own message without a prepared attempt is a replay (STR-074).
             _ => return refused("invalid"),
         };
-        Ok(Received { kind: kind.into(), sender, content, removed })
+        Ok(Received { kind: kind.into(), sender, content, removed, aad, is_leaving })
     }
 }

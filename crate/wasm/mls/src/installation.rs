@@ -15,6 +15,11 @@ pub const KEY_BYTES: usize = 32;
 /// With a short one, a member who was offline could not apply a commit that the others applied.
 const LIFETIME_SECONDS: u64 = 10 * 365 * 24 * 3_600;
 
+/// openmls's default.
+const OUT_OF_ORDER_MESSAGES: u32 = 5;
+/// Messages of one sender and epoch that may expire unread. Each costs three hashes, and only a member can cause that work.
+const MAX_SKIPPED_MESSAGES: u32 = 100_000;
+
 /// A basic credential with its Ed25519 key pair.
 #[wasm_bindgen]
 pub struct Installation {
@@ -78,6 +83,13 @@ impl Installation {
     #[wasm_bindgen(js_name = ownerOf)]
     pub fn owner_of(package: &[u8]) -> Result<Member, JsError> {
         Ok(validate(KeyPackageIn::tls_deserialize_exact(package)?)?.leaf_node().into())
+    }
+
+    /// The reference by which a welcome names a key package.
+    #[wasm_bindgen(js_name = referenceOf)]
+    pub fn reference_of(package: &[u8]) -> Result<Vec<u8>, JsError> {
+        let package = validate(KeyPackageIn::tls_deserialize_exact(package)?)?;
+        Ok(package.hash_ref(&RustCrypto::default())?.as_slice().to_vec())
     }
 
     /// The state of a new group with this installation as its only member.
@@ -146,12 +158,13 @@ fn capabilities() -> Capabilities {
     )
 }
 
-fn config() -> MlsGroupCreateConfig {
+pub fn config() -> MlsGroupCreateConfig {
     MlsGroupCreateConfig::builder()
         .ciphersuite(CIPHERSUITE)
         .capabilities(capabilities())
         .lifetime(lifetime())
         .wire_format_policy(MIXED_CIPHERTEXT_WIRE_FORMAT_POLICY)
         .use_ratchet_tree_extension(true)
+        .sender_ratchet_configuration(SenderRatchetConfiguration::new(OUT_OF_ORDER_MESSAGES, MAX_SKIPPED_MESSAGES))
         .build()
 }

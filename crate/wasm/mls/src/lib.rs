@@ -5,6 +5,8 @@
 mod group;
 mod installation;
 mod storage;
+mod welcome;
 
 pub use group::{Group, Member, Outgoing, Received};
 pub use installation::{Installation, Joined, NewKeyPackage};
+pub use welcome::welcome_for;

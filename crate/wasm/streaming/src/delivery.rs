@@ -15,13 +15,13 @@ use remuda_wasm_js::object::Builder;
 use remuda_wasm_js::options::digest;
 use remuda_wasm_js::thrown::thrown;
 use remuda_web::clock::{now_ms, random_bytes, sleep_until};
-use remuda_web::OrderedStore;
 use remuda_wire::Bytes32;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::spawn_local;
 
 use crate::from_js::{messages, scope};
+use crate::store::Store;
 use crate::to_js;
 use crate::topics::Topics;
 
@@ -154,7 +154,7 @@ impl Topics {
 }
 
 /// Renews the lease while its owner holds it.
-async fn keep_lease(consumer: DefaultConsumer, store: Rc<OrderedStore>, owner: Bytes32) {
+async fn keep_lease(consumer: DefaultConsumer, store: Store, owner: Bytes32) {
     loop {
         sleep_until(now_ms().saturating_add(DEFAULT_CONSUMER_RENEWAL_MS)).await;
         let mut held = consumer.lock().await;

@@ -7,6 +7,7 @@ mod grpc;
 mod keys;
 mod processor;
 mod sends;
+mod store;
 mod to_js;
 mod topics;
 

@@ -24,6 +24,8 @@ use crate::to_js::hexadecimal;
 pub struct JsProcessor {
     process: Function,
     prepare: Option<Function>,
+    /// `holds` and `rejoin` of a strict processor.
+    strict: Option<(Function, Function)>,
     on_event: Function,
 }
 
@@ -31,7 +33,10 @@ impl JsProcessor {
     /// Takes them from the options.
     pub fn new(options: &JsValue) -> Result<Self, JsValue> {
         let prepare = optional(options, "prepare").map(|_| function(options, "prepare")).transpose()?;
-        Ok(Self { process: function(options, "process")?, prepare, on_event: function(options, "onEvent")? })
+        let strict = optional(options, "strict")
+            .map(|strict| Ok::<_, JsValue>((function(&strict, "holds")?, function(&strict, "rejoin")?)))
+            .transpose()?;
+        Ok(Self { process: function(options, "process")?, prepare, strict, on_event: function(options, "onEvent")? })
     }
 
     /// What it threw, or answered that is no answer: the envelope waits, and somebody is told.
@@ -75,25 +80,51 @@ impl Processor for JsProcessor {
 
     fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
         let prepare = self.prepare.as_ref().ok_or(PrepareRefused)?;
-        let asked = Builder::new()
-            .with("group", &hexadecimal(&preparation.group))
-            .with("epoch", &preparation.epoch)
-            .with_value("state", &preparation.state.map_or(JsValue::NULL, ToJs::to_js))
-            .with("content", preparation.content)
-            .build();
-        let answered = prepare.call1(&JsValue::UNDEFINED, &asked).and_then(|answer| prepared(&answer));
-        answered.map_err(|thrown| {
-            self.failed(&thrown);
-            PrepareRefused
+        let answered = prepare.call1(&JsValue::UNDEFINED, &to_preparation(preparation)).and_then(|answer| {
+            // A strict processor drops work of its own that has become needless.
+            (!answer.is_null() || !self.is_strict()).then(|| prepared(&answer)).transpose()
+        });
+        answered.inspect_err(|thrown| self.failed(thrown)).ok().flatten().ok_or(PrepareRefused)
+    }
+
+    fn is_strict(&self) -> bool {
+        self.strict.is_some()
+    }
+
+    fn holds(&self, preparation: &Preparation<'_>) -> bool {
+        let Some((holds, _)) = &self.strict else { return false };
+        let answer = holds.call1(&JsValue::UNDEFINED, &to_preparation(preparation));
+        // `prepare` meets the same error, and refuses the send.
+        answer.is_ok_and(|answer| answer.is_truthy())
+    }
+
+    fn rejoin(&self, join: &Join, stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
+        let (_, rejoin) = self.strict.as_ref()?;
+        let answer = rejoin.call2(&JsValue::UNDEFINED, &join.state.as_slice().to_js(), &stored.to_js());
+        let answer = answer.inspect_err(|thrown| self.failed(thrown)).ok().filter(|answer| !answer.is_null())?;
+        Some(match answer.as_string().as_deref() {
+            Some("stale") => Err(RejectionReason::StaleWelcome),
+            Some(_) => Err(RejectionReason::ConflictingWelcome),
+            None => Ok(js_sys::Uint8Array::new(&answer).to_vec()),
         })
     }
+}
+
+fn to_preparation(preparation: &Preparation<'_>) -> JsValue {
+    Builder::new()
+        .with("group", &hexadecimal(&preparation.group))
+        .with("number", &preparation.number)
+        .with("epoch", &preparation.epoch)
+        .with_value("state", &preparation.state.map_or(JsValue::NULL, ToJs::to_js))
+        .with("content", preparation.content)
+        .build()
 }
 
 fn outcome(answer: &JsValue, attempt: &Attempt<'_>) -> Result<Outcome, JsValue> {
     let default_id = Some(Bytes32(*attempt.message_hash));
     let epoch = || optional(answer, "epoch").map_or(Ok(0), |_| unsigned(answer, "epoch"));
     Ok(match text(answer, "outcome")?.as_str() {
-        "applied" => Outcome::Applied(Applied {
+        "applied" => (if flag(answer, "isInterim") { Outcome::Interim } else { Outcome::Applied })(Applied {
             state: bytes(answer, "state")?,
             epoch: epoch()?,
             messages: messages(answer, Some(attempt.topic), default_id)?,
@@ -113,7 +144,11 @@ fn outcome(answer: &JsValue, attempt: &Attempt<'_>) -> Result<Outcome, JsValue> 
             let reason = member(answer, "reason").as_f64().filter(|reason| (0.0..=65_535.0).contains(reason));
             let reason = reason.ok_or_else(|| bad_argument("`reason` must be a number from 0 to 65,535"))?;
             #[expect(clippy::as_conversions, reason = "the only way from a float, exact in this range")]
-            Outcome::Rejected(RejectionReason::Validation(reason as u16))
+            let reason = RejectionReason::Validation(reason as u16);
+            match optional(answer, "recordedState") {
+                Some(_) => Outcome::RejectedWithState(reason, bytes(answer, "recordedState")?),
+                None => Outcome::Rejected(reason),
+            }
         }
         "blocked" => Outcome::Blocked(match text(answer, "on")?.as_str() {
             "identity" => {

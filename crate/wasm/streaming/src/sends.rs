@@ -1,11 +1,11 @@
 //! Sends: into the database first, then until their outcome is known.
 
 use remuda_client::Failure;
-use remuda_position::topic::limits::{ACTIVE_DATABASE_POLL_INTERVAL_MS, BARRIER_TIMEOUT_MS};
-use remuda_position::topic::sending::{dismiss, enqueue, outcome, queued, SendOutcome, SendRefused};
+use remuda_position::topic::outbox::{cancel, outbox, Stage, Unsent};
+use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
 use remuda_wasm_js::object::Builder;
-use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
-use remuda_web::clock::{now_ms, sleep_until};
+use remuda_wasm_js::thrown::{bad_argument, failure_object, store_error, thrown};
+use remuda_web::clock::now_ms;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
@@ -24,48 +24,59 @@ impl Topics {
         Ok(number)
     }
 
-    /// The sends of a group that are not applied or refused yet: `[{ number, content }]`.
+    /// The open and refused sends of a group: `[{ number, content, state, failure }]`.
     ///
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
-    pub async fn queued(&self, group: &str) -> Result<js_sys::Array, JsValue> {
-        let queued = queued(&self.store, &topic(group)?).await.map_err(|error| store_error(&error))?;
-        Ok(queued
-            .iter()
-            .map(|(number, content)| Builder::new().with("number", number).with("content", content.as_slice()).build())
-            .collect())
+    pub async fn outbox(&self, group: &str) -> Result<js_sys::Array, JsValue> {
+        let convert = |Unsent { number, content, stage }| {
+            let (state, failure) = match stage {
+                Stage::Waiting => ("waiting", JsValue::NULL),
+                Stage::Sending => ("sending", JsValue::NULL),
+                Stage::FollowUp => ("applied", JsValue::NULL),
+                Stage::Refused(refusal) => ("refused", failure_object(&refusal.into(), now_ms())),
+            };
+            let entry = Builder::new().with("number", &number).with("content", content.as_slice());
+            entry.with("state", state).with_value("failure", &failure).build()
+        };
+        let unsent = outbox(&self.store, &topic(group)?).await.map_err(|error| store_error(&error))?;
+        Ok(unsent.into_iter().map(convert).collect())
     }
 
-    /// Waits until a message came back in order and was applied, and what follows it is published.
+    /// Cancels a send that has no attempt. Returns whether it is cancelled.
     ///
     /// # Errors
-    /// Throws `send/published-unconfirmed` or `send/unconfirmed` when time runs out: it stays what is sent, and waiting again is
-    /// all there is to do; `send/backend-refused`, `send/processor-refused`; `misuse/argument` for a number that `send` never gave; a `store/…`.
-    pub async fn confirmed(&self, group: &str, number: u64, timeout_ms: Option<u32>) -> Result<(), JsValue> {
-        let group = topic(group)?;
-        let deadline_ms = now_ms().saturating_add(timeout_ms.map_or(BARRIER_TIMEOUT_MS, u64::from));
-        loop {
-            let refused = match outcome(&self.store, &group, number).await.map_err(|error| store_error(&error))? {
-                SendOutcome::Confirmed => return Ok(()),
-                SendOutcome::Unknown => {
-                    let meaning =
-                        format!("This group has no send with `number` {number}. Pass the result of its `send`.");
-                    return Err(bad_argument(&meaning));
-                }
-                SendOutcome::Refused(refusal) => {
-                    dismiss(&self.store, &group, number).await.map_err(|error| store_error(&error))?;
-                    return Err(thrown(&refusal.into()));
-                }
-                SendOutcome::Open(published) if now_ms() >= deadline_ms => match published {
-                    Some(_) => SendRefused::PublishedUnconfirmed,
-                    None => SendRefused::Unconfirmed,
-                },
-                SendOutcome::Open(_) => {
-                    sleep_until(now_ms().saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS).min(deadline_ms)).await;
-                    continue;
-                }
-            };
-            return Err(thrown(&Failure::from(refused)));
+    /// Throws `streaming/topic`; a `store/…`.
+    pub async fn cancel(&self, group: &str, number: u64) -> Result<bool, JsValue> {
+        let is_cancelled = cancel(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))?;
+        self.wake();
+        Ok(is_cancelled)
+    }
+
+    /// Deletes the content of a refused send.
+    ///
+    /// # Errors
+    /// Throws `streaming/topic`; a `store/…`.
+    pub async fn dismiss(&self, group: &str, number: u64) -> Result<(), JsValue> {
+        dismiss(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))
+    }
+
+    /// Whether a message came back in order and was applied, and what follows it is published.
+    ///
+    /// # Errors
+    /// Throws `send/backend-refused`, `send/processor-refused`, `send/cancelled`; `misuse/argument` for a number that `send` never
+    /// gave; a `store/…`. With `is_final`, an open send throws `send/published-unconfirmed` or `send/unconfirmed`.
+    #[wasm_bindgen(js_name = isConfirmed)]
+    pub async fn is_confirmed(&self, group: &str, number: u64, is_final: bool) -> Result<bool, JsValue> {
+        match outcome(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))? {
+            SendOutcome::Confirmed => Ok(true),
+            SendOutcome::Unknown => Err(bad_argument(&format!(
+                "This group has no send with `number` {number}. Pass the result of its `send`."
+            ))),
+            SendOutcome::Refused(refusal) => Err(thrown(&refusal.into())),
+            SendOutcome::Open(_) if !is_final => Ok(false),
+            SendOutcome::Open(Some(_)) => Err(thrown(&Failure::from(SendRefused::PublishedUnconfirmed))),
+            SendOutcome::Open(None) => Err(thrown(&Failure::from(SendRefused::Unconfirmed))),
         }
     }
 }

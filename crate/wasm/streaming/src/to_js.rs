@@ -123,6 +123,11 @@ fn block(on: &Block) -> JsValue {
 pub fn event(event: &TopicEvent) -> Option<JsValue> {
     let failure: Failure = match event {
         TopicEvent::CatchUp | TopicEvent::Messages | TopicEvent::SyncEnded(..) => return None,
+        TopicEvent::Progress => return Some(Builder::new().with("type", "progress").build()),
+        TopicEvent::Rewound(topic, to) => {
+            let rewound = Builder::new().with("type", "rewound").with("topic", &hexadecimal(topic));
+            return Some(rewound.with("sequenceId", &to.get()).build());
+        }
         TopicEvent::Cancelled { generation, topics } => {
             let cancelled = topics.iter().map(|(topic, status)| {
                 members(topic, status).with("registration", "removed").with("processing", "cancelled").build()

@@ -17,13 +17,12 @@ use remuda_session::ApiMisuse;
 use remuda_streaming::Topic;
 use remuda_wasm_js::object::{number, Builder};
 use remuda_wasm_js::options::{bytes, function, optional, unsigned};
-use remuda_wasm_js::source::{store, tell};
+use remuda_wasm_js::source::tell;
 use remuda_wasm_js::storage::{undated_retention, usage};
 use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::random_bytes;
 use remuda_web::topics::backend::Backend;
 use remuda_web::topics::{TopicsCommand, TopicsCommands, TopicsDriver, TopicsStatus};
-use remuda_web::OrderedStore;
 use remuda_wire::Bytes32;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
@@ -32,12 +31,13 @@ use crate::delivery::DefaultConsumer;
 use crate::from_js::{messages, topic, topics};
 use crate::grpc::GrpcBackend;
 use crate::processor::JsProcessor;
+use crate::store::{self, Store};
 use crate::to_js;
 
 /// The topics of one database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
 pub struct Topics {
-    pub(crate) store: Rc<OrderedStore>,
+    pub(crate) store: Store,
     pub(crate) consumer: DefaultConsumer,
     processor: JsProcessor,
     pub(crate) backend: Rc<dyn Backend>,
@@ -46,7 +46,7 @@ pub struct Topics {
     on_event: Function,
     /// Why the backend blames what is followed.
     blamed: RefCell<Option<Failure>>,
-    driver: RefCell<Option<TopicsDriver<JsProcessor>>>,
+    driver: RefCell<Option<TopicsDriver<Store, JsProcessor>>>,
     is_running: Cell<bool>,
 }
 
@@ -60,7 +60,7 @@ impl Topics {
         let backend: Rc<dyn Backend> = Rc::new(GrpcBackend::new(&options)?);
         let processor = JsProcessor::new(&options)?;
         let on_event = function(&options, "onEvent")?;
-        let store = store(&options).await?;
+        let store = store::open(&options).await?;
         let fresh = Bytes32(random_bytes().map_err(|error| bad_argument(&error.to_string()))?);
         found(&store, fresh).await.map_err(|error| store_error(&error))?;
         let driver = TopicsDriver::new(Rc::clone(&store), processor.clone(), backend.clone());
@@ -111,7 +111,7 @@ impl Topics {
 
     /// The scope in numbers.
     pub fn status(&self) -> JsValue {
-        to_js::status(&self.status.borrow(), self.store.health(), self.blamed.borrow().as_ref())
+        to_js::status(&self.status.borrow(), self.store.inner().health(), self.blamed.borrow().as_ref())
     }
 
     /// Every topic that is followed: `{ generation, state, topics }`.
@@ -232,6 +232,13 @@ impl Topics {
     /// Throws a `store/…`.
     pub async fn usage(&self) -> Result<JsValue, JsValue> {
         Ok(usage(prune::usage(&self.store).await.map_err(|error| store_error(&error))?).build())
+    }
+
+    /// Looks at the database now, because another tab wrote to it.
+    pub fn wake(&self) {
+        if self.is_running.get() {
+            self.commands.send(TopicsCommand::Wake);
+        }
     }
 
     /// Closes for good; [`Topics::run`] resolves.

@@ -25,13 +25,13 @@ use remuda_client::topic_engine::{
 };
 use remuda_client::Failure;
 use remuda_position::topic::processor::Processor;
+use remuda_position::topic::store::TopicStore;
 use remuda_session::entropy::Entropy;
 use remuda_session::{ApiMisuse, Backoff};
 use remuda_streaming::{Bytes, Topic};
 
 use self::backend::{Backend, StreamPart};
 use crate::clock::{now_ms, random_bytes, sleep_until};
-use crate::OrderedStore;
 
 /// Delays before a stream is opened again, or a publication repeated.
 const BACKOFF: Backoff = Backoff { base_ms: 250, cap_ms: 30_000 };
@@ -89,8 +89,8 @@ pub struct TopicsStatus {
 }
 
 /// Drives the topics of one database.
-pub struct TopicsDriver<P> {
-    engine: TopicEngine<Rc<OrderedStore>, P>,
+pub struct TopicsDriver<S, P> {
+    engine: TopicEngine<S, P>,
     backend: Rc<dyn Backend>,
     commands: TopicsCommands,
     inputs: SelectAll<LocalBoxStream<'static, Input>>,
@@ -102,18 +102,18 @@ pub struct TopicsDriver<P> {
     tell_at_ms: Option<u64>,
 }
 
-impl<P: Processor> TopicsDriver<P> {
+impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
     /// Topics of `store`, over `backend`.
-    pub fn new(store: Rc<OrderedStore>, processor: P, backend: Rc<dyn Backend>) -> Self {
+    pub fn new(store: S, processor: P, backend: Rc<dyn Backend>) -> Self {
         Self::of(TopicEngine::new(store, processor, streams_config(), now_ms()), backend)
     }
 
     /// For syncs alone, while another tab has the streams.
-    pub fn for_syncs(store: Rc<OrderedStore>, processor: P, backend: Rc<dyn Backend>) -> Self {
+    pub fn for_syncs(store: S, processor: P, backend: Rc<dyn Backend>) -> Self {
         Self::of(TopicEngine::for_syncs(store, processor, streams_config(), now_ms()), backend)
     }
 
-    fn of(engine: TopicEngine<Rc<OrderedStore>, P>, backend: Rc<dyn Backend>) -> Self {
+    fn of(engine: TopicEngine<S, P>, backend: Rc<dyn Backend>) -> Self {
         let (sender, receiver) = unbounded();
         let mut inputs = SelectAll::new();
         inputs.push(receiver.map(Input::Command).boxed_local());

@@ -148,7 +148,9 @@ impl GrpcBackend {
             // This also makes the status retryable: the next token may be accepted.
             status.details.retry_after_ms.get_or_insert(REJECTED_TOKEN_DELAY_MS);
         }
-        let is_misconfigured = is_unauthenticated || (status.http_status.is_some() && !status.code().reopens());
+        let is_misconfigured = is_unauthenticated
+            || status.code() == GrpcCode::Unimplemented
+            || (status.http_status.is_some() && !status.code().reopens());
         if let Some(delay_ms) = status.details.retry_after_ms.or(is_misconfigured.then_some(MISCONFIGURED_DELAY_MS)) {
             let mut times = self.retry_at_ms.borrow_mut();
             let at_ms = times.entry(method.path()).or_default();
