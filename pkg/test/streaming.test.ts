@@ -13,11 +13,19 @@ class FakeWorker {
   readonly calls: unknown[][] = [];
   done = 0n;
   unfinished: unknown[] = [];
+  /** Error codes for the next call of each name. */
+  readonly errors = new Map<string, string>();
 
   constructor(private readonly count: number) {}
 
   postMessage(message: ToWorker): void {
     if (!("id" in message)) return;
+    const code = message.type === "call" && this.errors.get(message.name);
+    if (code) {
+      this.errors.delete(message.name);
+      const error = { code, remedy: "surface", meaning: "Refused." } as const;
+      return queueMicrotask(() => this.onmessage?.({ data: { type: "error", id: message.id, error } }));
+    }
     queueMicrotask(() => this.onmessage?.({ data: { type: "result", id: message.id, value: this.#answer(message) } }));
   }
 
@@ -69,6 +77,30 @@ describe("messages", () => {
     expect((await messages.next()).value).toMatchObject({ content: new Uint8Array([4]) });
     expect(worker.done).toBe(3n);
     await messages.return();
+  });
+
+  test("return() ends a waiting next, and releases the lease before the next iterator takes it", async () => {
+    const { worker, topics } = await open(0);
+    const first = topics.messages();
+    const waiting = first.next();
+    await vi.waitFor(() => expect(worker.calls.at(-1)?.[0]).toBe("next"));
+    void first.return();
+    const second = topics.messages();
+    void second.next();
+    expect(await waiting).toEqual({ done: true, value: undefined });
+    const leases = () => worker.calls.map(([name]) => name).filter((name) => name !== "next");
+    await vi.waitFor(() => expect(leases()).toEqual(["consume", "release", "consume"]));
+    await second.return();
+  });
+
+  test("a lease that expired during sleep is taken again, unless another tab has it", async () => {
+    const { worker, topics } = await open(5);
+    const messages = topics.messages();
+    await messages.next();
+    worker.errors.set("next", "delivery/not-owner");
+    expect((await messages.next()).value).toMatchObject({ content: new Uint8Array([2]) });
+    worker.errors.set("next", "delivery/not-owner").set("consumeAgain", "delivery/already-active");
+    await expect(messages.next()).rejects.toMatchObject({ code: "delivery/not-owner" });
   });
 
   test("a signal ends the waiting with its reason", async () => {

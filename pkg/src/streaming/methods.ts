@@ -1,34 +1,57 @@
 /** The method table of topics. Every tab can run every method. */
 import type { Topics } from "../../generated/streaming/remuda_streaming.js";
+import { abortable } from "../common/abort.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
+import { confirmation, DEFAULT_TIMEOUT_MS } from "./confirmation.js";
 import { inOrder } from "./in-order.js";
-import type { Topic } from "./types.js";
+import type { Tabs } from "./tabs.js";
+import type { CatchUpSnapshot, Topic, UnsentEntry } from "./types.js";
+
+/** How long a follower waits for the leader's snapshot before it answers from the database. */
+const LEADER_MS = 2_000;
 
 /** The consumer holds `consumerLock` beside its lease. A browser releases a dead tab's lock at once, while a lease only expires. */
-export function topicsMethods(topics: Topics, consumerLock: string) {
+export function topicsMethods(topics: Topics, consumerLock: string, tabs: Tabs) {
   let consumer: AbortController | undefined;
+  const outbox = (group: Topic): Promise<UnsentEntry[]> => topics.outbox(group);
   return {
-    idempotent: bind(
-      topics,
-      "standing",
-      "catchUp",
-      "follow",
-      "unfollow",
-      "sync",
-      "rejections",
-      "replay",
-      "deleteMessage",
-      "prune",
-      "usage",
-      "confirmed",
-      "queued",
-    ),
+    idempotent: {
+      ...bind(
+        topics,
+        "standing",
+        "follow",
+        "unfollow",
+        "sync",
+        "rejections",
+        "replay",
+        "deleteMessage",
+        "prune",
+        "usage",
+        "dismiss",
+      ),
+      outbox,
+      async catchUp(): Promise<CatchUpSnapshot> {
+        if (tabs.context.isLeader) return topics.catchUp();
+        const ask = (): Promise<CatchUpSnapshot> => tabs.context.callLeader("leaderCatchUp");
+        // The leader may be frozen or gone. The database has the positions, but no targets.
+        return abortable({ signal: AbortSignal.timeout(LEADER_MS) }, ask).catch(() => topics.catchUp());
+      },
+      confirmed: (group: Topic, number: bigint, timeoutMs?: number): Promise<void> =>
+        confirmation(topics, tabs, group, number, timeoutMs ?? DEFAULT_TIMEOUT_MS),
+      cancel: (group: Topic, number: bigint): Promise<boolean> =>
+        topics.cancel(group, number).finally(() => tabs.written()),
+    },
     once: {
       ...bind(topics, "createGroup", "next", "setScope", "importMessages"),
       // Concurrent sends would compete for the same number.
-      send: inOrder((group: Topic, content: Uint8Array) => topics.send(group, content)),
+      send: inOrder((group: Topic, content: Uint8Array) => topics.send(group, content).finally(() => tabs.written())),
+      /** Replaces a lease that expired during sleep. This tab still has the lock. */
+      async consumeAgain(groups: readonly Topic[] | null): Promise<void> {
+        await topics.release();
+        await topics.consume(groups, false);
+      },
       async consume(groups: readonly Topic[] | null, isRestart = false): Promise<void> {
         const held = new AbortController();
         // The browser may take a moment to release the lock of the worker that this one replaces.
@@ -50,7 +73,7 @@ export function topicsMethods(topics: Topics, consumerLock: string) {
         consumer?.abort();
       },
     },
-    leader: {},
+    leader: { leaderCatchUp: (): Promise<CatchUpSnapshot> => topics.catchUp() },
   } satisfies MethodTable;
 }
 

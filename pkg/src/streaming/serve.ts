@@ -6,7 +6,10 @@ import type { Service, ServiceContext, ServiceOptions } from "../runtime/service
 import { openSource } from "../runtime/source-service.js";
 import { topicsMethods } from "./methods.js";
 import { workerModule } from "../runtime/worker-module.js";
+import type { StrictProcessor } from "./strict.js";
 import type { TopicProcessor } from "./processor.js";
+import { storageKey } from "./storage-key.js";
+import { Tabs } from "./tabs.js";
 import { tokenCache } from "./token.js";
 
 /**
@@ -19,19 +22,22 @@ export function serveTopics(processor: TopicProcessor): void {
 
 /** Opens the database. The processor is not called before the service is returned to the runtime. */
 export async function openService(
-  { process, prepare }: TopicProcessor,
+  { process, prepare }: { process: TopicProcessor["process"]; prepare?: (preparation: never) => unknown },
   options: ServiceOptions & { hasTokenFunction?: boolean },
   context: ServiceContext,
-): Promise<{ service: Service; topics: Topics }> {
+  strict?: StrictProcessor,
+): Promise<{ service: Service; topics: Topics; tabs: Tabs }> {
   await init({ module_or_path: await workerModule(context, "streaming", () => new URL("../../generated/streaming/remuda_streaming_bg.wasm", import.meta.url)) });
   const consumerLock = options.storage === "memory" ? lockName(context.tab) : lockName(options.database, options.user, "consumer");
+  const tabs = new Tabs(context);
   let topics!: Topics;
   const methods = (opened: Topics) => {
     topics = opened;
-    return topicsMethods(topics, consumerLock);
+    return topicsMethods(topics, consumerLock, tabs);
   };
   const token = options.hasTokenFunction ? tokenCache(context) : undefined;
   const kind = { open: Topics.open, methods, networkChanged, isFailureFinal: false };
-  const service = await openSource(kind, { ...options, process, prepare, token }, context);
-  return { service, topics };
+  const key = options.storage === "memory" ? undefined : () => storageKey(options, context);
+  const service = await openSource(kind, { ...options, process, prepare, strict, token, storageKey: key }, tabs.context);
+  return { service: tabs.attach(service, () => topics.wake()), topics, tabs };
 }

@@ -13,7 +13,7 @@ import { retention } from "../runtime/retention.js";
 import { claimBackend } from "./backends.js";
 import type { TopicsMethods } from "./methods.js";
 import type { ReadableIterator } from "../runtime/readable.js";
-import { ReadableGenerator } from "../runtime/readable.js";
+import { Reader } from "./reader.js";
 import type { NewMessage } from "./processor.js";
 import type {
   CancelledTopics,
@@ -24,11 +24,13 @@ import type {
   MessagesOptions,
   Rejection,
   ReplayOptions,
+  RewoundTopic,
   Topic,
   TopicKind,
   TopicsOptions,
   TopicsStatus,
   UnfinishedTopic,
+  UnsentEntry,
 } from "./types.js";
 
 /** How often a reader looks for what another tab wrote. */
@@ -68,6 +70,8 @@ export class SyncIncompleteError extends RemudaError {
 export interface TopicsEvents extends SourceEvents<TopicsStatus> {
   failure: CustomEvent<Failure & { grpc?: GrpcStatus }>;
   cancelled: CustomEvent<CancelledTopics>;
+  /** Only with MLS: the backend was restored, or has deleted rows. */
+  rewound: CustomEvent<RewoundTopic>;
 }
 
 /**
@@ -79,6 +83,8 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   readonly #worker = this.supervisor as Supervisor<TopicsMethods>;
   /** The groups of the active consumer. */
   #scope: readonly Topic[] | null = null;
+  /** Settles when the last iterator of `messages` that was ended has released its lease. */
+  #released: Promise<unknown> = Promise.resolve();
 
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
@@ -109,7 +115,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
     return this.#worker.call("unfollow", [topics], options.signal);
   }
 
-  /** How far every topic is that is followed. In a tab without the connection: what is durable. */
+  /** How far every topic is that is followed. A follower asks the leader, and without an answer reports the stored positions. */
   catchUp(options: Abortable = {}): Promise<CatchUpSnapshot> {
     return this.#worker.call("catchUp", [], options.signal);
   }
@@ -133,16 +139,32 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * so long that another one took over; a `store/…` code; the reason of `signal`.
    */
   messages(options: MessagesOptions = {}): ReadableIterator<Message> {
-    return new ReadableGenerator(this.#messages(options));
+    return new Reader((signal) => this.#messages({ ...options, signal }), options.signal);
   }
 
   async *#messages({ groups, filter, signal }: MessagesOptions): AsyncGenerator<Message, void, undefined> {
     const worker = this.#worker;
+    await this.#released;
+    signal?.throwIfAborted();
     let generation = worker.generation;
-    await worker.call("consume", [groups ?? null]);
+    let released!: () => void;
+    const release = new Promise<void>((resolve) => (released = resolve));
+    // `return()` and a signal end the waiting at once, so the next iterator may start before this one has released its lease.
+    let isYielding = false;
+    const ending = (): void => {
+      if (!isYielding) this.#released = release;
+    };
+    signal?.addEventListener("abort", ending);
+    void release.then(() => signal?.removeEventListener("abort", ending));
+    await worker.call("consume", [groups ?? null]).catch((thrown: unknown) => {
+      released();
+      throw thrown;
+    });
     this.#scope = groups ?? null;
     try {
       let done: bigint | undefined;
+      /** A message that was handled, but whose acknowledgement met an expired lease. */
+      let handled: bigint | undefined;
       while (!worker.isClosed) {
         signal?.throwIfAborted();
         // A restarted worker takes the lease again, and repeats the message that was not acknowledged.
@@ -151,8 +173,13 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
           await worker.call("consume", [this.#scope, true]);
           generation = worker.generation;
         }
-        const message: Message | null = await worker.call("next", [done]).catch((thrown: unknown) => {
-          if (generation === worker.generation) throw thrown;
+        const message: Message | null = await worker.call("next", [done]).catch(async (thrown: unknown) => {
+          if (generation !== worker.generation) return null;
+          if (RemudaError.from(thrown).code !== "delivery/not-owner") throw thrown;
+          await worker.call("consumeAgain", [this.#scope]).catch((refusal: RemudaError) => {
+            if (generation === worker.generation) throw refusal.code === "delivery/already-active" ? thrown : refusal;
+          });
+          handled = done ?? handled;
           return null;
         });
         done = undefined;
@@ -161,13 +188,18 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
           continue;
         }
         // Whoever breaks off or throws here has not asked for the next one.
-        if (!filter || filter(message)) yield message;
+        signal?.throwIfAborted();
+        isYielding = true;
+        if (message.deliveryCursor.deliverySequence !== handled && (!filter || filter(message))) yield message;
+        isYielding = false;
         done = message.deliveryCursor.deliverySequence;
       }
     } catch (thrown) {
       if (!this.#worker.isClosed) throw thrown;
     } finally {
-      if (!worker.isClosed && generation === worker.generation) await worker.call("release", []);
+      this.#released = release;
+      const isHeld = !worker.isClosed && generation === worker.generation;
+      await (isHeld ? worker.call("release", []) : Promise.resolve()).finally(released);
     }
   }
 
@@ -182,7 +214,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * cursor. Throws, from `next`: `delivery/cursor-database`, `delivery/cursor-range`; a `store/…` code; the reason of `signal`.
    */
   replay(options: ReplayOptions = {}): ReadableIterator<Message> {
-    return new ReadableGenerator(this.#replay(options));
+    return new Reader((signal) => this.#replay({ ...options, signal }), options.signal);
   }
 
   async *#replay(options: ReplayOptions): AsyncGenerator<Message, void, undefined> {
@@ -193,7 +225,8 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   /** Everything that is deliverable now, and the cursor behind it: `replay({ from: cursor })` goes on without a gap or a repetition. */
   async history(options: MessagesOptions = {}): Promise<{ messages: ReadableIterator<Message>; cursor: DeliveryCursor }> {
     const cursor = await this.#head();
-    return { messages: new ReadableGenerator(this.#read({ ...cursor, deliverySequence: 0n }, cursor.deliverySequence, options)), cursor };
+    const read = (signal: AbortSignal) => this.#read({ ...cursor, deliverySequence: 0n }, cursor.deliverySequence, { ...options, signal });
+    return { messages: new Reader(read, options.signal), cursor };
   }
 
   async *#read({ databaseId, deliverySequence }: DeliveryCursor, through: bigint | null, { groups, filter, signal }: MessagesOptions) {
@@ -215,6 +248,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   /** Waits for more messages, or throws why none will come. */
   #more(signal: AbortSignal | undefined): Promise<void> {
+    signal?.throwIfAborted();
     if (this.failure) throw RemudaError.fromFailure(this.failure);
     return this.changed(POLL_MS, signal);
   }
@@ -234,7 +268,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   /**
    * Waits until a message came back in order and was applied. Throws `send/published-unconfirmed` or `send/unconfirmed` when time runs out,
-   * which ends nothing but the waiting; `send/backend-refused` and `send/processor-refused`; `misuse/argument` for a number that `send` never gave.
+   * which ends nothing but the waiting; `send/backend-refused`, `send/processor-refused` and `send/cancelled`; `misuse/argument` for a number that `send` never gave.
    */
   async confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
     return this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), toLimit(timeoutMs)], abort.signal);
@@ -242,7 +276,23 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   /** The sends of a group that are not applied or refused yet, in order. They survive a reload. */
   async queued(group: Topic, options: Abortable = {}): Promise<{ number: bigint; content: Uint8Array }[]> {
-    return this.#worker.call("queued", [toText(group, "group")], options.signal);
+    const open = (await this.outbox(group, options)).filter(({ state }) => state === "waiting" || state === "sending");
+    return open.map(({ number, content }) => ({ number, content }));
+  }
+
+  /** The unconfirmed sends of a group, in order. A refused send stays here with its content until it is dismissed. */
+  async outbox(group: Topic, options: Abortable = {}): Promise<UnsentEntry[]> {
+    return this.#worker.call("outbox", [toText(group, "group")], options.signal);
+  }
+
+  /** Cancels a `waiting` send and deletes its content. Resolves to false for any other, because the backend may have it. */
+  async cancel(group: Topic, number: bigint, options: Abortable = {}): Promise<boolean> {
+    return this.#worker.call("cancel", [toText(group, "group"), toU64(number, "number")], options.signal);
+  }
+
+  /** Deletes the content of a refused send. Other sends are not affected. */
+  async dismiss(group: Topic, number: bigint, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("dismiss", [toText(group, "group"), toU64(number, "number")], options.signal);
   }
 
   /** Installs a group that this client made. Throws `store/conflict` when it is there already. */

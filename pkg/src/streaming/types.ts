@@ -1,4 +1,5 @@
 /** What an application sees of topics. Every u64 is a `bigint`, every id lower-case hex, every time in milliseconds. */
+import type { Failure } from "../cbqs/types.js";
 import type { FailureCode } from "../common/codes.js";
 import type { CommonStatus, DialOptions, StorageOptions } from "../runtime/source-types.js";
 
@@ -46,6 +47,7 @@ export interface TopicsStatus extends CommonStatus {
   complete: number;
   /** Topics whose next envelope waits for something. */
   blocked: number;
+  /** Whether the backend streams every topic, and all are complete, including groups that were just joined. The same in every tab. */
   isCaughtUp: boolean;
 }
 
@@ -130,6 +132,29 @@ export interface MessagesOptions {
 export interface ReplayOptions extends MessagesOptions {
   /** Where to begin. Default: with the first message that is retained. */
   from?: DeliveryCursor;
+}
+
+/** The progress of a send that is not confirmed. */
+export interface SendStatus {
+  number: bigint;
+  /**
+   * `waiting`: not prepared yet, so it can be cancelled. `sending`: the backend may have it.
+   * `applied`: only its welcomes are still to be published. `refused`: it stays until it is dismissed.
+   */
+  state: "waiting" | "sending" | "applied" | "refused";
+  /** The cause of a refusal. */
+  failure: Failure | null;
+}
+
+/** A queued or refused send, from `Topics.outbox`. */
+export interface UnsentEntry extends SendStatus {
+  content: Uint8Array;
+}
+
+/** The backend no longer has rows that were received. The topic is read again after `sequenceId`. */
+export interface RewoundTopic {
+  topic: Topic;
+  sequenceId: bigint;
 }
 
 /** Why a terminally rejected envelope was. */

@@ -27,7 +27,10 @@ export function connectClient(baseUrl: string): Dynamic {
 /** The topic and inner bytes of a payload. A group message that is not MLS starts with its 16-byte group id. */
 function route({ case: kind, value }: Dynamic): [topic: Buffer, data: Uint8Array] {
   if (kind === "welcomeMessage")
-    return [Buffer.of(1, ...value.version.value.installationKey), value.version.value.data];
+    return [
+      Buffer.of(1, ...value.version.value.installationKey),
+      value.version.value.data ?? value.version.value.welcomePointer,
+    ];
   if (kind === "keyPackage") {
     const data = value.keyPackageTlsSerialized;
     return [Buffer.of(3, ...decodeKeyPackage(data, 0)[0].leafNode.signaturePublicKey), data];
@@ -49,6 +52,9 @@ export class ConnectBackend {
   after: (method: string, rows: Dynamic[]) => unknown = () => undefined;
   /** Answers in place of Connect when it returns a truthy value. */
   raw: (method: string, response: ServerResponse) => unknown = () => false;
+  /** While true, open streams stay open and deliver nothing. */
+  isMuted = false;
+  #sequence = 0n;
   readonly #events = new EventEmitter().setMaxListeners(0);
   readonly #server = createServer((request, response) => this.#serve(request, response));
   readonly #router = createConnectRouter({
@@ -93,6 +99,21 @@ export class ConnectBackend {
     this.#server.close().closeAllConnections();
   }
 
+  /** Deletes rows, as retention does. */
+  lose(isLost: (row: Dynamic) => boolean): void {
+    this.rows.splice(0, this.rows.length, ...this.rows.filter((row) => !isLost(row)));
+  }
+
+  /** Returns a function that restores the present rows and sequence, and breaks every connection. */
+  backup(): () => void {
+    const [rows, sequence] = [[...this.rows], this.#sequence];
+    return () => {
+      this.rows.splice(0, this.rows.length, ...rows);
+      this.#sequence = sequence;
+      this.#server.closeAllConnections();
+    };
+  }
+
   callsOf(method: string) {
     return this.calls.filter((call) => call.method === method);
   }
@@ -111,18 +132,23 @@ export class ConnectBackend {
       .digest();
     const duplicate = this.rows.find(({ meta }) => hash.equals(meta.messageHash.hash.value));
     if (duplicate) return duplicate;
-    const cursor = { sequenceId: BigInt(this.rows.length + 1) };
+    const cursor = { sequenceId: ++this.#sequence };
     this.rows.push({
       envelope,
-      meta: { topic: { topic }, cursor, messageHash: { hash: { case: "sha256", value: hash } } },
+      meta: {
+        topic: { topic },
+        cursor,
+        serverNs: BigInt(Date.now()) * 1_000_000n,
+        messageHash: { hash: { case: "sha256", value: hash } },
+      },
     });
     this.#events.emit("row");
     return this.rows.at(-1);
   }
 
-  #read(queries: Dynamic[], from = 0): Dynamic[] {
+  #read(queries: Dynamic[], after = 0n): Dynamic[] {
     return this.rows
-      .slice(from)
+      .slice(this.rows.findLastIndex(({ meta }) => meta.cursor.sequenceId <= after) + 1)
       .filter(({ meta }) =>
         queries.some(
           ({ topic, cursor }) =>
@@ -138,10 +164,10 @@ export class ConnectBackend {
       throughSequenceId: this.#read([{ topic }]).at(-1)?.meta.cursor.sequenceId,
     }));
     yield { response: { case: "started", value: { keepaliveIntervalMs: 3_600_000, targets } } };
-    for (let from = 0; ; ) {
-      if (from === this.rows.length) await once(this.#events, "row", { signal });
+    for (let from = 0n; ; ) {
+      while (from === this.#sequence || this.isMuted) await once(this.#events, "row", { signal });
       const envelopes = this.#read(request.topics, from);
-      from = this.rows.length;
+      from = this.#sequence;
       this.after("SubscribeStatic", envelopes);
       yield { response: { case: "messages", value: { envelopes } } };
     }

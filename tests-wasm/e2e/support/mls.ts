@@ -4,6 +4,7 @@ import type { MlsClient, MlsMessage } from "../../../pkg/src/streaming-mls.js";
 
 declare const mls: MlsClient;
 declare const log: MlsMessage[];
+declare const events: string[];
 
 const POLICY = `{
   checkCredential: ({ identity }) => new TextDecoder().decode(identity) !== "mallory",
@@ -31,8 +32,14 @@ export class BrowserMember {
         const url = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
         Object.assign(window, {
           log: [],
+          events: [],
           mls: await openMls({ ...options, allowLoopback: true, worker: () => new Worker(url, { type: "module" }) }),
         });
+        mls.topics.addEventListener("failure", ({ detail }) => events.push(detail.code));
+        mls.addEventListener("group", ({ detail }) => events.push(detail.state));
+        mls.addEventListener("joined", ({ detail }) =>
+          events.push(`invited by ${new TextDecoder().decode(detail.invitedBy.identity)}`),
+        );
         void (async () => {
           for await (const message of mls.replay()) log.push(message);
         })();
@@ -56,6 +63,20 @@ export class BrowserMember {
   /** Queues a send and waits for its confirmation. */
   async confirm(method: keyof MlsClient, group: string, ...args: unknown[]): Promise<void> {
     await this.call("confirmed", group, (await this.call(method, group, ...args)).number);
+  }
+
+  /** Failure codes, group states and invitations, in order. */
+  events(): Promise<string[]> {
+    return this.page.evaluate(() => events);
+  }
+
+  /** Stops the worker as a suspended page does, until `wake`. */
+  async sleep(): Promise<void> {
+    await this.page.evaluate(() => document.dispatchEvent(new Event("freeze")));
+  }
+
+  async wake(): Promise<void> {
+    await this.page.evaluate(() => document.dispatchEvent(new Event("resume")));
   }
 
   sync(): Promise<void> {

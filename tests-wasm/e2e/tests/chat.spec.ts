@@ -54,6 +54,8 @@ test("two people chat through an outage, a reload and a removal", async ({ page:
   await expect(lines(alice)).toHaveText([...texts, "Not for Bob"]);
   await expect(bob.getByTestId("removed")).toBeVisible();
   await expect(lines(bob)).toHaveText(texts);
+  await alice.getByRole("button", { name: "Leave group" }).click();
+  await expect(alice.getByTestId("title")).toContainText("you left");
   await phone.close();
 });
 

@@ -1,14 +1,23 @@
 /** The page's side of MLS. */
 import type { Abortable } from "../../common/abort.js";
-import { toOptions, toPayload, toText } from "../../common/arguments.js";
+import { toLimit, toOptions, toPayload, toText, toU64 } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
-import { ReadableGenerator, type ReadableIterator } from "../../runtime/readable.js";
+import type { ReadableIterator } from "../../runtime/readable.js";
 import type { Supervisor } from "../../runtime/supervisor.js";
+import { MappedReader } from "../reader.js";
 import { Topics, topicOf } from "../topics.js";
 import type { DeliveryCursor, Message, MessagesOptions, Topic } from "../types.js";
 import type { MlsMethods } from "./methods.js";
-import { decode, type Intent, type MessageHeader, toMember } from "./records.js";
-import type { GroupInfo, Member, MlsMessage, MlsMessagesOptions, MlsOptions } from "./types.js";
+import { decode, type Intent, idsOf, type MessageHeader, toMember } from "./records.js";
+import type {
+  GroupInfo,
+  Member,
+  MlsEvents,
+  MlsMessage,
+  MlsMessagesOptions,
+  MlsOptions,
+  MlsUnsentEntry,
+} from "./types.js";
 
 /** Leaves room for MLS framing in the backend's envelope of 1 MiB. */
 const MAX_CONTENT_BYTES = 1_000_000;
@@ -17,15 +26,36 @@ const MAX_IDENTITY_BYTES = 16_384;
 const MAX_INSTALLATIONS = 1_000;
 
 /** One installation and its groups. Made by `openMls`. Sends and membership changes resolve once they are stored in the queue. */
-export class MlsClient implements AsyncDisposable {
+export class MlsClient extends EventTarget implements AsyncDisposable {
   /** The connection below: `status`, events, `sync`, `catchUp`, `rejections` and `prune`. */
   readonly topics: Topics;
   readonly #worker: Supervisor<MlsMethods>;
 
   /** @internal Use `openMls`. */
   constructor(topics: Topics) {
+    super();
     this.topics = topics;
     this.#worker = topics.worker as Supervisor<MlsMethods>;
+    for (const type of ["joined", "group"]) {
+      topics.addEventListener(type, (event) => {
+        this.dispatchEvent(new CustomEvent(type, { detail: (event as CustomEvent).detail.info }));
+      });
+    }
+  }
+
+  /** Listens for `joined` or `group`. Events from before the listener was added are not repeated. */
+  override addEventListener<Name extends keyof MlsEvents>(
+    type: Name,
+    listener: (event: MlsEvents[Name]) => void,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+  override addEventListener(
+    type: string,
+    listener: EventListenerOrEventListenerObject | null,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+  override addEventListener(type: string, listener: unknown, options?: boolean | AddEventListenerOptions): void {
+    super.addEventListener(type, listener as EventListenerOrEventListenerObject | null, options);
   }
 
   /** This installation. */
@@ -45,12 +75,12 @@ export class MlsClient implements AsyncDisposable {
     return group;
   }
 
-  /** Every group that this installation is or was in. */
+  /** Every group that this installation is or was in, except those that it declined or forgot. */
   groups(options: Abortable = {}): Promise<Topic[]> {
     return this.#worker.call("groups", [], options.signal);
   }
 
-  /** The stored epoch and members. Throws `processor/not-a-member` for a group that was never joined. */
+  /** The stored epoch, members and state. Throws `processor/not-a-member` for a group that `groups` does not list. */
   async groupInfo(group: Topic, options: Abortable = {}): Promise<GroupInfo> {
     return this.#worker.call("groupInfo", [toText(group, "group")], options.signal);
   }
@@ -68,7 +98,8 @@ export class MlsClient implements AsyncDisposable {
 
   /**
    * Fetches the installations' key packages and queues a commit that adds them. It needs the network.
-   * Throws `processor/no-key-package`, `processor/key-package-invalid` or `processor/not-allowed`.
+   * One that is a member already is removed and added in that commit, so it gets a new welcome.
+   * Throws `processor/no-key-package`, `processor/key-package-invalid`, `processor/group-too-large` or `processor/not-allowed`.
    */
   async addMembers(
     group: Topic,
@@ -97,15 +128,44 @@ export class MlsClient implements AsyncDisposable {
   }
 
   /**
+   * Queues a request to leave. When it is applied, this installation deletes the group's keys.
+   * The next member who is online commits the removal. Throws `processor/not-a-member`.
+   */
+  async leave(group: Topic, options: Abortable = {}): Promise<{ number: bigint }> {
+    return { number: await this.#worker.call("leave", [toText(group, "group"), false], options.signal) };
+  }
+
+  /**
+   * Declines an invitation: deletes the group's stored messages, leaves it, and then forgets it.
+   * Throws `processor/not-a-member`.
+   */
+  async decline(group: Topic, options: Abortable = {}): Promise<{ number: bigint }> {
+    const number = await this.#worker.call("leave", [toText(group, "group"), true], options.signal);
+    const { messages } = await this.topics.history({ ...options, groups: [group] } as MessagesOptions);
+    for await (const { id } of messages) await this.topics.deleteMessage(id, options);
+    return { number };
+  }
+
+  /**
+   * Deletes a group's keys and cancels its queued commits, without telling its members. It works offline.
+   * Stored and queued messages stay. Any later invitation joins the group again.
+   */
+  async forget(group: Topic, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("forget", [toText(group, "group")], options.signal);
+  }
+
+  /**
    * Waits until a send is applied and its welcomes are published.
    *
    * Throws:
    * - `send/published-unconfirmed` or `send/unconfirmed` after `timeoutMs`. The send itself continues.
-   * - `send/backend-refused` or `send/processor-refused` if the send was refused.
+   * - `send/backend-refused` or `send/processor-refused` if the send was refused, and `send/cancelled` after `cancel`.
+   * - `processor/out-of-step` if the group is out of step and no member answers within 10 seconds. A message stays queued.
    * - `misuse/argument` for a number that no send returned.
    */
-  confirmed(group: Topic, number: bigint, options: { timeoutMs?: number } & Abortable = {}): Promise<void> {
-    return this.topics.confirmed(group, number, options);
+  async confirmed(group: Topic, number: bigint, options: { timeoutMs?: number } & Abortable = {}): Promise<void> {
+    const send = [toText(group, "group"), toU64(number, "number")] as const;
+    return this.#worker.call("confirmSend", [...send, toLimit(options.timeoutMs)], options.signal);
   }
 
   /** The messages that wait to be sent, in order. */
@@ -116,14 +176,35 @@ export class MlsClient implements AsyncDisposable {
     });
   }
 
+  /** The unconfirmed messages, commits and requests to leave, in order. A refused one stays until it is dismissed. */
+  async outbox(group: Topic, options: Abortable = {}): Promise<MlsUnsentEntry[]> {
+    return (await this.topics.outbox(group, options)).flatMap(({ content: record, ...status }): MlsUnsentEntry[] => {
+      const [intent, content] = decode<Intent>(record);
+      if (intent.type === "upkeep") return [];
+      if (intent.type === "message") return [{ ...status, kind: "message", content }];
+      if (intent.type === "leave") return [{ ...status, kind: "leave" }];
+      return [{ ...status, kind: "commit", add: idsOf(intent.add.map(({ member }) => member)), remove: intent.remove }];
+    });
+  }
+
+  /** Cancels a `waiting` entry of the outbox. Resolves to false for any other, because the backend may have it. */
+  cancel(group: Topic, number: bigint, options: Abortable = {}): Promise<boolean> {
+    return this.topics.cancel(group, number, options);
+  }
+
+  /** Deletes a refused entry of the outbox, with its content. */
+  dismiss(group: Topic, number: bigint, options: Abortable = {}): Promise<void> {
+    return this.topics.dismiss(group, number, options);
+  }
+
   /** Unacknowledged messages, including our own. Asking for the next one acknowledges the last. See `Topics.messages`. */
   messages(options: MlsMessagesOptions = {}): ReadableIterator<MlsMessage> {
-    return new ReadableGenerator(decodeAll(this.topics.messages(options as MessagesOptions)));
+    return new MappedReader(this.topics.messages(options as MessagesOptions), toMlsMessage);
   }
 
   /** Stored messages after `from`, then new ones. Any number of readers and tabs can use it. */
   replay(options: MlsMessagesOptions & { from?: DeliveryCursor } = {}): ReadableIterator<MlsMessage> {
-    return new ReadableGenerator(decodeAll(this.topics.replay(options as MessagesOptions)));
+    return new MappedReader(this.topics.replay(options as MessagesOptions), toMlsMessage);
   }
 
   /** Ends the worker. Queued sends continue when the database is opened again. */
@@ -153,14 +234,12 @@ export async function openMls(given: MlsOptions): Promise<MlsClient> {
   return new MlsClient(await topics);
 }
 
-async function* decodeAll(messages: AsyncIterable<Message>): AsyncGenerator<MlsMessage, void, undefined> {
-  for await (const { id, group, kind, content: record, deliveryCursor } of messages) {
-    const [{ sender, added = [], removed = [] }, content] = decode<MessageHeader>(record);
-    const common = { id, group, sender: toMember(sender), deliveryCursor };
-    yield kind === "application"
-      ? { ...common, kind, content }
-      : { ...common, kind, added: added.map(toMember), removed: removed.map(toMember) };
-  }
+function toMlsMessage({ id, group, kind, content: record, deliveryCursor }: Message): MlsMessage {
+  const [{ sender, added = [], removed = [], sentAtMs = null }, content] = decode<MessageHeader>(record);
+  const common = { id, group, sender: toMember(sender), deliveryCursor, sentAtMs };
+  return kind === "application"
+    ? { ...common, kind, content }
+    : { ...common, kind, added: added.map(toMember), removed: removed.map(toMember) };
 }
 
 function toBytes(value: unknown, name: string, maxBytes: number): Uint8Array {

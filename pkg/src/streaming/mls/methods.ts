@@ -1,84 +1,148 @@
 /** The methods that MLS adds to the worker. Every tab can run them. */
-import { Group, Installation } from "../../../generated/mls/remuda_mls.js";
 import type { Topics } from "../../../generated/streaming/remuda_streaming.js";
-import { isTrap, RemudaError } from "../../common/error.js";
+import { RemudaError } from "../../common/error.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { MethodsOf, MethodTable } from "../../runtime/service.js";
+import { confirmation, DEFAULT_TIMEOUT_MS, POLL_MS } from "../confirmation.js";
 import { inOrder } from "../in-order.js";
-import type { Topic } from "../types.js";
+import type { Tabs } from "../tabs.js";
+import type { Topic, UnsentEntry } from "../types.js";
 import { mlsError } from "./errors.js";
+import { describeGroup, endedState, membersOf, type Notes, readNotes, withGroup } from "./group-state.js";
+import { fetchInvitation } from "./invitee.js";
 import type { Keys } from "./keys.js";
-import { type MlsProcessor, membersOf, transcript } from "./processor.js";
-import { consume, encode, fromWasm, type Intent, type StoredMember, toMember } from "./records.js";
+import { transcript } from "./processor.js";
+import { decode, encode, type Intent, idsOf, toMember } from "./records.js";
+import type { Sender } from "./sender.js";
 import type { GroupInfo, Member } from "./types.js";
+import type { GroupWatcher } from "./watcher.js";
 
-export function mlsMethods(topics: Topics, keys: Keys, processor: MlsProcessor) {
-  async function read<T>(topic: Topic, use: (group: Group) => T): Promise<T> {
+/** How long `confirmed` waits for a member to answer a probe. */
+const PROBE_MS = 10_000;
+
+export interface MlsParts {
+  topics: Topics;
+  tabs: Tabs;
+  keys: Keys;
+  sender: Sender;
+  watcher: GroupWatcher;
+  send(group: Topic, content: Uint8Array): Promise<bigint>;
+}
+
+export function mlsMethods({ topics, tabs, keys, sender, watcher, send }: MlsParts) {
+  async function readState(topic: Topic): Promise<Uint8Array> {
     const state = await topics.readState(topic);
-    if (!state) throw mlsError("processor/not-a-member", topic);
-    return consume(Group.load(state), use);
+    if (!state || readNotes(state)[0].ended?.isForgotten) throw mlsError("processor/not-a-member", topic);
+    return state;
   }
 
-  function groupInfo(topic: Topic): Promise<GroupInfo> {
-    return read(topic, (group) => ({
-      group: topic,
-      epoch: group.epoch(),
-      isMember: group.isActive(),
-      members: membersOf(group).map(toMember),
-    }));
+  async function notesOf(topic: Topic): Promise<Notes> {
+    const state = await topics.readState(topic);
+    return state ? readNotes(state)[0] : {};
   }
 
   // A message that is sent after a removal must not overtake it.
   const enqueue = inOrder(async (topic: Topic, intent: Intent, body?: Uint8Array): Promise<bigint> => {
-    await read(topic, (group) => {
+    const state = await readState(topic);
+    if (readNotes(state)[0].ended) throw mlsError("processor/not-a-member", topic);
+    const record = withGroup(state, (group, notes): Intent => {
       if (!group.isActive()) throw mlsError("processor/not-a-member", topic);
-      if (intent.type === "commit") processor.plan(group, intent);
+      const basis = { epoch: String(group.epoch()), joins: notes.joins ?? 0, queuedAtMs: Date.now() };
+      if (intent.type !== "commit") return intent.type === "leave" ? { ...intent, basis } : intent;
+      const present = new Set(idsOf(membersOf(group)));
+      const add = intent.add
+        .filter(({ member }) => member.installation !== keys.member.installation)
+        .map((invitation) => ({ ...invitation, isAgain: present.has(invitation.member.installation) }));
+      sender.plan(group, notes, { ...intent, add, basis });
+      return { ...intent, add, basis };
     });
-    return topics.send(topic, encode(intent, body));
+    return send(topic, encode(record, body));
   });
 
-  async function fetchKeyPackage(installation: string): Promise<{ member: StoredMember; keyPackage: string }> {
-    const bytes = await topics.fetchKeyPackage(hexToBytes(installation));
-    if (!bytes) throw mlsError("processor/no-key-package", installation);
-    try {
-      const member = fromWasm(Installation.ownerOf(bytes));
-      if (member.installation !== installation) throw new Error(`it is signed by ${member.installation}`);
-      return { member, keyPackage: bytesToHex(bytes) };
-    } catch (thrown) {
-      throw isTrap(thrown) ? thrown : mlsError("processor/key-package-invalid", `${installation}: ${thrown}`);
+  async function confirmSend(topic: Topic, number: bigint, timeoutMs?: number): Promise<void> {
+    const endMs = performance.now() + (timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    const sliceMs = (): number => Math.min(PROBE_MS, endMs - performance.now());
+    const outOfStep = (cause = "the state was replaced"): Error =>
+      mlsError("processor/out-of-step", `${cause} in group ${topic}`);
+    for (let isConfirmed = false; !isConfirmed; ) {
+      try {
+        await confirmation(topics, tabs, topic, number, sliceMs());
+        isConfirmed = true;
+      } catch (thrown) {
+        if (!RemudaError.from(thrown).code.endsWith("unconfirmed")) throw thrown;
+        const { problem } = await notesOf(topic);
+        if (problem?.isIsolated) throw outOfStep(problem.cause);
+        if (!(sliceMs() > 0)) throw thrown;
+      }
     }
+    // A commit that was applied in isolation counts only after a member has answered it.
+    const answerByMs = performance.now() + sliceMs();
+    const isAnswered = async (): Promise<boolean> => {
+      const { problem, lostCommits } = await notesOf(topic);
+      if (lostCommits?.includes(String(number))) throw outOfStep();
+      if (!problem?.commits?.includes(String(number))) return true;
+      if (!(performance.now() < answerByMs)) throw outOfStep(problem.cause);
+      return false;
+    };
+    await tabs.until(isAnswered, () => POLL_MS);
+  }
+
+  async function forget(topic: Topic): Promise<void> {
+    for (;;) {
+      const state = await topics.readState(topic);
+      if (!state) return;
+      try {
+        await topics.deactivate(topic, state, endedState(state, true));
+        break;
+      } catch (thrown) {
+        if (RemudaError.from(thrown).code !== "store/conflict") throw thrown;
+      }
+    }
+    for (const { number, content } of (await topics.outbox(topic)) as UnsentEntry[]) {
+      if (decode<Intent>(content)[0].type !== "message") await topics.cancel(topic, number);
+    }
+    watcher.changing(topic);
+    watcher.flush();
   }
 
   return {
     idempotent: {
       self: (): Member => toMember(keys.member),
-      groupInfo,
-      groups: (): Promise<Topic[]> => topics.groups(),
+      groupInfo: async (topic: Topic): Promise<GroupInfo> => describeGroup(topic, await readState(topic)),
+      async groups(): Promise<Topic[]> {
+        const known: Topic[] = [];
+        for (const topic of await topics.groups()) if (!(await notesOf(topic)).ended?.isForgotten) known.push(topic);
+        return known;
+      },
+      confirmSend,
+      forget,
       publishKeyPackage: (rotate: boolean): Promise<void> => keys.publish(rotate),
     },
     once: {
       async createMlsGroup(topic: Topic): Promise<void> {
         const id = bytesToHex(crypto.getRandomValues(new Uint8Array(32)));
-        const messages = transcript({ sender: keys.member, added: [keys.member], removed: [] }).map((message) => ({
-          ...message,
-          id,
-        }));
-        await topics.createGroup(topic, { state: keys.signer.createGroup(hexToBytes(topic.slice(2))), messages });
+        const messages = transcript({ sender: keys.member, added: [keys.member], removed: [] }, Date.now()).map(
+          (message) => ({
+            ...message,
+            id,
+          }),
+        );
+        const created = keys.signer.createGroup(hexToBytes(topic.slice(2)));
+        const state = encode<Notes>({ used: [] }, created);
+        await topics.createGroup(topic, { state, messages });
       },
       sendMessage: (topic: Topic, content: Uint8Array): Promise<bigint> => enqueue(topic, { type: "message" }, content),
+      leave: (topic: Topic, isDeclining: boolean): Promise<bigint> => enqueue(topic, { type: "leave", isDeclining }),
       async addMembers(topic: Topic, installations: string[]): Promise<bigint> {
         return enqueue(topic, {
           type: "commit",
-          add: await Promise.all(installations.map(fetchKeyPackage)),
+          add: await Promise.all(installations.map((installation) => fetchInvitation(topics, installation))),
           remove: [],
         });
       },
       removeMembers(topic: Topic, remove: string[]): Promise<bigint> {
         if (remove.includes(keys.member.installation))
-          throw RemudaError.client(
-            "client/invalid-argument",
-            "in MLS a member cannot remove itself; ask another member",
-          );
+          throw RemudaError.client("client/invalid-argument", "in MLS a member cannot remove itself; call `leave`");
         return enqueue(topic, { type: "commit", add: [], remove });
       },
     },

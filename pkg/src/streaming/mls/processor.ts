@@ -1,182 +1,194 @@
 /** MLS as a topic processor. Each call maps one stored state to the next, which commits with the topic's position. */
-import { Group, Installation } from "../../../generated/mls/remuda_mls.js";
-import { welcomeEnvelope, welcomeMetadata } from "../../../generated/streaming/remuda_streaming.js";
+import { type Group, Installation, welcomeFor } from "../../../generated/mls/remuda_mls.js";
+import { serverNs, welcomeEnvelope, welcomeMetadata } from "../../../generated/streaming/remuda_streaming.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
-import type { Envelope, NewMessage, Outcome, Preparation, Prepared, TopicProcessor } from "../processor.js";
+import type { Envelope, NewMessage } from "../processor.js";
+import type { StrictOutcome, StrictProcessor } from "../strict.js";
 import type { Topic } from "../types.js";
 import { mlsError } from "./errors.js";
+import { endedState, membersOf, type Notes, readNotes, saveState, withGroup } from "./group-state.js";
 import { type Keys, keyPackages } from "./keys.js";
-import {
-  consume,
-  decode,
-  encode,
-  fromWasm,
-  type Intent,
-  type MessageHeader,
-  type StoredMember,
-  toMember,
-} from "./records.js";
-import type { MlsPolicy } from "./types.js";
+import { allows, type Change, isTrusted, topicOf } from "./policy.js";
+import { consume, decode, encode, fromWasm, idsOf, type MessageHeader, type StoredMember } from "./records.js";
+import type { Staged } from "./sender.js";
+import { commit, hear, PROBE, succeed, suspect } from "./splits.js";
+import type { GroupProblem, MlsPolicy } from "./types.js";
 
 /** The `number` of each rejection in `Topics.rejections`. */
-const REASONS = { malformed: 1, epoch: 2, invalid: 3, policy: 4, anchor: 5 };
+const REASONS = { malformed: 1, epoch: 2, invalid: 3, policy: 4, anchor: 5, unsupported: 6 };
+type Reason = keyof typeof REASONS;
+/** The refusals of `Group.receive` that are signs of a split. */
+const SIGNS: Record<string, [Reason, GroupProblem["cause"]]> = {
+  "later-epoch": ["epoch", "missed-commit"],
+  undecryptable: ["invalid", "diverged"],
+  "too-far-ahead": ["invalid", "missed-messages"],
+  "invalid-commit": ["invalid", "refused-commit"],
+  policy: ["policy", "refused-commit"],
+};
 const ANCHOR_LABEL = "remuda join anchor";
 const ANCHOR_BYTES = 8;
 
-/** Kept with an attempt. The body is the plaintext of a message, or the welcome of a commit. */
-interface Staged {
-  type: Intent["type"];
-  epoch: string;
+/** Learns of changes before they commit. The commit may still fail. */
+export interface Observer {
+  /** `welcome` is the id of a welcome that may be installed, or null if it will not be. */
+  changing(group: Topic, welcome?: string | null): void;
+  report(error: Error): void;
 }
 
-type Change = Required<MessageHeader>;
-
-export class MlsProcessor implements TopicProcessor {
+export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
   readonly #keys: Keys;
   readonly #policy: MlsPolicy;
+  readonly #observer: Observer;
 
-  constructor(keys: Keys, policy: MlsPolicy) {
+  constructor(keys: Keys, policy: MlsPolicy, observer: Observer) {
     this.#keys = keys;
     this.#policy = policy;
+    this.#observer = observer;
   }
 
-  process(envelope: Envelope): Outcome {
+  process(envelope: Envelope): StrictOutcome {
     const { kind, payload, state, own } = envelope;
     if (!payload) return rejected("malformed");
     if (kind === "welcome") return this.#join(envelope, payload);
     if (!state) return { outcome: "blocked", on: "missing-state" };
-    return consume(Group.load(state), (group) =>
-      own ? this.#applyOwn(group, own, envelope.sequenceId) : this.#receive(group, payload),
+    const row = { ...envelope, payload, state };
+    return withGroup(state, (group, notes) =>
+      own ? this.#applyOwn(group, notes, row, own) : this.#receive(group, notes, row),
     );
   }
 
-  prepare({ group: topic, state, content }: Preparation): Prepared {
-    if (!state) throw mlsError("processor/not-a-member", topic);
-    const [intent, body] = decode<Intent>(content);
-    return consume(Group.load(state), (group) => {
-      const staged: Staged = { type: intent.type, epoch: String(group.epoch()) };
-      if (intent.type === "message") {
-        const data = group.encrypt(this.#keys.signer, body);
-        return { data, state: group.save(), staged: encode(staged, body), shouldPush: true };
-      }
-      const { packages, keys } = this.plan(group, intent);
-      return consume(group.commit(this.#keys.signer, packages, keys), ({ commit, welcome }) => ({
-        data: commit,
-        state: group.save(),
-        staged: encode(staged, welcome),
-      }));
-    });
-  }
-
-  /** The part of a commit that is left to do, since a competing commit may have done the rest. Throws if the policy refuses it. */
-  plan(group: Group, { add, remove }: Extract<Intent, { type: "commit" }>): { packages: Uint8Array; keys: Uint8Array } {
-    const members = membersOf(group);
-    const present = new Set(members.map(({ installation }) => installation));
-    const missing = add.filter(({ member }) => !present.has(member.installation));
-    const added = missing.map(({ member }) => member);
-    const removed = members.filter(({ installation }) => remove.includes(installation));
-    if (!this.#allows(group, { sender: this.#keys.member, added, removed })) {
-      throw mlsError(
-        "processor/not-allowed",
-        [...added, ...removed].map(({ installation }) => installation).join(", "),
-      );
-    }
-    return {
-      packages: hexToBytes(missing.map(({ keyPackage }) => keyPackage).join("")),
-      keys: hexToBytes(remove.join("")),
+  rejoin(joined: Uint8Array, stored: Uint8Array): ReturnType<StrictProcessor["rejoin"]> {
+    const [notes] = readNotes(stored);
+    const judge = (): ReturnType<StrictProcessor["rejoin"]> => {
+      if (notes.ended) return succeed(notes, notes.ended.epoch, joined) ?? "stale";
+      return withGroup(stored, (group) => {
+        // Release 0.2.0 listed no welcomes. The commit that removed this installation may have added it again in the same epoch.
+        const epoch = group.epoch() - (group.isActive() ? 0n : 1n);
+        const state = succeed(notes, epoch, joined);
+        if (!state || !group.isActive()) return state ?? "stale";
+        const [old, next] = [notes.welcome, readNotes(joined)[0].welcome];
+        // Welcomes may be published out of order. After a restore, a later one may have a lower epoch or a lower anchor.
+        if (old && next && BigInt(next.epoch) <= BigInt(old.epoch) && BigInt(next.anchor) <= BigInt(old.anchor))
+          return "stale";
+        // Anyone can create a group with this id. Only a member may replace our state.
+        const sender = next?.sender.installation;
+        return membersOf(group).some(({ installation }) => installation === sender) ? state : "conflicting";
+      });
     };
+    const verdict = judge();
+    if (typeof verdict === "string") this.#observer.changing(withGroup(joined, topicOf), null);
+    return verdict;
   }
 
-  #applyOwn(group: Group, own: Uint8Array, sequenceId: bigint): Outcome {
-    const [{ type, epoch }, body] = decode<Staged>(own);
+  #applyOwn(group: Group, before: Notes, row: GroupRow, own: Uint8Array): StrictOutcome {
+    const [staged, body] = decode<Staged>(own);
     // Another commit came first. Every member rejects this envelope, and the send is prepared again.
-    if (BigInt(epoch) !== group.epoch()) return rejected("epoch");
-    const sender = this.#keys.member;
-    if (type === "message") return applied(group, [{ content: encode<MessageHeader>({ sender }, body) }]);
-    const before = membersOf(group);
+    if (BigInt(staged.epoch) !== group.epoch()) return rejected("epoch");
+    const [sender, sentAtMs, { sequenceId }] = [this.#keys.member, timeOf(row), row];
+    if (staged.type === "message")
+      return applied(group, before, [{ content: encode<MessageHeader>({ sender, sentAtMs }, body) }]);
+    this.#observer.changing(row.topic);
+    if (staged.type === "leave") {
+      const messages = staged.isDeclining ? [] : transcript({ sender, added: [], removed: [sender] }, sentAtMs);
+      const state = endedState(row.state, staged.isDeclining === true);
+      return { outcome: "applied", state, epoch: group.epoch(), messages, removesUs: true };
+    }
+    const members = membersOf(group);
     group.mergeCommit();
-    const change = compare(sender, before, membersOf(group));
+    const change = compare(sender, members, membersOf(group), staged.removed);
+    let notes = commit(before, { ...idsIn(change), epoch: group.epoch(), isOwn: true }, row);
+    if (staged.isCommitLost) notes = suspect(notes, "lost-commit", sequenceId, this.#others(membersOf(group)));
+    if (notes.problem?.isIsolated) {
+      const commits = [...(notes.problem.commits ?? []), ...(staged.number ? [staged.number] : [])];
+      notes.problem = { ...notes.problem, hasProbed: staged.isProbe === true, commits };
+    }
     const metadata = joinMetadata(group, sequenceId);
-    const followUp = change.added.map(({ installation }) => welcomeEnvelope(hexToBytes(installation), body, metadata));
-    return { ...applied(group, transcript(change)), followUp };
+    const followUp = change.added.map(({ installation }) => {
+      const reference = staged.references?.[installation];
+      const welcome = reference ? welcomeFor(body, hexToBytes(reference)) : body;
+      return welcomeEnvelope(hexToBytes(installation), welcome, metadata);
+    });
+    return { ...applied(group, notes, transcript(change, sentAtMs)), followUp, isInterim: staged.isInterim === true };
   }
 
-  #receive(group: Group, payload: Uint8Array): Outcome {
-    const before = membersOf(group);
-    return consume(group.receive(payload), ({ kind, sender: leaf, content, removed }): Outcome => {
+  #receive(group: Group, before: Notes, row: GroupRow): StrictOutcome {
+    const members = membersOf(group);
+    const refuse = (kind: string): StrictOutcome => {
+      const [reason, cause] = SIGNS[kind] ?? [kind as Reason];
+      const notes = cause ? suspect(before, cause, row.sequenceId, this.#others(members)) : before;
+      if (notes === before) return rejected(reason);
+      this.#observer.changing(row.topic);
+      // `group` may have applied the refused commit.
+      return { ...rejected(reason), recordedState: encode(notes, readNotes(row.state)[1]) };
+    };
+    return consume(group.receive(row.payload), ({ kind, sender: leaf, content, removed, aad, isLeaving }) => {
       // A key package has expired by this clock. Others may have applied it, so a rejection could split the group.
       if (kind === "expired") return { outcome: "blocked", on: "unsupported" };
-      if (!leaf) return rejected(kind as keyof typeof REASONS);
-      const sender = fromWasm(leaf);
-      if (kind === "application") return applied(group, [{ content: encode<MessageHeader>({ sender }, content) }]);
-      const change = compare(sender, before, membersOf(group), removed.map(fromWasm));
-      return this.#allows(group, change) ? applied(group, transcript(change)) : rejected("policy");
+      if (!leaf) return refuse(kind);
+      const [sender, sentAtMs] = [fromWasm(leaf), timeOf(row)];
+      let notes = hear(before, sender.installation);
+      if (kind !== "application" || before.problem || before.invited?.includes(sender.installation))
+        this.#observer.changing(row.topic);
+      if (kind === "application")
+        return applied(group, notes, [{ content: encode<MessageHeader>({ sender, sentAtMs }, content) }]);
+      if (kind === "proposal") {
+        if (isLeaving) notes.leaving = [...new Set(notes.leaving).add(sender.installation)];
+        return applied(group, notes, []);
+      }
+      const change = compare(sender, members, membersOf(group), removed.map(fromWasm));
+      if (!allows(this.#policy, group, change)) return refuse("policy");
+      notes = commit(notes, { ...idsIn(change), epoch: group.epoch(), isOwn: false }, row);
+      notes.owesCommit = new TextDecoder().decode(aad) === PROBE;
+      return applied(group, notes, transcript(change, sentAtMs));
     });
   }
 
-  #join({ envelope, state: packages }: Envelope, welcome: Uint8Array): Outcome {
-    const metadata = welcomeMetadata(envelope);
-    if (!metadata) return { outcome: "blocked", on: "unsupported" };
-    for (const { secrets } of keyPackages(packages)) {
+  #join(row: Envelope, welcome: Uint8Array): StrictOutcome {
+    const metadata = welcomeMetadata(row.envelope);
+    // Anyone can publish a welcome pointer. One that waited would hold up `sync` and fill the budget of welcomes.
+    if (!metadata) return rejected("unsupported");
+    for (const { secrets } of keyPackages(row.state)) {
       const joined = Installation.join(hexToBytes(secrets), welcome);
       if (!joined) continue;
       return consume(joined, ({ state, sender }) =>
-        consume(Group.load(state), (group) => this.#install(group, fromWasm(sender), metadata)),
+        withGroup(state, (group) => this.#install(group, fromWasm(sender), metadata, timeOf(row))),
       );
     }
     return rejected("invalid");
   }
 
-  #install(group: Group, sender: StoredMember, metadata: Uint8Array): Outcome {
+  #install(group: Group, sender: StoredMember, metadata: Uint8Array, sentAtMs: number): StrictOutcome {
     if (![16, 32].includes(group.id().length)) return rejected("malformed");
     const anchor =
       metadata.length < ANCHOR_BYTES ? 0n : new DataView(metadata.buffer, metadata.byteOffset).getBigInt64(0);
     if (anchor <= 0n || bytesToHex(metadata) !== bytesToHex(joinMetadata(group, anchor))) return rejected("anchor");
-    const change = { sender, added: [this.#keys.member], removed: [] };
-    if (!membersOf(group).every((member) => isTrusted(this.#policy, member)) || !this.#allows(group, change))
+    const [topic, epoch, change] = [topicOf(group), group.epoch(), { sender, added: [this.#keys.member], removed: [] }];
+    if (!membersOf(group).every((member) => isTrusted(this.#policy, member)) || !allows(this.#policy, group, change)) {
+      this.#observer.report(mlsError("processor/welcome-refused", `group ${topic}`));
       return rejected("policy");
-    return {
-      outcome: "joined",
-      group: topicOf(group),
-      anchor,
-      epoch: group.epoch(),
-      state: group.save(),
-      messages: transcript(change),
-    };
+    }
+    const id = bytesToHex(metadata.subarray(ANCHOR_BYTES));
+    const welcome = { id, sender, epoch: String(epoch), anchor: String(anchor) };
+    const notes: Notes = { welcome, used: [id], lastCommit: { sequenceId: welcome.anchor } };
+    this.#observer.changing(topic, welcome.id);
+    const messages = transcript(change, sentAtMs);
+    return { outcome: "joined", group: topic, anchor, epoch, state: saveState(group, notes), messages };
   }
 
-  #allows(group: Group, { sender, added, removed }: Change): boolean {
-    if (!added.every((member) => isTrusted(this.#policy, member))) return false;
-    if (!this.#policy.checkChange || added.length + removed.length === 0) return true;
-    const change = {
-      group: topicOf(group),
-      sender: toMember(sender),
-      added: added.map(toMember),
-      removed: removed.map(toMember),
-    };
-    return requireBoolean(this.#policy.checkChange(change), "checkChange");
+  #others(members: StoredMember[]): string[] {
+    return idsOf(members).filter((installation) => installation !== this.#keys.member.installation);
   }
 }
 
-export function isTrusted(policy: MlsPolicy, member: StoredMember): boolean {
-  return requireBoolean(policy.checkCredential(toMember(member)), "checkCredential");
+type GroupRow = Envelope & { payload: Uint8Array; state: Uint8Array };
+
+function timeOf({ envelope }: Envelope): number {
+  const ns = serverNs(envelope);
+  return ns === undefined ? Date.now() : Number(ns / 1_000_000n);
 }
 
-/** A promise is truthy, so an async check would accept everyone. */
-function requireBoolean(answer: unknown, name: string): boolean {
-  if (typeof answer === "boolean") return answer;
-  throw mlsError(
-    "processor/not-allowed",
-    `\`${name}\` returned ${answer}, but must return true or false synchronously`,
-  );
-}
-
-export function membersOf(group: Group): StoredMember[] {
-  return group.members().map(fromWasm);
-}
-
-function topicOf(group: Group): Topic {
-  return `00${bytesToHex(group.id())}`;
+function idsIn({ added, removed }: Change): { added: string[]; removed: string[] } {
+  return { added: idsOf(added), removed: idsOf(removed) };
 }
 
 /** A member who changes their credential counts as removed and added, so the new credential is checked. */
@@ -193,9 +205,9 @@ function compare(
   return { sender, added: without(after, without(before, removed)), removed: without(before, without(after, removed)) };
 }
 
-export function transcript(change: Change): NewMessage[] {
+export function transcript(change: Change, sentAtMs: number): NewMessage[] {
   return change.added.length + change.removed.length > 0
-    ? [{ kind: "membership-change", content: encode(change) }]
+    ? [{ kind: "membership-change", content: encode<MessageHeader>({ ...change, sentAtMs }) }]
     : [];
 }
 
@@ -206,10 +218,11 @@ function joinMetadata(group: Group, sequenceId: bigint): Uint8Array {
   return Uint8Array.of(...anchor, ...group.exportSecret(ANCHOR_LABEL, anchor));
 }
 
-function applied(group: Group, messages: NewMessage[]): Extract<Outcome, { outcome: "applied" }> {
-  return { outcome: "applied", state: group.save(), epoch: group.epoch(), messages, removesUs: !group.isActive() };
+function applied(group: Group, notes: Notes, messages: NewMessage[]): Extract<StrictOutcome, { outcome: "applied" }> {
+  const state = saveState(group, notes);
+  return { outcome: "applied", state, epoch: group.epoch(), messages, removesUs: !group.isActive() };
 }
 
-function rejected(reason: keyof typeof REASONS): Outcome {
+function rejected(reason: Reason): StrictOutcome {
   return { outcome: "rejected", reason: REASONS[reason] };
 }

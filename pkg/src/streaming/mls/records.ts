@@ -10,15 +10,47 @@ export interface StoredMember {
   identity: string;
 }
 
-/** A queued send. The body of a message is its plaintext. */
+/** The group's state when a change was queued. Earlier releases stored none. */
+export interface Basis {
+  epoch: string;
+  joins: number;
+  queuedAtMs: number;
+}
+
+export interface Invitation {
+  member: StoredMember;
+  keyPackage: string;
+  /** Whether it was a member already. The commit then removes and adds it, which gives it a new welcome. */
+  isAgain?: boolean;
+}
+
+export interface CommitIntent {
+  type: "commit";
+  add: Invitation[];
+  remove: string[];
+  basis?: Basis;
+}
+
+/** A queued send. The body of a message is its plaintext. The client queues `upkeep` by itself. */
 export type Intent =
-  { type: "message" } | { type: "commit"; add: { member: StoredMember; keyPackage: string }[]; remove: string[] };
+  | { type: "message" }
+  | CommitIntent
+  | { type: "leave"; isDeclining: boolean; basis?: Basis }
+  | { type: "upkeep"; isCommitLost?: boolean };
+
+/** A row of `Topics.queryAfter`. */
+export interface BackendRow {
+  sequenceId: bigint;
+  messageHash: string;
+  payload: Uint8Array;
+}
 
 /** A delivered message. */
 export interface MessageHeader {
   sender: StoredMember;
   added?: StoredMember[];
   removed?: StoredMember[];
+  sentAtMs?: number;
 }
 
 export function encode<Header>(header: Header, body: Uint8Array = new Uint8Array()): Uint8Array {
@@ -36,6 +68,10 @@ export function decode<Header>(record: Uint8Array): [header: Header, body: Uint8
 
 export function toMember({ installation, identity }: StoredMember): Member {
   return { installation, identity: hexToBytes(identity) };
+}
+
+export function idsOf(members: { installation: string }[]): string[] {
+  return members.map(({ installation }) => installation);
 }
 
 /** Reads a wasm object and frees it. */

@@ -3,18 +3,20 @@ import init from "../../../generated/mls/remuda_mls.js";
 import { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
 import { serve } from "../../runtime/host.js";
-import type { ServiceContext, ServiceOptions } from "../../runtime/service.js";
+import type { ServiceOptions } from "../../runtime/service.js";
 import { workerModule } from "../../runtime/worker-module.js";
-import type { TopicProcessor } from "../processor.js";
+import type { Envelope } from "../processor.js";
 import { openService } from "../serve.js";
+import type { NumberedPreparation, StrictProcessor } from "../strict.js";
 import { mlsError } from "./errors.js";
+import { KeyPackagePublisher } from "./key-package-publisher.js";
 import { Keys } from "./keys.js";
-import { mlsMethods } from "./methods.js";
-import { isTrusted, MlsProcessor } from "./processor.js";
+import { type MlsParts, mlsMethods } from "./methods.js";
+import { isTrusted } from "./policy.js";
+import { MlsProcessor } from "./processor.js";
+import { Sender } from "./sender.js";
 import type { MlsPolicy } from "./types.js";
-
-const REPUBLISH_MS = 86_400_000;
-const MAX_RETRY_MS = 30_000;
+import { type GroupChanges, GroupWatcher } from "./watcher.js";
 
 /** Runs MLS groups in this worker. Call it once, in the first turn of the worker that is passed to `openMls`. */
 export function serveMls(policy: MlsPolicy): void {
@@ -22,12 +24,16 @@ export function serveMls(policy: MlsPolicy): void {
     if (typeof policy?.checkCredential !== "function")
       throw RemudaError.client("client/invalid-argument", "`serveMls` needs a `checkCredential` function");
     // The processor needs the keys, and they are in the database that this opens.
-    const deferred: TopicProcessor = {
-      process: (envelope) => processor.process(envelope),
-      prepare: (preparation) => processor.prepare(preparation),
+    const deferred = {
+      process: (envelope: Envelope) => processor.process(envelope),
+      prepare: (preparation: NumberedPreparation) => sender.prepare(preparation),
     };
-    const [{ service, topics }] = await Promise.all([
-      openService(deferred, options, context),
+    const strict: StrictProcessor = {
+      holds: (preparation) => sender.holds(preparation),
+      rejoin: (joined, stored) => processor.rejoin(joined, stored),
+    };
+    const [{ service, topics, tabs }] = await Promise.all([
+      openService(deferred, options, context, strict),
       init({
         module_or_path: workerModule(
           context,
@@ -44,33 +50,27 @@ export function serveMls(policy: MlsPolicy): void {
     });
     if (options.identity && bytesToHex(options.identity) !== keys.member.identity)
       throw mlsError("processor/identity-changed", `user ${options.user}`);
-    const processor = new MlsProcessor(keys, policy);
-    const { idempotent, once } = mlsMethods(topics, keys, processor);
+    const send = service.methods.once.send as MlsParts["send"];
+    const sender: Sender = new Sender(keys, policy);
+    const watcher = new GroupWatcher(topics, sender, context, send);
+    const processor: MlsProcessor = new MlsProcessor(keys, policy, watcher);
+    const keyPackage = new KeyPackagePublisher(keys, context);
+    tabs.onEvent = (event) => {
+      watcher.handle(event);
+      keyPackage.handle(event);
+    };
+    const { idempotent, once } = mlsMethods({ topics, tabs, keys, sender, watcher, send });
     Object.assign(service.methods.idempotent, idempotent);
     Object.assign(service.methods.once, once);
     return {
       ...service,
+      receive: (notice: { groupChanges?: GroupChanges }, from: string) =>
+        notice.groupChanges ? watcher.inspect(notice.groupChanges) : service.receive(notice as never, from),
       lead() {
-        void maintainKeyPackage(keys, context);
+        void keyPackage.run();
+        watcher.resume();
         return service.lead();
       },
     };
   });
-}
-
-async function maintainKeyPackage(keys: Keys, context: ServiceContext): Promise<void> {
-  for (let failures = 0; context.isLeader; ) {
-    let delayMs = REPUBLISH_MS;
-    try {
-      await keys.publish(false);
-      failures = 0;
-    } catch (thrown) {
-      context.report(thrown);
-      delayMs = Math.min(
-        1_000 * 2 ** failures++,
-        RemudaError.from(thrown).remedy === "retry" ? MAX_RETRY_MS : REPUBLISH_MS,
-      );
-    }
-    await new Promise((resolve) => setTimeout(resolve, delayMs));
-  }
 }

@@ -1,5 +1,5 @@
 import type { Abortable } from "../../common/abort.js";
-import type { DeliveryCursor, Topic, TopicsOptions } from "../types.js";
+import type { DeliveryCursor, SendStatus, Topic, TopicsOptions } from "../types.js";
 
 /** Options of `openMls`: those of `openTopics`, with an MLS worker and this installation's identity. */
 export interface MlsOptions extends TopicsOptions {
@@ -46,16 +46,54 @@ export interface MlsPolicy {
 export interface GroupInfo {
   group: Topic;
   epoch: bigint;
-  /** False after this installation was removed. */
+  /** False after this installation was removed, left or forgot the group. */
   isMember: boolean;
   members: Member[];
+  /** `out-of-step`: no other member has been readable since `problem`. Messages stay queued until one is. */
+  state: "active" | "out-of-step" | "removed" | "left";
+  /** The sign of a split. It stays until every member has been heard, removed or invited again. */
+  problem: GroupProblem | null;
+  /** Installations that have sent nothing readable since their invitation, or since `problem`. */
+  unheard: string[];
+  /** Installations that have left, and whose removal is not committed yet. */
+  leaving: string[];
+}
+
+/** A sign that members no longer share one group state. A forged envelope can look like `missed-commit` or `diverged`. */
+export interface GroupProblem {
+  /**
+   * - `missed-commit`: an envelope has a later epoch.
+   * - `diverged`: an envelope of this epoch cannot be decrypted.
+   * - `refused-commit`: a member's commit is invalid, or your checks refused it.
+   * - `missed-messages`: more than 100,000 messages of one sender expired unread.
+   * - `lost-commit`: the backend no longer has the last commit, so members who were away cannot follow.
+   */
+  cause: "missed-commit" | "diverged" | "refused-commit" | "missed-messages" | "lost-commit";
+  /** Where it was noticed in the group's topic. */
+  sequenceId: bigint;
+}
+
+/** A queued or refused send, from `MlsClient.outbox`. A commit without installations is a key update. */
+export type MlsUnsentEntry = SendStatus &
+  ({ kind: "message"; content: Uint8Array } | { kind: "commit"; add: string[]; remove: string[] } | { kind: "leave" });
+
+/** The events of `MlsClient`, by name. Every tab gets them. */
+export interface MlsEvents {
+  /** A welcome has added this installation to a group. */
+  joined: CustomEvent<GroupInfo & { invitedBy: Member }>;
+  /** The epoch, members, state or problem of a group changed. */
+  group: CustomEvent<GroupInfo>;
 }
 
 /** A decrypted message or a membership change. MLS has authenticated `sender`. */
-export type MlsMessage = { id: string; group: Topic; sender: Member; deliveryCursor: DeliveryCursor } & (
-  | { kind: "application"; content: Uint8Array }
-  | { kind: "membership-change"; added: Member[]; removed: Member[] }
-);
+export type MlsMessage = {
+  id: string;
+  group: Topic;
+  sender: Member;
+  deliveryCursor: DeliveryCursor;
+  /** When the backend stored it, or else when this device processed it. It is not authenticated. Null if release 0.2.0 stored it. */
+  sentAtMs: number | null;
+} & ({ kind: "application"; content: Uint8Array } | { kind: "membership-change"; added: Member[]; removed: Member[] });
 
 /** Selects the groups that `MlsClient.messages` and `MlsClient.replay` read. */
 export interface MlsMessagesOptions extends Abortable {

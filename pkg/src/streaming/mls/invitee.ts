@@ -1,0 +1,43 @@
+/** Finding the key package of an installation to invite. */
+import { Installation } from "../../../generated/mls/remuda_mls.js";
+import type { Topics } from "../../../generated/streaming/remuda_streaming.js";
+import { isTrap } from "../../common/error.js";
+import { bytesToHex, hexToBytes } from "../../common/hex.js";
+import { mlsError } from "./errors.js";
+import { type BackendRow, fromWasm, type Invitation } from "./records.js";
+
+const PAGE_ROWS = 100;
+/** Bounds the search behind an invalid key package. */
+const MAX_PAGES = 100;
+
+/** The installation's newest valid key package. A backend that checks no signatures lets anyone publish an invalid one. */
+export async function fetchInvitation(topics: Topics, installation: string): Promise<Invitation> {
+  const newest = await topics.fetchKeyPackage(hexToBytes(installation));
+  if (!newest) throw mlsError("processor/no-key-package", installation);
+  const checked = check(newest, installation);
+  if (typeof checked !== "string") return checked;
+  let found: Invitation | undefined;
+  for (let pages = 0, after = 0n; pages < MAX_PAGES; pages++) {
+    const rows: BackendRow[] = await topics.queryAfter(`03${installation}`, after, PAGE_ROWS);
+    if (rows.length === 0) break;
+    for (const { sequenceId, payload } of rows) {
+      const older = check(payload, installation);
+      if (typeof older !== "string") found = older;
+      after = sequenceId;
+    }
+  }
+  if (!found) throw mlsError("processor/key-package-invalid", `${installation}: ${checked}`);
+  return found;
+}
+
+/** Returns the invitation, or why the key package is invalid. */
+function check(keyPackage: Uint8Array, installation: string): Invitation | string {
+  try {
+    const member = fromWasm(Installation.ownerOf(keyPackage));
+    if (member.installation !== installation) return `it is signed by ${member.installation}`;
+    return { member, keyPackage: bytesToHex(keyPackage) };
+  } catch (thrown) {
+    if (isTrap(thrown)) throw thrown;
+    return String(thrown);
+  }
+}

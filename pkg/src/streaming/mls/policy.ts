@@ -1,0 +1,42 @@
+/** Calling the application's checks. */
+import type { Group } from "../../../generated/mls/remuda_mls.js";
+import { bytesToHex } from "../../common/hex.js";
+import type { Topic } from "../types.js";
+import { mlsError } from "./errors.js";
+import { type StoredMember, toMember } from "./records.js";
+import type { MlsPolicy } from "./types.js";
+
+export interface Change {
+  sender: StoredMember;
+  added: StoredMember[];
+  removed: StoredMember[];
+}
+
+export function allows(policy: MlsPolicy, group: Group, { sender, added, removed }: Change): boolean {
+  if (!added.every((member) => isTrusted(policy, member))) return false;
+  if (!policy.checkChange || added.length + removed.length === 0) return true;
+  const change = {
+    group: topicOf(group),
+    sender: toMember(sender),
+    added: added.map(toMember),
+    removed: removed.map(toMember),
+  };
+  return requireBoolean(policy.checkChange(change), "checkChange");
+}
+
+export function isTrusted(policy: MlsPolicy, member: StoredMember): boolean {
+  return requireBoolean(policy.checkCredential(toMember(member)), "checkCredential");
+}
+
+export function topicOf(group: Group): Topic {
+  return `00${bytesToHex(group.id())}`;
+}
+
+/** A promise is truthy, so an async check would accept everyone. */
+function requireBoolean(answer: unknown, name: string): boolean {
+  if (typeof answer === "boolean") return answer;
+  throw mlsError(
+    "processor/not-allowed",
+    `\`${name}\` returned ${answer}, but must return true or false synchronously`,
+  );
+}
