@@ -86,12 +86,8 @@ async function start(name: string): Promise<void> {
   }
 
   onSubmit("compose", "text", (text) => track(selected, mls.send(selected, text)));
-  onSubmit("invite", "invitee", async (address) => {
-    const isMember = groups.get(selected)?.info.members.some(({ installation }) => installation === address);
-    return isMember
-      ? notify("That address is already in this group.")
-      : track(selected, mls.addMembers(selected, [address]));
-  });
+  onSubmit("invite", "invitee", (address) => track(selected, mls.addMembers(selected, [address])));
+  byTestId("leave").addEventListener("click", () => track(selected, mls.leave(selected)).catch(report));
   byTestId("new-group").addEventListener("click", () =>
     mls.createGroup().then((group) => location.assign(`#${group}`), report),
   );
@@ -99,8 +95,14 @@ async function start(name: string): Promise<void> {
     navigator.clipboard.writeText(me.installation).then(() => say(byTestId("copy"), "Copied"), report),
   );
   for (const event of ["hashchange", "online", "offline"]) addEventListener(event, draw);
+  mls.addEventListener("group", ({ detail: info }) => {
+    groups.set(info.group, { info, messages: groups.get(info.group)?.messages ?? [] });
+    draw();
+  });
   mls.topics.addEventListener("status", draw);
   mls.topics.addEventListener("failure", ({ detail }) => {
+    // The conversation shows that state for as long as it lasts.
+    if (detail.code === "processor/out-of-step") return;
     if (detail.remedy !== "retry" || detail.code === "processor/failed") notify(detail.meaning);
     draw();
   });
@@ -110,7 +112,9 @@ async function start(name: string): Promise<void> {
   );
 
   for await (const message of mls.replay()) {
-    const group = groups.get(message.group) ?? { info: await mls.groupInfo(message.group), messages: [] };
+    const info = groups.get(message.group)?.info ?? (await mls.groupInfo(message.group));
+    const group = groups.get(message.group) ?? { info, messages: [] };
+    // A suspended page misses events.
     if (message.kind === "membership-change") group.info = await mls.groupInfo(message.group);
     groups.set(message.group, group);
     group.messages.push(message);

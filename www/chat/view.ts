@@ -3,6 +3,7 @@ import type { GroupInfo, Member, MlsMessage } from "remuda/streaming/mls";
 import { byTestId, digest, element, say } from "../shared/dom.js";
 
 const PAGE_SIZE = 200;
+const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "short", timeStyle: "short" });
 
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const names = (members: Member[]): string => members.map(({ identity }) => decode(identity)).join(", ");
@@ -30,7 +31,7 @@ export class ChatView {
 
   groups(groups: GroupInfo[], selected: GroupInfo): void {
     // Redrawing unchanged controls would take the focus from them.
-    const version = [selected.group, ...groups.map(({ epoch, isMember }) => [epoch, isMember])].join();
+    const version = [selected.group, ...groups.map(({ epoch, state }) => [epoch, state])].join();
     if (version === this.#drawnGroups) return;
     this.#drawnGroups = version;
     const link = (info: GroupInfo): HTMLElement =>
@@ -43,6 +44,7 @@ export class ChatView {
     say(byTestId("title"), this.#title(selected));
     byTestId("members").replaceChildren(...selected.members.map((member) => this.#member(selected.group, member)));
     byTestId("removed").hidden = selected.isMember;
+    byTestId("out-of-step").hidden = selected.state !== "out-of-step";
     for (const id of ["compose", "membership"]) byTestId(id).hidden = !selected.isMember;
   }
 
@@ -62,9 +64,9 @@ export class ChatView {
     if (follows) log.scrollTop = log.scrollHeight;
   }
 
-  #title({ members, isMember }: GroupInfo): string {
+  #title({ members, isMember, state }: GroupInfo): string {
     const others = names(members.filter(({ installation }) => installation !== this.#me));
-    return `${others || "Only you"}${isMember ? "" : " (you were removed)"}`;
+    return `${others || "Only you"}${isMember ? "" : state === "left" ? " (you left)" : " (you were removed)"}`;
   }
 
   #member(group: string, member: Member): HTMLElement {
@@ -81,10 +83,14 @@ export class ChatView {
 
   #line(message: MlsMessage): HTMLElement {
     const { sender } = message;
-    if (message.kind === "application")
-      return bubble(sender.installation === this.#me ? "own" : "", names([sender]), message.content);
+    if (message.kind === "application") {
+      const time = message.sentAtMs === null ? "" : `, ${TIME.format(message.sentAtMs)}`;
+      return bubble(sender.installation === this.#me ? "own" : "", names([sender]) + time, message.content);
+    }
     const { added, removed } = message;
     const changes = [added.length && `added ${names(added)}`, removed.length && `removed ${names(removed)}`];
+    if (added.length === 0 && removed[0]?.installation === sender.installation)
+      return element("li", { class: "fine" }, `${names([sender])} left`);
     const isCreation = removed.length === 0 && added[0]?.installation === sender.installation;
     return element(
       "li",
