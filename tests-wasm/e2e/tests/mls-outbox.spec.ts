@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { MlsClient, MlsMessage } from "../../../pkg/src/streaming-mls.js";
+import { FULL } from "../../support/machine.mjs";
 import type {} from "../pages/release/main.js";
 import { FIXTURES, restoreFixture, SCENARIOS } from "../release/fixture.js";
 import { blockCalls, expect, idsOf, storedText, test } from "../support/mls-group.js";
@@ -48,6 +49,7 @@ test("queued work is listed and cancelled, a stale commit does not run, and a re
 });
 
 test("a member leaves or declines, and the others commit the removal", async ({ startGroup }) => {
+  test.skip(!FULL, "runs with --full");
   const [group, alice, bob, carol] = await startGroup("alice", "bob", "carol");
   await bob.confirm("leave", group);
   await carol.confirm("decline", group);
@@ -84,6 +86,7 @@ test("a second tab has the same status and events, and nothing is stored in plai
 });
 
 test("data of release 0a58f2b is encrypted when it is opened", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const options = { writer: 0, control: true, pages: PAGES, more: SCENARIOS.mls };
   const { provider } = await restoreFixture(join(FIXTURES, "0a58f2b", "mls"), page, provide, options);
   await page.goto(`${provider.url}/release.html`);
@@ -94,6 +97,7 @@ test("data of release 0a58f2b is encrypted when it is opened", async ({ page, pr
 });
 
 test("an invitation whose welcomes would be too large is refused before it is queued", async ({ open, connect }) => {
+  test.skip(!FULL, "runs with --full");
   const alice = await open("alice");
   const group = await alice.call("createGroup");
   const names = Array.from({ length: 4 }, (_, index) => String(index).repeat(260_000));

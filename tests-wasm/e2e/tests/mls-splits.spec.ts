@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Group, Installation, initSync } from "../../../pkg/generated/mls/remuda_mls.js";
+import { FULL } from "../../support/machine.mjs";
 import { blockCalls, expect, idsOf, messagesOf, test } from "../support/mls-group.js";
 import { ROOT } from "../support/root.js";
 import { ForeignMember } from "../support/ts-mls.js";
@@ -58,6 +59,7 @@ test("a member who missed a commit is told, holds its messages, and is repaired 
 });
 
 test("forged envelopes, welcome pointers and key packages block nothing", async ({ startGroup, connect }) => {
+  test.skip(!FULL, "runs with --full");
   const [group, alice, bob] = await startGroup("alice", "bob");
   const outsider = await ForeignMember.start(connect.url, "outsider");
   const data = Buffer.from(messagesOf(connect, group)[0].data);
@@ -110,6 +112,7 @@ test("a lost welcome is visible and can be sent again, and a forgotten group nee
   open,
   connect,
 }) => {
+  test.skip(!FULL, "runs with --full");
   const [alice, bob] = await Promise.all(["alice", "bob"].map(open));
   const isWelcome = ({ envelope }) => envelope.payload.case === "welcomeMessage";
   await bob.sleep();
@@ -136,6 +139,7 @@ test("a lost welcome is visible and can be sent again, and a forgotten group nee
 });
 
 test("a sender stays readable after 1,100 of its messages expired unread", async ({ open, connect }) => {
+  test.skip(!FULL, "runs with --full");
   initSync({ module: readFileSync(join(ROOT, "pkg/generated/mls/remuda_mls_bg.wasm")) });
   const [bob, backend] = await Promise.all([open("bob"), ForeignMember.start(connect.url, "outsider")]);
   const keys = Installation.generateKeys();
