@@ -347,7 +347,11 @@ export class Remuda extends EventTarget implements AsyncDisposable {
    * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
    */
   async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
-    return this.#worker.call("readGroup", [toOptions(group)], options.signal);
+    const read = () => this.#worker.call("readGroup", [toOptions(group)], options.signal);
+    // A client without a subscription does not notice a revocation by itself.
+    return read().catch((error: RemudaError) =>
+      error?.details?.includes("HTTP 401") && this.setup.options.renewsGrant ? this.renew(options).then(read) : Promise.reject(error),
+    );
   }
 
   /**

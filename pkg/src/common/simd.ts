@@ -1,6 +1,6 @@
 /** Connects a WebAssembly module to the SIMD kernels, which are a module of their own. */
 import { KERNELS } from "../../generated/inline/kernels.js";
-import init, { Scratch } from "../../generated/simd/remuda_simd.js";
+import { initSync, Scratch } from "../../generated/simd/remuda_simd.js";
 import { unpackWasm } from "./packed.js";
 
 /** `crate/wire/src/accelerator.rs` defines the kernels. The result replaces the start of `data`. */
@@ -22,7 +22,7 @@ async function load(): Promise<Kernels | null> {
   if (!globalThis.DecompressionStream) return null;
   const bytes = await unpackWasm(KERNELS).arrayBuffer();
   if (!WebAssembly.validate(bytes)) return null;
-  const { memory } = await init({ module_or_path: bytes });
+  const { memory } = initSync({ module: await WebAssembly.compile(bytes) });
   let scratch = new Scratch(0);
   let view = new Uint8Array();
   return {

@@ -91,7 +91,7 @@ test("a busy group leaves the grant's leases to another group", async ({ program
 });
 
 test("createGroup is safe at every start, and updates keep the other settings", async ({ programs }) => {
-  const { team } = await startQueue(programs, 0, { maxInFlight: 8 });
+  const { team, depth } = await startQueue(programs, 0, { maxInFlight: 8 });
   const failures = [];
   async function start(settings: object): Promise<number> {
     const service: Remuda = await team.join("operator");
@@ -103,7 +103,9 @@ test("createGroup is safe at every start, and updates keep the other settings", 
   await team.host.end();
   await team.host.start();
   expect(await start({})).toBe(10);
+  await expect.poll(() => refusal(depth())).toBe("accepted");
   await team.admin.revokeGrants();
+  expect(await depth(), "an idle client renews its grant").toEqual({ waiting: 0, leased: 0, dead: 0 });
   expect(await start({})).toBe(10);
   const operator = await team.join("operator");
   expect((await operator.updateGroup({ ...GROUP, maxAttempts: 3 })).config).toMatchObject({ maxInFlight: 8 });
