@@ -1,4 +1,5 @@
 import "fake-indexeddb/auto";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
@@ -275,6 +276,11 @@ async function bundleOwnCode() {
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {
   expect((await bundleOwnCode()).imports.filter((id) => !/^(cbqs|common|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+});
+
+test("`remuda/yjs` has the size that docs/performance.md states", async () => {
+  const [, kB] = /`remuda\/yjs` adds ([\d.]+) kB/.exec(readFileSync(new URL("../../docs/performance.md", import.meta.url), "utf8"));
+  expect(gzipSync((await bundleOwnCode()).code, { level: 9 }).length / 1_000).toBeCloseTo(Number(kB), 0);
 });
 
 // The entry misses this budget, and docs/performance.md gives its size. Remove `fails` once it fits.
