@@ -8,9 +8,9 @@ import { rolldown } from "rolldown";
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
-async function bundle(path) {
+async function bundle(path, postBanner = "") {
   const made = await rolldown({ input: at(path), platform: "browser", logLevel: "warn" });
-  const options = { format: "esm", minify: true, codeSplitting: false, sourcemap: true };
+  const options = { format: "esm", minify: true, codeSplitting: false, sourcemap: true, postBanner };
   await made.write({ ...options, dir: dirname(at(path)), entryFileNames: basename(path) });
 }
 
@@ -29,6 +29,10 @@ embed("kernels.js", { KERNELS: packed("simd/remuda_simd") });
 for (const path of readdirSync(at("dist"), { recursive: true })) {
   if (basename(path) === "worker.js") await bundle(`dist/${path}`);
 }
+
+// A page without a bundler cannot resolve a package's name.
+const licence = readFileSync(new URL("LICENSE", import.meta.resolve("@noble/hashes/sha3.js")), "utf8");
+await bundle("dist/access/keccak.js", `/*! Includes @noble/hashes.\n\n${licence}*/`);
 
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
 embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });
