@@ -24,11 +24,13 @@ export interface Admission extends Permissions {
   history?: boolean;
 }
 
-/** The argument of `StreamAdmin.access`. */
-export interface AccessRequest extends Admission, Omit<GrantRequest, "user">, Abortable {
-  /** On a stream with `authors`: the certificates that the client asks for. Pass on the `authorIds` of its request. */
+/** The certificates that a client asks for, on a stream with `authors`. */
+export interface AuthorLookup {
+  /** Pass on the `authorIds` of the client's request. */
   authorIds?: readonly string[] | undefined;
 }
+
+export type AccessRequest = Admission & GrantRequest & AuthorLookup & Abortable;
 
 export function checkAuthorIds(ids: unknown = []): string[] {
   const isId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{32}$/.test(id);

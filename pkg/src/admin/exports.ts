@@ -1,6 +1,6 @@
 /** The exports that both builds of `remuda/admin` share. */
 export { RemudaError } from "../common/error.js";
-export type { AccessRequest, Admission } from "./access.js";
+export type { Admission, AuthorLookup } from "./access.js";
 export type { AccessHandlerOptions } from "./access-handler.js";
 export { accessHandler } from "./access-handler.js";
 export type { AdminKeyRotation } from "./admin-key.js";

@@ -5,7 +5,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import type { AccessRequest } from "./access.js";
+import type { Admission, AuthorLookup } from "./access.js";
 import { Access } from "./access.js";
 import type { AdminKeyRotation } from "./admin-key.js";
 import { rotateAdminKey } from "./admin-key.js";
@@ -69,7 +69,7 @@ export class StreamAdmin {
    * The answer of an access endpoint. It adds a new user or device, and refuses a removed member.
    * Throws `admin/state-stale` if the state may lack a removal, and `admin/rolled-back` if the provider lacks one.
    */
-  access(request: AccessRequest): Promise<AccessAnswer> {
+  access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
     return abortable(request, async () => (await this.#latest()).#access.answer(request));
   }
 

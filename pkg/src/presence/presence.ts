@@ -1,5 +1,6 @@
 import type { AuthorLayer } from "../authors/layer.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { Announcer } from "./announcer.js";
@@ -121,10 +122,11 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
 
   /**
    * Removes this peer and stops watching. Closing the client does the same.
-   * It never rejects: if the relay cannot be told, `error` has the cause and the peer expires within 30 seconds.
+   * It rejects only with the reason of `signal`. If the relay cannot be told, `error` has the cause and the peer expires within 30 seconds.
    */
-  leave(): Promise<void> {
-    return this.#leave(null);
+  leave(options: Abortable = {}): Promise<void> {
+    const leaving = this.#leave(null);
+    return abortable(options, () => leaving);
   }
 
   /** `await using room = presence(…)` leaves it. */
