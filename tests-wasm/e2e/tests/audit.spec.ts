@@ -253,7 +253,7 @@ test("it is used by the keyboard alone", async ({ page, provide }) => {
 
 for (const scheme of ["light", "dark"] as const) {
   test(`nothing is in the way of anybody, ${scheme}, wide and on a phone`, async ({ browser, provide, watch }) => {
-    test.skip(scheme === "dark" && !FULL, "runs with --full");
+    test.skip(!FULL, "runs with --full");
     test.setTimeout(180_000);
     const provider = await provide({ writer: 0 });
     for (const viewport of VIEWPORTS) {

@@ -1,6 +1,7 @@
 /** What a browser does to a page and its database, in a real one. */
 import type { Page } from "@playwright/test";
 import { join } from "node:path";
+import { FULL } from "../../support/machine.mjs";
 import { follow, life, openClient } from "../support/client.js";
 import { ROOT } from "../support/root.js";
 import { Lanes, expect, test } from "../support/test.js";
@@ -9,6 +10,7 @@ import { Lanes, expect, test } from "../support/test.js";
 const FROZEN_MS = 18_000;
 
 test("an owner that is closed is replaced at once, and one that is frozen within its lease; it follows when it wakes", async ({ context, provide }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(90_000);
   const provider = await provide();
   const [first, second, third] = [await context.newPage(), await context.newPage(), await context.newPage()];

@@ -13,6 +13,7 @@ const KILLS = FULL ? 10 : 3;
 const LIVES_MS = 2_500;
 
 test("the browser is killed repeatedly: nothing lost, nothing repeated", async ({ provide, watch }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(300_000);
   const seed = Number(process.env["REMUDA_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
   console.log(`kill -9 of the browser, REMUDA_SEED=${seed}`);

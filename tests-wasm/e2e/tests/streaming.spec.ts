@@ -2,6 +2,7 @@ import type { Page } from "@playwright/test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { FULL } from "../../support/machine.mjs";
 import type { TopicsWindow } from "../support/backend.js";
 import { group, openTopics, publish } from "../support/backend.js";
 import { MortalBrowser } from "../support/browser.js";
@@ -29,6 +30,7 @@ const take = (page: Page, count: number, groups?: number[]) =>
 const status = (page: Page) => page.evaluate(() => window.topics.status);
 
 test("topics are caught up, and a killed browser goes on without a loss or a repetition", async ({ site, provide, watch }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(180_000);
   const provider = await provide({ writer: 0, more: ["--backend-gap", "5"] });
   const profile = mkdtempSync(join(tmpdir(), "remuda-profile-"));
@@ -242,6 +244,7 @@ const FAULTS: Record<string, string> = {
 };
 
 test("every fault of a stream is told, survived, and loses nothing", async ({ page, site, provide }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(120_000);
   for (const [fault, code] of Object.entries(FAULTS)) {
     const provider = await provide({ writer: 0, more: ["--backend-fault", fault, "--backend-faulty-streams", "1", "--backend-keepalive-ms", "300"] });

@@ -90,6 +90,7 @@ test("a provider that lies turns the badge red, in words, and the auditor opens 
 });
 
 test("comparing with a teammate exposes a provider that shows each another history", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
   const ada = await join(provider, "Ada");
   await ada.write("Shared.");
@@ -224,6 +225,7 @@ test("pages are made, named, found, commented on and archived, and a newcomer fi
 });
 
 test("a page moves to a stream of its own, and its old lane is closed", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const [provider, room] = [await provide(WIKI), await provide(WIKI)];
   const ada = await join(provider, "Ada", { room: room.url });
   await ada.open("Expenses");
