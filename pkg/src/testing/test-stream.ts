@@ -8,7 +8,7 @@ import type { AccessServer } from "./access-server.js";
 export type UserRights = Omit<Admission, "user">;
 
 /** The options of `createStream` in `remuda/admin`, without those of the owner. */
-export interface TestStreamOptions extends Omit<CreateStreamOptions, keyof OwnerOptions> {
+export interface TestStreamOptions extends Omit<CreateStreamOptions, Exclude<keyof OwnerOptions, "authors">> {
   /** Who is admitted, by name. Any other token gets `client/access-denied`. */
   users: Readonly<Record<string, UserRights>>;
 }
