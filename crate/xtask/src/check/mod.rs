@@ -14,7 +14,6 @@ use anyhow::{bail, Result};
 
 use crate::artefacts::Modules;
 use crate::setup::Setup;
-use crate::step::join;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
 use crate::{codegen, native, pages, process, validation};
@@ -51,30 +50,18 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
     if let Some(unknown) = names.iter().find(|name| !checks.iter().any(|(known, _)| known == name)) {
         bail!("there is no check {unknown:?}: use {}", checks.map(|(name, _)| name).join(", "));
     }
-    let chosen = checks.into_iter().filter(|(name, _)| names.is_empty() || names.iter().any(|it| it == name));
-    let run_each = |checks: Vec<(&'static str, Check)>| -> Result<Vec<_>> {
-        let run_one = |(name, check): (&'static str, Check)| {
-            let started = Instant::now();
-            println!("--- {name}");
-            let outcome = check(workspace, setup).inspect_err(|error| println!("error: {error:#}"));
-            println!("--- {name} ({:.1} s)", started.elapsed().as_secs_f64());
-            (name, outcome.is_ok())
-        };
-        Ok(checks.into_iter().map(run_one).collect())
-    };
-    // `types` builds the shipped wasm, whose linking leaves a core idle.
-    let (types, others) = chosen.partition(|(name, _)| *name == "types");
-    setup.node()?;
-    setup.wasm_toolchain()?;
-    let (others, types) = join(|| run_each(others), || run_each(types))?;
     let mut failed = Vec::new();
-    for (name, has_passed) in others.into_iter().chain(types) {
-        if has_passed {
-            tally.passed += 1;
-        } else {
+    for (name, check) in checks.into_iter().filter(|(name, _)| names.is_empty() || names.iter().any(|it| it == name)) {
+        let started = Instant::now();
+        println!("--- {name}");
+        if let Err(error) = check(workspace, setup) {
+            println!("error: {error:#}");
             failed.push(name);
             tally.failed += 1;
+        } else {
+            tally.passed += 1;
         }
+        println!("--- {name} ({:.1} s)", started.elapsed().as_secs_f64());
     }
     if failed.is_empty() {
         return Ok(());
