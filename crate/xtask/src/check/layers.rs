@@ -47,7 +47,7 @@ const MAY_NAME: [(&str, &[&str]); 34] = [
     ("wasm-verifier", &["wasm-simd-link", "wire", "verify", "streaming", "watchtower", "bps"]),
     ("store", &[]),
     ("broker", &["wire", "verify", "store"]),
-    ("provider", &["wire", "verify", "registry", "store", "broker"]),
+    ("provider", &["wire", "verify", "registry", "store", "broker", "streaming"]),
     ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
