@@ -15,7 +15,7 @@ const PROTO: &str = "xmtp_backend_v1.proto";
 const MESSAGES: &str = "crate/streaming/src/generated/xmtp_backend_v1.rs";
 const DESCRIPTORS: &str = "crate/streaming/src/generated/xmtp_backend_v1.binpb";
 /// The traits that a server implements.
-const SERVICES: &str = "crate/dev-provider/src/backend/generated.rs";
+const SERVICES: &str = "crate/provider/src/topics/generated.rs";
 /// The clients that the browser calls.
 const CLIENTS: &str = "crate/wasm/streaming/src/grpc/generated.rs";
 /// What both generators call their output: the name of the package.

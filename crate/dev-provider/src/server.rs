@@ -69,8 +69,7 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
     let site =
         Arc::new(Site::open(&settings, Arc::clone(registry.root()), clock, &address.to_string(), closing.clone())?);
     let running = tokio::spawn(writer::run_beside(Arc::clone(&site), settings.block_ms, settings.writer));
-    let backend = Backend::new(beside.backend, closing);
-    backend.rows.persist_in(&settings.data)?;
+    let backend = Backend::open(beside.backend, Some(&settings.data), &closing)?;
     let feeds = watchtower::open(&beside.watchtower, Clock::System)?.merge(bps::open(&beside.bps, Clock::System)?);
     let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(Arc::clone(&site)));
     let routes = router(

@@ -6,6 +6,7 @@
 //! | [`stream`] | One open stream, and the interface that routes serve |
 //! | [`http`], [`snapshots`], `websocket` | The routes of a stream |
 //! | [`registry`] | Instructions (§5), quarantine, deletion, usage and backups |
+//! | `topics` | The backend of gRPC-Web topics and MLS groups |
 //! | `server`, `host` | The listener, and the command with its limits and metrics |
 //!
 //! Everything that needs no socket also builds for WebAssembly.
@@ -21,5 +22,7 @@ pub mod registry;
 pub mod server;
 pub mod snapshots;
 pub mod stream;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod topics;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod websocket;

@@ -4,4 +4,5 @@ mod faults;
 mod files;
 mod presence;
 mod retention;
+mod topics;
 mod world;

@@ -56,6 +56,18 @@ struct ErrorInfo {
     reason: String,
 }
 
+/// The details of a refusal that can be retried after `delay_ms`: an `ErrorInfo` with `reason`, and a `RetryInfo`.
+pub fn retry_details(reason: &str, delay_ms: u64) -> Vec<Any> {
+    let seconds = i64::try_from(delay_ms / 1_000).unwrap_or(i64::MAX);
+    let nanos = i32::try_from(delay_ms % 1_000 * 1_000_000).unwrap_or(0);
+    let (error, retry) =
+        (ErrorInfo { reason: reason.into() }, RetryInfo { retry_delay: Some(Duration { seconds, nanos }) });
+    alloc::vec![
+        Any { type_url: "type.googleapis.com/google.rpc.ErrorInfo".into(), value: error.encode_to_vec() },
+        Any { type_url: "type.googleapis.com/google.rpc.RetryInfo".into(), value: retry.encode_to_vec() },
+    ]
+}
+
 /// The details that the client acts on or reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StatusDetails {

@@ -18,6 +18,7 @@ use remuda_dev_provider::backend::Backend;
 use remuda_position::topic::limits::ReceiptLimits;
 use remuda_position::topic::memory::MemoryTopicStore;
 use remuda_position::topic::receipt::{receive, received};
+use remuda_provider::topics::entry::Entry;
 use remuda_session::entropy::Entropy;
 use remuda_session::Backoff;
 use remuda_streaming::bound::MAX_MESSAGE_BYTES;
@@ -170,7 +171,7 @@ struct Served {
 
 fn serve(settings: BackendSettings) -> Served {
     let (stop, closing) = watch::channel(false);
-    Served { backend: Backend::new(settings, closing), _stop: stop, counter: Rc::default() }
+    Served { backend: Backend::open(settings, None, &closing).expect("a backend"), _stop: stop, counter: Rc::default() }
 }
 
 impl Served {
@@ -181,8 +182,9 @@ impl Served {
             self.counter.set(self.counter.get() + 1);
             let data = [&[number; 16][..], &self.counter.get().to_be_bytes()].concat();
             let payload = Payload::GroupMessage(GroupMessage { data: data.into(), ..Default::default() });
-            let meta = self.backend.rows.publish(&group(number), ClientEnvelope { payload: Some(payload) });
-            last = meta.cursor.expect("a place").sequence_id;
+            let entry = Entry::new(ClientEnvelope { payload: Some(payload) }).expect("an envelope");
+            let metas = self.backend.primary.log().append(&[entry]).expect("stored");
+            last = metas[0].cursor.expect("a place").sequence_id;
         }
         last
     }

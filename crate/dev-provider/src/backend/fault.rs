@@ -45,10 +45,12 @@ impl Fault {
         }
     }
 
-    /// Bends one response of a stream. `None` withholds it.
-    pub(super) fn bend(self, mut response: Response) -> Option<Response> {
-        match (self, &mut response) {
-            (Self::Silence, Response::Messages(_) | Response::Keepalive(_)) => return None,
+    /// Bends one response of a stream. Returns the responses to send in its place.
+    pub(super) fn bend(self, mut honest: proto::SubscribeStaticResponse) -> Vec<proto::SubscribeStaticResponse> {
+        let Some(response) = &mut honest.response else { return vec![honest] };
+        match (self, response) {
+            (Self::UnsetOneof, Response::Started(_)) => return vec![honest, Default::default()],
+            (Self::Silence, Response::Messages(_) | Response::Keepalive(_)) => return Vec::new(),
             (Self::Reorder, Response::Messages(messages)) => swap_two(&mut messages.envelopes),
             (Self::Duplicate, Response::Messages(messages)) => {
                 let again = messages.envelopes.last().cloned();
@@ -59,7 +61,7 @@ impl Fault {
             }
             _ => {}
         }
-        Some(response)
+        vec![honest]
     }
 }
 

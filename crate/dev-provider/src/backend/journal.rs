@@ -1,11 +1,15 @@
 //! Published envelopes on disk. Without them a restart would reuse sequence ids that clients have already passed.
 
 use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context, Result};
 use prost::Message;
 use redb::{Database, ReadableTable, TableDefinition};
+use remuda_store::Engine;
 use remuda_streaming::proto::ServerEnvelope;
+
+use super::tap::{sequence_id, Tap};
 
 const FILE: &str = "topics.redb";
 const ENVELOPES: TableDefinition<u64, &[u8]> = TableDefinition::new("envelopes");
@@ -31,12 +35,18 @@ impl Journal {
         Ok((journal, envelopes))
     }
 
+    /// Returns an engine that stores the envelopes of each commit here before it commits to `engine`.
+    pub fn before(self, engine: Arc<dyn Engine>) -> Arc<dyn Engine> {
+        let journal = Mutex::new(self);
+        Tap::wrap(engine, move |envelopes| journal.lock().unwrap_or_else(PoisonError::into_inner).append(&envelopes))
+    }
+
     /// Stores envelopes by sequence id, in one durable transaction.
-    pub fn append<'a>(&mut self, rows: impl Iterator<Item = (u64, &'a ServerEnvelope)>) -> Result<()> {
+    fn append(&mut self, envelopes: &[ServerEnvelope]) -> Result<()> {
         let transaction = self.database()?.begin_write()?;
         let mut table = transaction.open_table(ENVELOPES)?;
-        for (sequence_id, envelope) in rows {
-            table.insert(sequence_id, envelope.encode_to_vec().as_slice())?;
+        for envelope in envelopes {
+            table.insert(sequence_id(envelope), envelope.encode_to_vec().as_slice())?;
         }
         drop(table);
         Ok(transaction.commit()?)

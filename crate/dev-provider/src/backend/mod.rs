@@ -1,86 +1,90 @@
-//! The backend of the streaming document: `xmtp.backend.v1` by tonic and tonic-web, on the provider's own listener.
+//! The provider's topics service without tokens or limits, and with faults around it.
 //!
 //! | module | what |
 //! |---|---|
-//! | [`rows`] | published rows: one global sequence with gaps, seen by readers after the replica's lag |
-//! | [`publish`], [`query`] | the unary methods |
-//! | [`subscribe`], [`turns`] | static streams, in fair bounded turns (STR-016, STR-050 to STR-053) |
+//! | `tap`, `journal` | the envelopes of each commit, and their copy in `topics.redb`; the service's store is in memory |
+//! | `replica` | a second log that readers see after a lag |
 //! | [`fault`], [`body`] | what it does wrong on request, in messages and below them |
-//!
-//! Rows are served from memory and stored in `topics.redb`. [`publish::topic_of`] derives their topics.
 
 pub mod body;
 pub mod fault;
 mod journal;
-mod mls;
-pub mod publish;
-pub mod query;
-pub mod rows;
+mod replica;
 pub mod settings;
-pub mod subscribe;
-pub mod turns;
+mod tap;
 
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::{header, HeaderName, Method};
+use anyhow::Result;
 use axum::Router;
-use remuda_streaming::bound::MAX_MESSAGE_BYTES;
-use remuda_streaming::grpc_web::REQUEST_HEADERS;
+use futures_util::{stream, StreamExt};
+use remuda_broker::clock::Clock;
+use remuda_provider::topics::entry::Entry;
+use remuda_provider::topics::log::{Log, Policy};
+use remuda_provider::topics::service::{Responses, Service};
+use remuda_provider::topics::transport::{self, PublishService, QueryService, SubscriptionService};
+use remuda_store::memory::MemoryEngine;
+use remuda_store::{Engine, Store};
+use remuda_streaming::proto;
 use tokio::sync::watch;
-use tonic::service::Routes;
-use tonic_web::GrpcWebLayer;
-use tower_http::cors::{AllowOrigin, CorsLayer};
+use tonic::{Request, Response, Status};
+use tower_http::cors::AllowOrigin;
 
+use body::BodyFault;
 use fault::Fault;
-use generated::publish_service_server::PublishServiceServer;
-use generated::query_service_server::QueryServiceServer;
-use generated::subscription_service_server::SubscriptionServiceServer;
-use rows::Rows;
+use journal::Journal;
 use settings::BackendSettings;
-
-/// What the services implement.
-#[allow(missing_docs, clippy::as_conversions, reason = "generated")]
-mod generated {
-    include!("generated.rs");
-}
-
-/// Headers that a page may read from an answer (STR-055).
-const EXPOSED: [&str; 3] = ["grpc-status", "grpc-message", "grpc-status-details-bin"];
 
 /// One backend.
 #[derive(Debug)]
 pub struct Backend {
-    /// What was published.
-    pub rows: Arc<Rows>,
+    /// Takes the publishes.
+    pub primary: Service,
+    /// Answers the reads. Without a lag it is the primary.
+    reader: Service,
     settings: BackendSettings,
     streams: AtomicU64,
-    /// Becomes true when the provider stops.
-    closing: watch::Receiver<bool>,
 }
 
 impl Backend {
-    /// A backend without rows.
-    pub fn new(settings: BackendSettings, closing: watch::Receiver<bool>) -> Arc<Self> {
-        let rows = Arc::new(Rows::new(settings.sequence_gap, Duration::from_millis(settings.replica_lag_ms)));
-        Arc::new(Self { rows, settings, streams: AtomicU64::new(0), closing })
+    /// Opens the envelopes in `folder`, or none in memory. `closing` becomes true when the provider stops.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn open(
+        settings: BackendSettings,
+        folder: Option<&Path>,
+        closing: &watch::Receiver<bool>,
+    ) -> Result<Arc<Self>> {
+        let log = |engine: Arc<dyn Engine>| Log::open(Arc::new(Store::new(engine)), policy(&settings), Clock::System);
+        let service = |engine| anyhow::Ok(Service::new(log(engine)?, settings.keepalive_ms, closing.clone()));
+        let (journal, stored) = folder.map(Journal::open).transpose()?.unzip();
+        let filled = || {
+            let memory: Arc<dyn Engine> = Arc::new(MemoryEngine::default());
+            log(Arc::clone(&memory))?.import(stored.clone().unwrap_or_default())?;
+            anyhow::Ok(memory)
+        };
+        let mut engine = filled()?;
+        let replica = (settings.replica_lag_ms > 0).then(|| service(filled()?)).transpose()?;
+        if let Some(replica) = &replica {
+            engine = replica::feed(engine, Arc::clone(replica.log()), Duration::from_millis(settings.replica_lag_ms));
+        }
+        if let Some(journal) = journal {
+            engine = journal.before(engine);
+        }
+        let primary = service(engine)?;
+        let reader = replica.unwrap_or_else(|| primary.clone());
+        Ok(Arc::new(Self { primary, reader, settings, streams: AtomicU64::new(0) }))
     }
 
     /// Its routes, for pages of this machine.
     pub fn routes(self: &Arc<Self>) -> Router {
-        let subscriptions = SubscriptionServiceServer::from_arc(Arc::clone(self));
-        let queries = QueryServiceServer::from_arc(Arc::clone(self));
-        let publications = PublishServiceServer::from_arc(Arc::clone(self));
-        Routes::new(subscriptions.max_decoding_message_size(MAX_MESSAGE_BYTES))
-            .add_service(queries.max_decoding_message_size(MAX_MESSAGE_BYTES))
-            .add_service(publications.max_decoding_message_size(MAX_MESSAGE_BYTES))
-            .into_axum_router()
-            // What is no method of ours is the pages' to answer.
-            .reset_fallback()
-            .layer(GrpcWebLayer::new())
+        transport::routes(self)
             .layer(axum::middleware::from_fn(body::distort))
-            .layer(cors())
+            .layer(transport::cors(AllowOrigin::predicate(|origin, _| remuda_provider::http::is_loopback(origin))))
     }
 
     /// The fault that the stream which opens now gets: the first streams get them in turn, later ones none.
@@ -91,15 +95,74 @@ impl Backend {
         let told = stream < self.settings.faulty_streams;
         told.then(|| usize::try_from(stream % count).ok().and_then(|index| faults.get(index)).copied()).flatten()
     }
+
+    /// Publishes the newest envelope of the first topic again, as somebody else's.
+    async fn repeat_newest(&self, request: proto::SubscribeStaticRequest) -> Result<(), Status> {
+        let topics = request.topics.into_iter().take(1).filter_map(|query| query.topic).collect();
+        let newest =
+            self.reader.query_newest(proto::QueryNewestRequest { topics, include_full_envelope: true }).await?;
+        let envelopes = newest.results.into_iter().filter_map(|newest| newest.envelope).collect();
+        self.primary.publish(proto::PublishRequest { envelopes }, Entry::new).await.map(drop)
+    }
 }
 
-fn cors() -> CorsLayer {
-    CorsLayer::new()
-        .allow_origin(AllowOrigin::predicate(|origin, _| remuda_provider::http::is_loopback(origin)))
-        .allow_methods([Method::POST])
-        .allow_headers(REQUEST_HEADERS.map(HeaderName::from_static))
-        .expose_headers(
-            EXPOSED.map(HeaderName::from_static).into_iter().chain([header::CONTENT_TYPE]).collect::<Vec<_>>(),
-        )
-        .max_age(Duration::from_secs(86_400))
+/// Keeps everything, and leaves gaps between sequence ids that are the same in every run.
+fn policy(settings: &BackendSettings) -> Policy {
+    let gaps = settings.sequence_gap.saturating_add(1);
+    Policy {
+        next_id: Box::new(move |last, _| last + 1 + last.wrapping_mul(7).wrapping_add(3) % gaps),
+        retention_ms: None,
+        key_retention_ms: None,
+        max_bytes: u64::MAX,
+    }
+}
+
+#[tonic::async_trait]
+impl PublishService for Backend {
+    /// Stores repeated envelopes and invalid key packages too, because clients must cope with a backend that does.
+    async fn publish(
+        &self,
+        request: Request<proto::PublishRequest>,
+    ) -> Result<Response<proto::PublishResponse>, Status> {
+        self.primary.publish(request.into_inner(), Entry::new).await.map(Response::new)
+    }
+}
+
+#[tonic::async_trait]
+impl QueryService for Backend {
+    async fn query(&self, request: Request<proto::QueryRequest>) -> Result<Response<proto::QueryResponse>, Status> {
+        self.reader.query(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn query_newest(
+        &self,
+        request: Request<proto::QueryNewestRequest>,
+    ) -> Result<Response<proto::QueryNewestResponse>, Status> {
+        self.reader.query_newest(request.into_inner()).await.map(Response::new)
+    }
+}
+
+#[tonic::async_trait]
+impl SubscriptionService for Backend {
+    type SubscribeStaticStream = Responses;
+
+    async fn subscribe_static(
+        &self,
+        request: Request<proto::SubscribeStaticRequest>,
+    ) -> Result<Response<Responses>, Status> {
+        let honest = self.reader.subscribe(request.get_ref())?;
+        let Some(fault) = self.next_fault() else { return Ok(Response::new(honest)) };
+        if fault == Fault::RacingPublication {
+            self.repeat_newest(request.into_inner()).await?;
+        }
+        let bent = honest.flat_map(move |next| match next {
+            Ok(response) => stream::iter(fault.bend(response).into_iter().map(Ok).collect::<Vec<_>>()),
+            Err(status) => stream::iter(vec![Err(status)]),
+        });
+        let mut response = Response::new(bent.boxed());
+        if let Some(fault) = BodyFault::of(fault) {
+            response.extensions_mut().insert(fault);
+        }
+        Ok(response)
+    }
 }

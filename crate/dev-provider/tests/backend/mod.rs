@@ -2,6 +2,7 @@
 
 mod faults;
 mod foreign;
+mod journal;
 mod reader;
 mod streams;
 mod unary;

@@ -8,6 +8,7 @@ use axum::Router;
 use http_body_util::BodyExt;
 use remuda_dev_provider::backend::settings::BackendSettings;
 use remuda_dev_provider::backend::Backend;
+use remuda_provider::topics::entry::Entry;
 use remuda_streaming::bound::MAX_MESSAGE_BYTES;
 use remuda_streaming::grpc_web::{request_body, GrpcWebBody, CONTENT_TYPE};
 use remuda_streaming::proto::client_envelope::Payload;
@@ -27,7 +28,7 @@ pub struct Served {
 
 pub fn serve(settings: BackendSettings) -> Served {
     let (stop, closing) = watch::channel(false);
-    let backend = Backend::new(settings, closing);
+    let backend = Backend::open(settings, None, &closing).expect("a backend");
     Served { routes: backend.routes(), backend, stop }
 }
 
@@ -44,8 +45,9 @@ pub fn message(number: u8, text: &str) -> ClientEnvelope {
 impl Served {
     /// Publishes `count` messages to one group; returns their sequence ids.
     pub fn publish(&self, number: u8, count: usize) -> Vec<u64> {
-        let publish = |index| self.backend.rows.publish(&group(number), message(number, &format!("message {index}")));
-        (0..count).map(|index| publish(index).cursor.expect("a place").sequence_id).collect()
+        let entry = |index| Entry::new(message(number, &format!("message {index}"))).expect("an envelope");
+        let metas = self.backend.primary.log().append(&(0..count).map(entry).collect::<Vec<_>>()).expect("stored");
+        metas.iter().map(|meta| meta.cursor.expect("a place").sequence_id).collect()
     }
 
     pub async fn post(&self, path: &str, message: &[u8]) -> Response<Body> {

@@ -58,7 +58,7 @@ async fn a_replica_that_lags_shows_neither_row_nor_head_before_its_time() {
     };
     assert_eq!(newest().await, 0);
     assert_eq!(page(&served, &[(group(1), 0)], 10).await, (vec![], false));
-    tokio::time::advance(Duration::from_millis(500)).await;
+    tokio::time::sleep(Duration::from_millis(501)).await;
     assert_eq!(newest().await, place);
     assert_eq!(page(&served, &[(group(1), 0)], 10).await, (vec![(group(1), vec![place])], false));
 }

@@ -46,3 +46,14 @@ fn vector(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (more, rest) = rest.split_at_checked(*[0, 1, 3].get(usize::from(first >> 6))?)?;
     rest.split_at_checked(more.iter().fold(usize::from(first & 0x3f), |length, byte| length << 8 | usize::from(*byte)))
 }
+
+/// Appends a variable-length vector of less than 1 GiB, with the shortest form of its length.
+pub(super) fn write_vector(out: &mut Vec<u8>, bytes: &[u8]) {
+    let [.., first, second, third, last] = u64::try_from(bytes.len()).unwrap_or(u64::MAX).to_be_bytes();
+    match bytes.len() {
+        0..0x40 => out.push(last),
+        0x40..0x4000 => out.extend([0x40 | third, last]),
+        _ => out.extend([0x80 | first, second, third, last]),
+    }
+    out.extend(bytes);
+}

@@ -1,0 +1,6 @@
+//! The topics service through its routes, on a simulated disk and clock.
+
+mod admission;
+mod backend;
+mod signatures;
+mod storage;
