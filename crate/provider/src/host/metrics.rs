@@ -16,13 +16,16 @@ use prometheus_client::registry::{Metric, Registry as Metrics};
 use super::guard::Guard;
 use crate::problem::Problem;
 use crate::registry::{Registry, Report};
+use crate::topics::{self, Topics};
 
 type Labels = Vec<(&'static str, String)>;
 type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
 
-pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>) -> Router {
+pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>, topics: Option<Arc<Topics>>) -> Router {
     let scrape = async move || {
-        let text = render(&registry.reports(), &guard).map_err(|error| Problem::from(anyhow::Error::from(error)))?;
+        let topics = topics.as_ref().map(|topics| topics.report());
+        let text =
+            render(&registry.reports(), &guard, topics).map_err(|error| Problem::from(anyhow::Error::from(error)))?;
         Ok::<_, Problem>(
             ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], text)
                 .into_response(),
@@ -40,7 +43,7 @@ where
     family
 }
 
-fn render(reports: &[Report], guard: &Guard) -> Result<String, std::fmt::Error> {
+fn render(reports: &[Report], guard: &Guard, topics: Option<topics::Report>) -> Result<String, std::fmt::Error> {
     let metrics = &mut Metrics::with_prefix("remuda");
     let up = family::<Level>(metrics, "stream_up", "1 unless the stream is quarantined or its storage fails");
     let used = family::<Level>(metrics, "stream_used_bytes", "The use of each budget");
@@ -84,6 +87,9 @@ fn render(reports: &[Report], guard: &Guard) -> Result<String, std::fmt::Error> 
         "Requests over --requests-per-second",
         ConstCounter::new(guard.rate_limited.load(Ordering::Relaxed)),
     );
+    if let Some(report) = topics {
+        report.register(metrics);
+    }
     let mut text = String::new();
     encode(&mut text, metrics)?;
     Ok(text)

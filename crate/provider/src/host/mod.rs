@@ -3,6 +3,7 @@
 mod backups;
 mod guard;
 mod metrics;
+mod topics;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -22,6 +23,7 @@ use self::guard::Guard;
 use crate::problem::Problem;
 use crate::registry::{Options, Registry, MAX_STREAMS};
 use crate::server::{bind, serve_until_stopped};
+use crate::topics::TopicsSettings;
 use crate::{http, websocket};
 
 const MIN_TOKEN_BYTES: usize = 32;
@@ -56,6 +58,8 @@ pub struct HostSettings {
     /// The folder that `POST /admin/backups` writes to.
     #[arg(long, value_name = "FOLDER")]
     backups: Option<PathBuf>,
+    #[command(flatten)]
+    topics: TopicsSettings,
     /// Offsets the clock, to open data from another time.
     #[arg(long, default_value_t = 0, allow_negative_numbers = true, hide = true)]
     clock_ahead_ms: i64,
@@ -76,25 +80,32 @@ pub async fn serve(program: &str, host: HostSettings) -> anyhow::Result<()> {
         host.url.is_some() || host.listen.ip().is_loopback(),
         "Pass --url with the provider's public https:// URL."
     );
+    let topics_options = host.topics.options()?;
     let listener = bind(host.listen)?;
     let (listening, cors) = (listener.local_addr()?, http::cors().allow_origin(host.origins.clone()));
+    let (catalog, clock) = (Arc::new(DataFolder::new(Directory::new(host.data))), Clock::ahead_by(host.clock_ahead_ms));
     let registry = Registry::open(Options {
         address: host.url.unwrap_or(listening.to_string()),
         operator_tokens,
         max_streams: host.max_streams,
         streams: exchange::Options { history_ms: host.history_ms, ..exchange::Options::DEFAULT },
         cors: cors.clone(),
-        catalog: Arc::new(DataFolder::new(Directory::new(host.data))),
+        catalog: catalog.clone(),
         backups: host.backups.map(|folder| -> Box<dyn crate::registry::Backups> { Box::new(BackupFolder(folder)) }),
         spawn: |task| drop(tokio::spawn(task)),
         sockets: websocket::routes,
-        clock: Clock::ahead_by(host.clock_ahead_ms),
+        clock: clock.clone(),
     })?;
+    let topics = topics::start(&registry, &*catalog, topics_options.as_ref(), clock)?;
+    let topic_routes = topics.as_ref().map(|topics| topics.routes(host.origins.clone())).unwrap_or_default();
     let unknown =
         async || Problem::new(StatusCode::NOT_FOUND, "not-found", "This provider has no such route or stream.");
     let guard = Arc::new(Guard::new(host.origins, host.requests_per_second, host.trust_proxy));
     let routes = registry
-        .routes(metrics::routes(Arc::clone(&registry), Arc::clone(&guard)), Router::new().fallback(unknown).layer(cors))
+        .routes(
+            metrics::routes(Arc::clone(&registry), Arc::clone(&guard), topics),
+            Router::new().fallback(unknown).layer(cors).merge(topic_routes),
+        )
         .layer(from_fn_with_state(guard, guard::admit));
     let greeting = format!("{program} listening on http://{listening}\nprovider key: {}\n", registry.provider_key());
     let served = serve_until_stopped(listener, routes, &greeting, host.stop_on_stdin_close, registry.close()).await;

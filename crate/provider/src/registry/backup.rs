@@ -37,6 +37,9 @@ impl Registry {
                     Entry::Quarantined { .. } => skipped.push(id),
                 }
             }
+            for (name, store) in self.attached() {
+                store.copy_to(&*target.create(name)?).context(name)?;
+            }
             Ok(())
         })?;
         tracing::info!(location, skipped = skipped.len(), "a backup was written");

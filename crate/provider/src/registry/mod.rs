@@ -90,6 +90,8 @@ pub struct Registry {
     root: Arc<Store>,
     identity: Arc<Identity>,
     streams: RwLock<Streams>,
+    /// The stores of other services, by their name in the catalog.
+    attached: Mutex<Vec<(&'static str, Arc<Store>)>>,
     /// Locked during each instruction, and each start or removal of a stream.
     executing: Mutex<()>,
     /// Locked during a backup or a deletion, and before `executing`.
@@ -115,8 +117,8 @@ impl Registry {
             })?;
         }
         let identity = Arc::new(Identity::open(&root)?);
-        let (streams, executing, copying, stop) = Default::default();
-        let registry = Arc::new(Self { options, root, identity, streams, executing, copying, stop });
+        let (streams, attached, executing, copying, stop) = Default::default();
+        let registry = Arc::new(Self { options, root, identity, streams, attached, executing, copying, stop });
         registry.start_all()?;
         Ok(registry)
     }
@@ -124,6 +126,16 @@ impl Registry {
     /// The root store.
     pub const fn root(&self) -> &Arc<Store> {
         &self.root
+    }
+
+    /// Includes another service's store in backups, the health check and [`Self::release`]. Returns the stop signal.
+    pub fn attach(&self, name: &'static str, store: Arc<Store>) -> watch::Receiver<bool> {
+        self.attached.lock().unwrap_or_else(PoisonError::into_inner).push((name, store));
+        self.stop.subscribe()
+    }
+
+    fn attached(&self) -> Vec<(&'static str, Arc<Store>)> {
+        self.attached.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// The public key that signs every receipt.
@@ -159,7 +171,8 @@ impl Registry {
         self.stop();
         let released: Vec<_> =
             self.serving().iter().map(|(_, serving)| serving.stream.exchange.env.store.close()).collect();
-        Ok(released.into_iter().fold(self.root.close(), Result::and)?)
+        let attached = self.attached().into_iter().map(|(_, store)| store.close());
+        Ok(released.into_iter().chain(attached).fold(self.root.close(), Result::and)?)
     }
 
     fn entries(&self) -> Vec<(Bytes32, Entry)> {

@@ -101,7 +101,9 @@ async fn require_token(
 /// A quarantined stream leaves the status at 200, because a load balancer must keep sending the other streams here.
 async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
     let serving = registry.serving();
-    let mut failures = serving.iter().map(|(_, it)| &it.stream.exchange.env.store).filter_map(|store| store.failure());
+    let attached = registry.attached();
+    let stores = serving.iter().map(|(_, it)| &it.stream.exchange.env.store).chain(attached.iter().map(|(_, it)| it));
+    let mut failures = stores.filter_map(|store| store.failure());
     if registry.root.failure().is_some()
         || failures.any(|failure| matches!(failure, remuda_store::Error::Unavailable(_)))
     {
