@@ -27,6 +27,32 @@ test("a read-only newcomer gets a document alone, after retention, restarts and 
   expect(await reader.reload()).toBe("in a snapshot, and after it!?");
 });
 
+test("documents of a quiet stream sync over long-poll when the provider's index answers late", async ({
+  startTeam,
+}) => {
+  const { join } = await startTeam();
+  const author = await join();
+  for (const room of ["first", "second"]) {
+    await author.sync(room);
+    await author.type(room);
+  }
+  await author.page.close();
+
+  // Each verified subscription then has to wait behind the tail's poll, which is given up for it.
+  const reader = await join({ ...READ_ONLY, scheme: "http" });
+  let delayed = 0;
+  await reader.page.context().route("**/heads", (route) => setTimeout(() => route.continue(), ++delayed && 300));
+  const states = await reader.page.evaluateHandle(async () => {
+    const [remuda, seen] = [await team.connection(), new Set()];
+    remuda.addEventListener("status", ({ detail }) => seen.add(detail.connection));
+    return seen;
+  });
+  for (const room of ["first", "second"]) expect(await reader.sync(room)).toBe(room);
+  expect(delayed).toBeGreaterThan(0);
+  expect(await states.evaluate((seen) => [...seen])).not.toContain("waiting");
+  await reader.page.context().unrouteAll({ behavior: "ignoreErrors" });
+});
+
 test("lost history is reported, gets no snapshot, and can be given up", async ({ startTeam }) => {
   const { join, expire } = await startTeam();
   const [author, member] = await Promise.all([join(), join()]);

@@ -145,7 +145,7 @@ impl Engine {
     /// is to be kept until it is known what came of it goes through the outbox: here it is sent in the session that is open, or not at all.
     pub fn command(&mut self, id: CommandId, request: RequestBody, now_ms: u64) {
         let asker = Asker::Command(id);
-        if matches!(request, RequestBody::Append(_)) && !self.in_session || self.chain_retry_at_ms.is_some() {
+        if matches!(request, RequestBody::Append(_)) && !self.is_open() || self.chain_retry_at_ms.is_some() {
             self.settle_refused(asker, Failure::no_session(), now_ms);
             return;
         }

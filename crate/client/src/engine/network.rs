@@ -53,6 +53,11 @@ impl Engine {
         self.channel.is_polling()
     }
 
+    /// It stays true while a poll that was given up is replaced, although there is no session then.
+    pub(super) const fn is_open(&self) -> bool {
+        matches!(self.connection, Connection::Open { .. })
+    }
+
     /// Another stream needs the connection of the held poll. An append in flight first gets time to be confirmed.
     pub fn yield_poll(&mut self, now_ms: u64) {
         let counts = self.outbox.counts();
@@ -519,6 +524,8 @@ impl Engine {
             self.fail(None, Failure::from(cause));
         }
         match retry_at_ms {
+            // The connection has not failed. A caller that subscribes again after each loss would cause the next one.
+            Some(_) if matches!(cause, CloseCause::PollGivenUp) => {}
             Some(retry_at_ms) => self.set_connection(Connection::Waiting { retry_at_ms }),
             None => {
                 // Nothing more is asked of this peer, by commands either.

@@ -18,7 +18,7 @@ use remuda_wire::{Bytes32, ProviderEpoch};
 use super::{Engine, Output, Reread};
 use crate::append_check::{check_append, CLOCK_WINDOW};
 use crate::command::{Asker, PendingRequest};
-use crate::event::{Connection, Event};
+use crate::event::Event;
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
 use crate::outbox::{Reading, Reconciliation, StalePolicy, Writer};
@@ -151,7 +151,7 @@ impl Engine {
     // --- sending
 
     fn can_send_appends(&self) -> bool {
-        matches!(self.connection, Connection::Open { .. }) && self.outbox.is_ready() && !self.fenced
+        self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced
     }
 
     /// Whether everything that has come was judged, and is kept.
