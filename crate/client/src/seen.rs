@@ -2,6 +2,10 @@
 
 use remuda_wire::response::DurableWatermark;
 
+/// A batch this close to the provider's present time shows that nothing waits behind it. With the two seconds by which that
+/// time may be wrong, it stays below the five seconds that an append of unknown outcome waits.
+const FRESH_MS: u64 = 2_500;
+
 /// What the provider said was durable, and when by our clock.
 #[derive(Clone, Copy, Debug)]
 struct Mark {
@@ -10,7 +14,7 @@ struct Mark {
     last_durable: Option<u64>,
 }
 
-/// No clock but ours tells it: after a watermark that was told at a known moment, the next batch of the same epoch has what was
+/// Without the provider's clock, watermarks tell it: after a watermark that was told at a known moment, the next batch of the same epoch has what was
 /// being taken at that moment. An epoch that ended before has no such batch, so that it says nothing of the next one.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Seen {
@@ -38,6 +42,13 @@ impl Seen {
         if mark.last_durable.is_none_or(|last_durable| last_durable < last_sequence) {
             self.until_ms = self.until_ms.max(mark.at_ms);
             self.mark = None;
+        }
+    }
+
+    /// A verified batch has this date, and the provider's clock shows `provider_ms`. Batches of other lanes bring no watermark.
+    pub(crate) const fn dated(&mut self, committed_at_ms: u64, provider_ms: u64, now_ms: u64) {
+        if committed_at_ms.abs_diff(provider_ms) <= FRESH_MS {
+            self.until_ms = now_ms;
         }
     }
 }
@@ -70,6 +81,17 @@ mod tests {
         assert_eq!(seen.until_ms(), 1_000);
         seen.verified(0, 19);
         assert_eq!(seen.until_ms(), 1_000, "nothing was told meanwhile");
+    }
+
+    #[test]
+    fn only_a_batch_of_the_present_shows_that_a_subscription_has_caught_up() {
+        let mut seen = Seen::default();
+        for committed_at_ms in [90_000, 110_000] {
+            seen.dated(committed_at_ms, 100_000, 1_000);
+        }
+        assert_eq!(seen.until_ms(), 0);
+        seen.dated(99_900, 100_000, 1_000);
+        assert_eq!(seen.until_ms(), 1_000);
     }
 
     #[test]

@@ -143,6 +143,9 @@ impl Engine {
                     records: batch.records().to_vec(),
                 });
                 subscription.seen.verified(receipt.broker_epoch, receipt.last_sequence);
+                if self.readings.has_any() {
+                    subscription.seen.dated(receipt.committed_at_ms, self.clock.provider_ms(now_ms), now_ms);
+                }
                 self.happened(receipt.committed_at_ms, now_ms);
                 let summary = BatchSummary {
                     checkpoint: receipt.digest(),
