@@ -189,6 +189,11 @@ impl Sessions {
         self.tables(now_ms).open.len()
     }
 
+    /// Whether any open session is on a WebSocket.
+    pub fn has_sockets(&self, now_ms: u64) -> bool {
+        self.tables(now_ms).open.values().any(|session| session.transport == Transport::WebSocket)
+    }
+
     /// Ends a session.
     pub fn end(&self, session_id: &Bytes32, now_ms: u64) {
         self.tables(now_ms).open.remove(session_id);

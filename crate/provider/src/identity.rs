@@ -41,6 +41,17 @@ impl Identity {
         })
     }
 
+    /// Makes `root` the root of a data folder with this identity.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn store_in(&self, root: &Store) -> anyhow::Result<()> {
+        root.write(|transaction| {
+            SEED.put(transaction, &self.seed);
+            Ok(())
+        })
+    }
+
     /// The identity of a seed.
     pub fn from_seed(seed: Bytes32) -> Self {
         let key = |name| SigningKey::from_bytes(&derive(&seed, name).0);

@@ -7,11 +7,14 @@
 //! | [`http`], [`snapshots`], `websocket` | The routes of a stream |
 //! | [`registry`] | Instructions (§5), quarantine, deletion, usage and backups |
 //! | `topics` | The backend of gRPC-Web topics and MLS groups |
+//! | `cluster` | Several nodes on PostgreSQL: leases, forwarding and idle streams |
 //! | `server`, `host` | The listener, and the command with its limits and metrics |
 //!
 //! Everything that needs no socket also builds for WebAssembly.
 
 pub mod chain;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod cluster;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod host;
 pub mod http;

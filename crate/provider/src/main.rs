@@ -1,4 +1,4 @@
-//! `remuda-provider --data DIR`.
+//! `remuda-provider --data DIR`, or `remuda-provider --database URL`.
 
 use std::process::ExitCode;
 

@@ -3,6 +3,11 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::Json;
+use remuda_store::Error;
+
+const MOVING: &str = "stream-moving";
+/// Marks a response to a request that was not performed, and that the stream's next owner can take.
+pub(crate) const MOVING_HEADER: &str = "remuda-moving";
 
 /// A refused request. Nothing was changed.
 #[derive(Debug)]
@@ -27,6 +32,10 @@ impl Problem {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "stream-quarantined", message)
     }
 
+    pub(crate) fn moving() -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, MOVING, "Another node is taking over. Retry in a second.")
+    }
+
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "invalid-instruction", message)
     }
@@ -34,13 +43,19 @@ impl Problem {
 
 impl From<anyhow::Error> for Problem {
     fn from(error: anyhow::Error) -> Self {
+        let status = match error.downcast_ref() {
+            Some(Error::InUse) => return Self::moving(),
+            Some(Error::Unavailable(_) | Error::Closed) => StatusCode::SERVICE_UNAVAILABLE,
+            _ => StatusCode::INTERNAL_SERVER_ERROR,
+        };
         tracing::error!("a request failed: {error:#}");
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "storage-failed", "The provider's storage failed. See its log.")
+        Self::new(status, "storage-failed", "The provider's storage failed. See its log.")
     }
 }
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        (self.status, Json(serde_json::json!({ "code": self.code, "message": self.message }))).into_response()
+        let moving = (self.code == MOVING).then_some([(MOVING_HEADER, "1")]);
+        (self.status, moving, Json(serde_json::json!({ "code": self.code, "message": self.message }))).into_response()
     }
 }

@@ -13,8 +13,10 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use socket2::{SockRef, TcpKeepalive};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
+use tokio_rustls::TlsAcceptor;
 use tower::Layer;
 use tower_http::timeout::RequestBodyTimeoutLayer;
 
@@ -62,7 +64,7 @@ pub fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
     listen().with_context(|| format!("cannot listen on {address}"))
 }
 
-/// Prints `greeting` and serves until SIGTERM or SIGINT. It then awaits `close`, and lets open responses end.
+/// Prints `greeting` and serves until SIGTERM or SIGINT. It then stops accepting, awaits `close`, and lets open responses end.
 ///
 /// # Errors
 /// The error of `close`.
@@ -74,7 +76,7 @@ pub async fn serve_until_stopped(
     close: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<()> {
     let (stop, stopped) = watch::channel(false);
-    let accepting = tokio::spawn(accept(listener, routes.layer(RequestBodyTimeoutLayer::new(SILENCE)), stopped));
+    let accepting = tokio::spawn(accept(listener, None, routes, stopped));
     let stop_asked = stop_signal()?;
     // Whoever started it may have read enough and closed its end: that is no reason not to serve.
     let _ = std::io::stdout().write_all(greeting.as_bytes());
@@ -82,20 +84,28 @@ pub async fn serve_until_stopped(
         () = stop_asked => {}
         () = stdin_closed(), if stop_on_stdin_close => {}
     }
-    let closed = close.await;
+    // A load balancer passes a refused connection to another node, whatever its request.
     accepting.abort();
     stop.send_replace(true);
+    let closed = close.await;
     if tokio::time::timeout(GRACE, stop.closed()).await.is_err() {
         tracing::debug!("responses were still open at shutdown");
     }
     closed
 }
 
-async fn accept(listener: TcpListener, routes: Router, stopped: watch::Receiver<bool>) {
+/// Serves the other nodes of a cluster, until the process ends.
+pub async fn serve_peers(listener: TcpListener, tls: TlsAcceptor, routes: Router) {
+    let (_never, stopped) = watch::channel(false);
+    accept(listener, Some(tls), routes, stopped).await;
+}
+
+async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, routes: Router, stopped: watch::Receiver<bool>) {
+    let routes = routes.layer(RequestBodyTimeoutLayer::new(SILENCE));
     let mut logged_at: Option<Instant> = None;
     loop {
         match listener.accept().await {
-            Ok((stream, peer)) => drop(tokio::spawn(serve_connection(stream, peer, routes.clone(), stopped.clone()))),
+            Ok((stream, peer)) => drop(tokio::spawn(greet(stream, peer, tls.clone(), routes.clone(), stopped.clone()))),
             Err(error) => {
                 if logged_at.is_none_or(|at| at.elapsed() >= LOG_EVERY) {
                     logged_at = Some(Instant::now());
@@ -109,10 +119,33 @@ async fn accept(listener: TcpListener, routes: Router, stopped: watch::Receiver<
     }
 }
 
-async fn serve_connection(stream: TcpStream, peer: SocketAddr, routes: Router, mut stopped: watch::Receiver<bool>) {
+async fn greet(
+    stream: TcpStream,
+    peer: SocketAddr,
+    tls: Option<TlsAcceptor>,
+    routes: Router,
+    stopped: watch::Receiver<bool>,
+) {
     if let Err(error) = configure(&stream) {
         tracing::debug!(%peer, "socket options were refused: {error}");
     }
+    let Some(tls) = tls else { return serve_connection(stream, peer, routes, stopped).await };
+    // Boxed, so that connections without TLS do not reserve its memory.
+    Box::pin(async {
+        match tokio::time::timeout(SILENCE, tls.accept(stream)).await.unwrap_or_else(|late| Err(late.into())) {
+            Ok(stream) => serve_connection(stream, peer, routes, stopped).await,
+            Err(error) => tracing::debug!(%peer, "a connection to the peer port was refused: {error}"),
+        }
+    })
+    .await;
+}
+
+async fn serve_connection(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    peer: SocketAddr,
+    routes: Router,
+    mut stopped: watch::Receiver<bool>,
+) {
     let service = TowerToHyperService::new(Extension(ConnectInfo(peer)).layer(routes));
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(SILENCE);

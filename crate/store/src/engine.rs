@@ -42,8 +42,19 @@ pub trait Catalog: Debug + Send + Sync {
     /// Opens an engine, or returns `None` if it is missing. Each name may be open once at a time.
     fn open(&self, name: &str) -> Result<Option<Arc<dyn Engine>>>;
 
+    /// Opens an engine for reading while another process may write it. Returns `None` if it is missing, and always for
+    /// storage that processes cannot share.
+    fn view(&self, _name: &str) -> Result<Option<Arc<dyn Engine>>> {
+        Ok(None)
+    }
+
     /// Creates an empty engine under a name that [`Self::open`] found missing.
     fn create(&self, name: &str) -> Result<Arc<dyn Engine>>;
+
+    /// Opens an engine, and creates it if it is missing.
+    fn open_or_create(&self, name: &str) -> Result<Arc<dyn Engine>> {
+        self.open(name)?.map_or_else(|| self.create(name), Ok)
+    }
 
     /// Deletes a closed engine other than the root, with all its data. A missing one is no error.
     fn remove(&self, name: &str) -> Result<()>;

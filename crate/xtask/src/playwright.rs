@@ -91,7 +91,7 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
 
 fn script(workspace: &Workspace, setup: &Setup, selection: &Selection, name: &str) -> Result<Command> {
     let mut command = setup.node()?.npm();
-    command.args(["run", name, "-w", E2E, "--"]);
+    command.args(["run", name, "-w", E2E, "--"]).env("POSTGRES_BIN", setup.postgres()?);
     set_environment(&mut command, workspace, setup, selection)?;
     Ok(command)
 }

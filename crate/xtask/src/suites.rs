@@ -75,7 +75,7 @@ impl Suite {
                 // One test of the provider runs a client written in JavaScript.
                 setup.node()?;
                 let mut cargo = native::cargo(workspace, "test");
-                cargo.args(["--no-fail-fast", "--"]).args(filters);
+                cargo.env("POSTGRES_BIN", setup.postgres()?).args(["--no-fail-fast", "--"]).args(filters);
                 process::run_watched(&mut cargo, |line| tally.read(Runner::Cargo, line))
             }
             Self::Vectors => [false, true].into_iter().try_for_each(|wasm| {

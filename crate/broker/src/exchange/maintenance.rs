@@ -51,6 +51,19 @@ pub struct Usage {
     pub sessions: usize,
 }
 
+impl Usage {
+    /// Whether the stream holds anything that can expire.
+    pub const fn has_data(&self) -> bool {
+        self.record_bytes
+            + self.snapshot_bytes
+            + self.archive_bytes
+            + self.bookkeeping_bytes
+            + self.file_bytes
+            + self.lanes
+            > 0
+    }
+}
+
 impl Exchange {
     /// Commits batches, prunes, and recovers from storage failures, until it is dropped.
     pub async fn run(self: Arc<Self>) {
@@ -242,6 +255,11 @@ impl Exchange {
             }
         }
         Ok(Ok(()))
+    }
+
+    /// Whether a persistent connection has a session.
+    pub fn has_connections(&self) -> bool {
+        self.sessions.has_sockets(self.env.now_ms())
     }
 
     /// What the stream holds now.

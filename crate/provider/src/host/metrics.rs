@@ -10,22 +10,29 @@ use axum::Router;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Metric, Registry as Metrics};
 
 use super::guard::Guard;
+use crate::cluster::{self, LeasedTopics, Node};
 use crate::problem::Problem;
 use crate::registry::{Registry, Report};
-use crate::topics::{self, Topics};
+use crate::topics::Topics;
 
 type Labels = Vec<(&'static str, String)>;
 type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
 
-pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>, topics: Option<Arc<Topics>>) -> Router {
+/// What has figures beside the registry.
+#[derive(Clone)]
+pub(super) enum Sources {
+    Alone(Option<Arc<Topics>>),
+    Node(Arc<Node>),
+}
+
+pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>, sources: Sources) -> Router {
     let scrape = async move || {
-        let topics = topics.as_ref().map(|topics| topics.report());
-        let text =
-            render(&registry.reports(), &guard, topics).map_err(|error| Problem::from(anyhow::Error::from(error)))?;
+        let work = tokio::task::spawn_blocking(move || anyhow::Ok(render(&registry.reports(), &guard, &sources)?));
+        let text = work.await.map_err(anyhow::Error::from)??;
         Ok::<_, Problem>(
             ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], text)
                 .into_response(),
@@ -43,7 +50,7 @@ where
     family
 }
 
-fn render(reports: &[Report], guard: &Guard, topics: Option<topics::Report>) -> Result<String, std::fmt::Error> {
+fn render(reports: &[Report], guard: &Guard, sources: &Sources) -> Result<String, std::fmt::Error> {
     let metrics = &mut Metrics::with_prefix("remuda");
     let up = family::<Level>(metrics, "stream_up", "1 unless the stream is quarantined or its storage fails");
     let used = family::<Level>(metrics, "stream_used_bytes", "The use of each budget");
@@ -87,10 +94,25 @@ fn render(reports: &[Report], guard: &Guard, topics: Option<topics::Report>) -> 
         "Requests over --requests-per-second",
         ConstCounter::new(guard.rate_limited.load(Ordering::Relaxed)),
     );
+    let topics = match sources {
+        Sources::Alone(topics) => topics.as_ref().map(|topics| topics.report()),
+        Sources::Node(node) => {
+            register_node(metrics, &node.report());
+            node.topics().and_then(LeasedTopics::report)
+        }
+    };
     if let Some(report) = topics {
         report.register(metrics);
     }
     let mut text = String::new();
     encode(&mut text, metrics)?;
     Ok(text)
+}
+
+fn register_node(metrics: &mut Metrics, report: &cluster::Report) {
+    let up = ConstGauge::new(u64::from(report.is_database_up));
+    metrics.register("database_up", "1 unless the last renewal of the leases failed", up);
+    metrics.register("open_streams", "Streams that this node signs for", ConstGauge::new(report.open_streams));
+    metrics.register("forwarded_requests", "Requests passed to another node", ConstCounter::new(report.forwarded));
+    metrics.register("lost_leases", "Leases that ran out", ConstCounter::new(report.lost_leases));
 }

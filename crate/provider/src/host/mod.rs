@@ -1,15 +1,18 @@
 //! The provider for a team: its flags, and its start from them.
 
 mod backups;
+mod database;
 mod guard;
+mod import;
+mod key;
 mod metrics;
 mod topics;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::ensure;
+use anyhow::{ensure, Context, Result};
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::from_fn_with_state;
 use axum::Router;
@@ -17,13 +20,18 @@ use clap::Args;
 use remuda_broker::clock::Clock;
 use remuda_broker::exchange;
 use remuda_store::embedded::{DataFolder, Directory};
+use remuda_store::Catalog;
+use tower_http::cors::CorsLayer;
 
 use self::backups::BackupFolder;
+use self::database::{DatabaseSettings, Joined};
 use self::guard::Guard;
+use self::metrics::Sources;
+use crate::cluster::{Caller, LeasedTopics, Node, PeerKey};
 use crate::problem::Problem;
-use crate::registry::{Options, Registry, MAX_STREAMS};
-use crate::server::{bind, serve_until_stopped};
-use crate::topics::TopicsSettings;
+use crate::registry::{Backups, Options, Registry, MAX_STREAMS};
+use crate::server::{bind, serve_peers, serve_until_stopped};
+use crate::topics::{Options as TopicsOptions, TopicsSettings};
 use crate::{http, websocket};
 
 const MIN_TOKEN_BYTES: usize = 32;
@@ -32,8 +40,8 @@ const MIN_TOKEN_BYTES: usize = 32;
 #[derive(Clone, Debug, Args)]
 pub struct HostSettings {
     /// The folder for the provider key and all streams; created when missing.
-    #[arg(long)]
-    data: PathBuf,
+    #[arg(long, required_unless_present = "database")]
+    data: Option<PathBuf>,
     /// The address to listen on. Put a proxy with TLS in front of it.
     #[arg(long, default_value = "127.0.0.1:8339")]
     listen: SocketAddr,
@@ -66,13 +74,18 @@ pub struct HostSettings {
     /// Shut down when standard input closes.
     #[arg(long)]
     stop_on_stdin_close: bool,
+    #[command(flatten)]
+    database: DatabaseSettings,
 }
 
-/// Serves until SIGTERM or SIGINT.
+/// Serves until SIGTERM or SIGINT. With `--import` it returns after the import instead.
 ///
 /// # Errors
-/// Without a usable token, address or data folder.
-pub async fn serve(program: &str, host: HostSettings) -> anyhow::Result<()> {
+/// Without a usable token, address or storage.
+pub async fn serve(program: &str, host: HostSettings) -> Result<()> {
+    if host.database.import()? {
+        return Ok(());
+    }
     const NEXT: &str = "REMUDA_OPERATOR_TOKEN_NEXT";
     let mut operator_tokens = vec![token("REMUDA_OPERATOR_TOKEN")?];
     operator_tokens.extend(std::env::var_os(NEXT).filter(|next| !next.is_empty()).map(|_| token(NEXT)).transpose()?);
@@ -80,36 +93,89 @@ pub async fn serve(program: &str, host: HostSettings) -> anyhow::Result<()> {
         host.url.is_some() || host.listen.ip().is_loopback(),
         "Pass --url with the provider's public https:// URL."
     );
-    let topics_options = host.topics.options()?;
+    let topics = host.topics.options()?;
     let listener = bind(host.listen)?;
-    let (listening, cors) = (listener.local_addr()?, http::cors().allow_origin(host.origins.clone()));
-    let (catalog, clock) = (Arc::new(DataFolder::new(Directory::new(host.data))), Clock::ahead_by(host.clock_ahead_ms));
-    let registry = Registry::open(Options {
-        address: host.url.unwrap_or(listening.to_string()),
-        operator_tokens,
-        max_streams: host.max_streams,
-        streams: exchange::Options { history_ms: host.history_ms, ..exchange::Options::DEFAULT },
-        cors: cors.clone(),
-        catalog: catalog.clone(),
-        backups: host.backups.map(|folder| -> Box<dyn crate::registry::Backups> { Box::new(BackupFolder(folder)) }),
-        spawn: |task| drop(tokio::spawn(task)),
-        sockets: websocket::routes,
-        clock: clock.clone(),
-    })?;
-    let topics = topics::start(&registry, &*catalog, topics_options.as_ref(), clock)?;
-    let topic_routes = topics.as_ref().map(|topics| topics.routes(host.origins.clone())).unwrap_or_default();
-    let unknown =
-        async || Problem::new(StatusCode::NOT_FOUND, "not-found", "This provider has no such route or stream.");
-    let guard = Arc::new(Guard::new(host.origins, host.requests_per_second, host.trust_proxy));
-    let routes = registry
-        .routes(
-            metrics::routes(Arc::clone(&registry), Arc::clone(&guard), topics),
-            Router::new().fallback(unknown).layer(cors).merge(topic_routes),
-        )
-        .layer(from_fn_with_state(guard, guard::admit));
+    let guard = Arc::new(Guard::new(host.origins.clone(), host.requests_per_second, host.trust_proxy));
+    let (listening, clock) = (listener.local_addr()?, Clock::ahead_by(host.clock_ahead_ms));
+    let start = Start { host: &host, operator_tokens, listening, guard: Arc::clone(&guard), clock };
+    let (registry, routes, node) = match host.database.join(host.listen.ip())? {
+        Some(joined) => start.node(joined, topics)?,
+        None => start.alone(host.data.as_deref().context("Pass --data or --database.")?, topics.as_ref())?,
+    };
     let greeting = format!("{program} listening on http://{listening}\nprovider key: {}\n", registry.provider_key());
-    let served = serve_until_stopped(listener, routes, &greeting, host.stop_on_stdin_close, registry.close()).await;
+    let close = async {
+        match node {
+            Some(node) => node.leave().await,
+            None => registry.close().await,
+        }
+    };
+    let routes = routes.layer(from_fn_with_state(guard, guard::admit));
+    let served = serve_until_stopped(listener, routes, &greeting, host.stop_on_stdin_close, close).await;
     served.and(registry.release())
+}
+
+/// What a provider starts from, whatever its storage.
+struct Start<'a> {
+    host: &'a HostSettings,
+    operator_tokens: Vec<String>,
+    listening: SocketAddr,
+    guard: Arc<Guard>,
+    clock: Clock,
+}
+
+/// The registry, the routes for clients, and the node if there is a cluster.
+type Started = (Arc<Registry>, Router, Option<Arc<Node>>);
+
+impl Start<'_> {
+    fn alone(&self, folder: &Path, topics: Option<&TopicsOptions>) -> Result<Started> {
+        let catalog = Arc::new(DataFolder::new(Directory::new(folder)));
+        let registry = Registry::open(self.options(catalog.clone()))?;
+        let topics = topics::start(&registry, &*catalog, topics, self.clock.clone())?;
+        let topic_routes = topics.as_ref().map(|topics| topics.routes(self.host.origins.clone())).unwrap_or_default();
+        let routes = self.routes(&registry, Sources::Alone(topics), topic_routes);
+        Ok((registry, routes, None))
+    }
+
+    fn node(
+        &self,
+        Joined { database, identity, peers, timeouts }: Joined,
+        topics: Option<TopicsOptions>,
+    ) -> Result<Started> {
+        let key = PeerKey::of(&identity)?;
+        let registry = Registry::join(self.options(database.clone()), identity)?;
+        let topics = topics.map(|options| LeasedTopics::new(options, self.host.origins.clone(), self.clock.clone()));
+        let node = Node::start(Arc::clone(&registry), topics, database, &key, timeouts)?;
+        let local = self.routes(&registry, Sources::Node(Arc::clone(&node)), Router::new());
+        tokio::spawn(serve_peers(peers, key.acceptor()?, node.routes(local.clone(), Caller::Peer)));
+        Ok((registry, node.routes(local, Caller::Client), Some(node)))
+    }
+
+    fn cors(&self) -> CorsLayer {
+        http::cors().allow_origin(self.host.origins.clone())
+    }
+
+    fn options(&self, catalog: Arc<dyn Catalog>) -> Options {
+        let host = self.host;
+        Options {
+            address: host.url.clone().unwrap_or(self.listening.to_string()),
+            operator_tokens: self.operator_tokens.clone(),
+            max_streams: host.max_streams,
+            streams: exchange::Options { history_ms: host.history_ms, ..exchange::Options::DEFAULT },
+            cors: self.cors(),
+            catalog,
+            backups: host.backups.clone().map(|folder| -> Box<dyn Backups> { Box::new(BackupFolder(folder)) }),
+            spawn: |task| drop(tokio::spawn(task)),
+            sockets: websocket::routes,
+            clock: self.clock.clone(),
+        }
+    }
+
+    fn routes(&self, registry: &Arc<Registry>, sources: Sources, other: Router) -> Router {
+        let unknown =
+            async || Problem::new(StatusCode::NOT_FOUND, "not-found", "This provider has no such route or stream.");
+        let metrics = metrics::routes(Arc::clone(registry), Arc::clone(&self.guard), sources);
+        registry.routes(metrics, Router::new().fallback(unknown).layer(self.cors()).merge(other))
+    }
 }
 
 fn token(variable: &str) -> anyhow::Result<String> {

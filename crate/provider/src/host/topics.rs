@@ -25,7 +25,7 @@ pub(super) fn start(
         return Ok(None);
     };
     let open = || {
-        let store = Arc::new(Store::new(catalog.open(ENGINE)?.map_or_else(|| catalog.create(ENGINE), Ok)?));
+        let store = Arc::new(Store::new(catalog.open_or_create(ENGINE)?));
         Topics::open(Arc::clone(&store), options, clock, registry.attach(ENGINE, store))
     };
     let topics = open().context("cannot open the topics database; restore it, or start without --topics")?;

@@ -3,10 +3,11 @@
 use std::sync::{Arc, PoisonError};
 
 use anyhow::{Context, Result};
-use remuda_store::Catalog;
+use remuda_store::{Catalog, Store};
 use remuda_wire::Bytes32;
 
 use super::{Entry, Registry};
+use crate::http::bytes32;
 
 /// A place for backups.
 pub trait Backups: Send + Sync {
@@ -18,31 +19,56 @@ pub trait Backups: Send + Sync {
 }
 
 impl Registry {
-    /// Copies the root and each stream, each as of one instant. Returns the location and the quarantined streams.
+    /// Copies the root and each stream, each as of one instant. Returns the location and the streams that it lacks.
     pub(super) fn back_up(self: &Arc<Self>, backups: &dyn Backups) -> Result<(String, Vec<Bytes32>)> {
         let _one_at_a_time = self.copying.lock().unwrap_or_else(PoisonError::into_inner);
         let mut skipped = Vec::new();
         let location = backups.write(&mut |target| {
-            // The root lists exactly these streams.
-            let executing = self.executing.lock().unwrap_or_else(PoisonError::into_inner);
-            self.root.copy_to(&*target.create("")?)?;
-            let entries = self.entries();
-            drop(executing);
-            for (id, entry) in entries {
-                match entry {
-                    Entry::Serving(serving) => {
-                        let copy = target.create(&id.to_string())?;
-                        serving.stream.exchange.env.store.copy_to(&*copy).with_context(|| format!("stream {id}"))?;
-                    }
-                    Entry::Quarantined { .. } => skipped.push(id),
+            // The copy of the root lists no stream that is missing from `streams`.
+            let creating = self.creating.lock().unwrap_or_else(PoisonError::into_inner);
+            self.copy_root(target)?;
+            let streams = self.index.existing()?;
+            drop(creating);
+            for id in streams.into_keys() {
+                let name = id.to_string();
+                match self.source(&id)? {
+                    Some(store) => store.copy_to(&*target.create(&name)?).with_context(|| format!("stream {id}"))?,
+                    None => skipped.push(id),
                 }
             }
-            for (name, store) in self.attached() {
-                store.copy_to(&*target.create(name)?).context(name)?;
+            for (name, store) in self.services()? {
+                store.copy_to(&*target.create(&name)?).context(name)?;
             }
             Ok(())
         })?;
         tracing::info!(location, skipped = skipped.len(), "a backup was written");
         Ok((location, skipped))
+    }
+
+    /// A cluster's root lacks the key. Its backup gets it, and is then a complete data folder.
+    fn copy_root(&self, target: &dyn Catalog) -> Result<()> {
+        self.root.copy_to(&*target.create("")?)?;
+        let copy = Store::new(target.open("")?.context("the copy of the root is missing")?);
+        self.identity.store_in(&copy)?;
+        Ok(copy.close()?)
+    }
+
+    /// The stores that belong to no stream. In a cluster, another node may have them open.
+    fn services(&self) -> Result<Vec<(String, Arc<Store>)>> {
+        let mut stores: Vec<_> = self.attached().into_iter().map(|(name, store)| (name.to_owned(), store)).collect();
+        for name in self.options.catalog.names()?.into_iter().filter(|name| bytes32(name).is_err()) {
+            stores.extend(self.options.catalog.view(&name)?.map(|view| (name, Arc::new(Store::new(view)))));
+        }
+        Ok(stores)
+    }
+
+    fn source(&self, id: &Bytes32) -> Result<Option<Arc<Store>>> {
+        if let Some(view) = self.options.catalog.view(&id.to_string())? {
+            return Ok(Some(Arc::new(Store::new(view))));
+        }
+        Ok(match self.find(id) {
+            Some(Entry::Serving(serving)) => Some(Arc::clone(&serving.stream.exchange.env.store)),
+            Some(Entry::Quarantined { .. }) | None => None,
+        })
     }
 }

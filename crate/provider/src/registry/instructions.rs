@@ -13,15 +13,40 @@ use remuda_wire::{Address, Bytes32, Signed};
 use remuda_broker::chain::{Chain, Records};
 use remuda_store::Store;
 
-use super::{ids, Entry, Registry, DELETED};
+use super::{Entry, Registry, Status};
 use crate::chain::{endpoints, key_stream_config, new_records, LocalChain};
 use crate::problem::Problem;
 
 const NO_RENT: &str = "This provider charges no rent, so it takes no price quotes, top-ups or settlements.";
 
+/// A count is reused for this long, while it is further than [`CENSUS_MARGIN`] from the limit.
+const CENSUS_MS: u64 = 5_000;
+/// More than the other nodes of a cluster create in that time.
+const CENSUS_MARGIN: usize = 1_000;
+
+/// The number of active streams. Counting them reads the whole list.
+#[derive(Debug, Default)]
+pub(super) struct Census {
+    active: usize,
+    counted_at_ms: Option<u64>,
+}
+
 impl Registry {
+    /// The stream that an instruction creates or changes.
+    pub fn stream_of(&self, sender: &Address, action: &Action) -> Option<Bytes32> {
+        let context = &self.identity.context;
+        match action {
+            Action::CreateStream(args) => {
+                Some(stream_id(context.chain_id, &context.chain_instance_id, sender, args.owner_nonce))
+            }
+            Action::UpdateStream(args) => Some(args.stream_id),
+            Action::ActivateKeyGeneration(args) => Some(args.receipt.main_stream_id),
+            Action::CloseStream(args) => Some(args.stream_id),
+            _ => None,
+        }
+    }
+
     pub(super) fn execute(&self, sender: Address, action: &Action) -> Result<(), Problem> {
-        let _one_at_a_time = self.executing.lock().unwrap_or_else(PoisonError::into_inner);
         let executed = match action {
             Action::CreateStream(args) => self.create(sender, args),
             Action::UpdateStream(args) => self.change(sender, &args.stream_id, |records| update(records, args)),
@@ -38,18 +63,8 @@ impl Registry {
             }
         };
         executed.inspect_err(|problem| {
-            let context = &self.identity.context;
-            let stream = match action {
-                Action::CreateStream(args) => {
-                    Some(stream_id(context.chain_id, &context.chain_instance_id, &sender, args.owner_nonce))
-                }
-                Action::UpdateStream(args) => Some(args.stream_id),
-                Action::ActivateKeyGeneration(args) => Some(args.receipt.main_stream_id),
-                Action::CloseStream(args) => Some(args.stream_id),
-                _ => None,
-            };
             tracing::info!(
-                stream = stream.map(tracing::field::display),
+                stream = self.stream_of(&sender, action).map(tracing::field::display),
                 code = problem.code,
                 "refused an instruction: {}",
                 problem.message
@@ -68,39 +83,61 @@ impl Registry {
             "`provider` must be the address that GET /registry gives.",
         )?;
         check(&records.stream)?;
-        if ids(&*self.root, &DELETED)?.contains(&id) {
-            let message = format!("The stream {id} was deleted. Use another name or owner nonce.");
-            return Err(Problem::new(StatusCode::CONFLICT, "stream-deleted", message));
-        }
-        if self.find(&id).is_none() {
-            self.adopt(&id)?;
-        }
-        // The account "owner" has the stream of the root store, if there is one.
-        if self.find(&id).is_some() || owner == self.identity.address("owner") {
+        let mut census = self.creating.lock().unwrap_or_else(PoisonError::into_inner);
+        let _one_at_a_time = self.lock(&id);
+        let exists = || {
             let message = format!("The stream {id} exists. Use another name or owner nonce.");
-            return Err(Problem::new(StatusCode::CONFLICT, "stream-exists", message));
-        }
-        let sites = self.serving();
-        let open =
-            sites.iter().filter(|(_, serving)| serving.stream.chain.records().stream.status == StreamStatus::Active);
-        if open.count() >= self.options.max_streams {
-            let message =
-                format!("The limit is {} open streams. Close one, or raise --max-streams.", self.options.max_streams);
-            return Err(Problem::new(StatusCode::CONFLICT, "too-many-streams", message));
-        }
-        // A crash before the stream is listed leaves a database that the next start adopts.
-        let store = || {
-            let store = Store::new(self.options.catalog.create(&id.to_string())?);
-            LocalChain::create(&store, 1, &records)?;
-            store.close()?;
-            self.adopt(&id)
+            Problem::new(StatusCode::CONFLICT, "stream-exists", message)
         };
-        store()?;
+        match self.index.status(&id)? {
+            Some(Status::Deleted) => {
+                let message = format!("The stream {id} was deleted. Use another name or owner nonce.");
+                return Err(Problem::new(StatusCode::CONFLICT, "stream-deleted", message));
+            }
+            Some(Status::Active | Status::Closed) => return Err(exists()),
+            // The account "owner" has the stream of the root store, if there is one.
+            None if owner == self.identity.address("owner") => return Err(exists()),
+            None => self.check_limit(&mut census)?,
+        }
+        let is_new = self.store(&id, &records)?;
+        census.active += 1;
+        if !self.is_shared {
+            self.start(&id);
+        }
+        if !is_new {
+            return Err(exists());
+        }
         tracing::info!(stream = %id, "the stream was created");
         match self.find(&id) {
-            Some(Entry::Serving(_)) => Ok(()),
-            _ => Err(Problem::quarantined()),
+            Some(Entry::Quarantined { .. }) => Err(Problem::quarantined()),
+            _ => Ok(()),
         }
+    }
+
+    fn check_limit(&self, census: &mut Census) -> Result<(), Problem> {
+        let (limit, now_ms) = (self.options.max_streams, self.options.clock.steady_ms());
+        let is_recent = census.counted_at_ms.is_some_and(|at_ms| now_ms.abs_diff(at_ms) < CENSUS_MS);
+        if !is_recent || census.active + CENSUS_MARGIN >= limit {
+            let active = self.index.all()?.into_values().filter(|status| *status == Status::Active).count();
+            *census = Census { active, counted_at_ms: Some(now_ms) };
+        }
+        if census.active >= limit {
+            let message = format!("The limit is {limit} open streams. Close one, or raise --max-streams.");
+            return Err(Problem::new(StatusCode::CONFLICT, "too-many-streams", message));
+        }
+        Ok(())
+    }
+
+    /// Stores and lists a stream. Returns false if an interrupted creation or another node had stored it.
+    fn store(&self, id: &Bytes32, records: &Records) -> anyhow::Result<bool> {
+        let store = Store::new(self.options.catalog.open_or_create(&id.to_string())?);
+        let is_new = LocalChain::stored(&store)?.is_none();
+        if is_new {
+            LocalChain::create(&store, 1, records)?;
+        }
+        store.close()?;
+        self.index.advance(id, Status::Active)?;
+        Ok(is_new)
     }
 
     fn change(
@@ -109,6 +146,7 @@ impl Registry {
         id: &Bytes32,
         edit: impl FnOnce(&mut Records) -> Result<(), Problem>,
     ) -> Result<(), Problem> {
+        let _one_at_a_time = self.lock(id);
         let Entry::Serving(serving) = self.find(id).ok_or_else(|| Problem::no_stream(id))? else {
             return Err(Problem::quarantined());
         };
@@ -123,7 +161,14 @@ impl Registry {
         check(&records.stream)?;
         serving.stream.chain.change(|stored| *stored = records)?;
         serving.stream.exchange.env.signal.raise();
-        log_change(&before.stream, &serving.stream.chain.records().stream);
+        let after = serving.stream.chain.records();
+        log_change(&before.stream, &after.stream);
+        // The change is durable, so a failure here must not be reported as its failure. The next start lists the stream.
+        if after.stream.status != StreamStatus::Active {
+            if let Err(error) = self.index.advance(id, Status::Closed) {
+                tracing::warn!(stream = %id, "the closed stream still counts against --max-streams: {error:#}");
+            }
+        }
         Ok(())
     }
 }

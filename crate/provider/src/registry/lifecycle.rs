@@ -11,12 +11,15 @@ use remuda_broker::env::Env;
 use remuda_broker::exchange::Exchange;
 use remuda_store::{Error, Store};
 use remuda_wire::bound::MAX_WIRE_FRAME_BYTES;
+use remuda_wire::chain::StreamStatus;
 use remuda_wire::preimage::key_stream_id;
 use remuda_wire::Bytes32;
 use tokio::sync::watch;
 use tracing::Instrument;
 
-use super::{ids, set_listed, Entry, Options, Registry, Serving, DELETED, STREAMS};
+use super::notes::Note;
+use super::on_demand::schedule;
+use super::{Entry, Options, Registry, Serving, Status};
 use crate::chain::LocalChain;
 use crate::http::{bytes32, stream_routes};
 use crate::stream::{Endpoint, Stream};
@@ -25,22 +28,28 @@ use crate::stream::{Endpoint, Stream};
 const SUPERVISION: Duration = Duration::from_secs(5);
 
 impl Registry {
-    pub(super) fn start_all(self: &Arc<Self>) -> Result<()> {
-        let (listed, deleted) = (ids(&*self.root, &STREAMS)?, ids(&*self.root, &DELETED)?);
-        listed.iter().for_each(|id| self.start(id));
-        let stored = self.options.catalog.names()?;
-        for id in stored.iter().filter_map(|name| bytes32(name).ok()).filter(|id| !listed.contains(id)) {
-            let outcome = if deleted.contains(&id) { self.remove_files(&id) } else { self.adopt(&id) };
+    pub(super) fn start_all(&self) -> Result<()> {
+        let listed = self.index.all()?;
+        listed.iter().filter(|(_, status)| **status != Status::Deleted).for_each(|(id, _)| self.start(id));
+        for id in self.options.catalog.names()?.iter().filter_map(|name| bytes32(name).ok()) {
+            let outcome = match listed.get(&id) {
+                None => self.adopt(&id),
+                Some(Status::Deleted) => self.remove_files(&id),
+                Some(Status::Active | Status::Closed) => Ok(()),
+            };
             if let Err(error) = outcome {
                 tracing::warn!(stream = %id, "an unlisted database was left alone: {error:#}");
             }
         }
-        self.spawn(self.stop.subscribe(), supervise(Arc::downgrade(self)));
         Ok(())
     }
 
+    pub(super) fn start_supervision(self: &Arc<Self>) {
+        self.spawn(self.stop.subscribe(), supervise(Arc::downgrade(self)));
+    }
+
     /// Lists a stream that an interrupted creation or an older root left unlisted.
-    pub(super) fn adopt(&self, id: &Bytes32) -> Result<()> {
+    fn adopt(&self, id: &Bytes32) -> Result<()> {
         let Some(engine) = self.options.catalog.open(&id.to_string())? else { return Ok(()) };
         let store = Store::new(engine);
         let is_empty = LocalChain::stored(&store).map(|records| records.is_none());
@@ -48,7 +57,7 @@ impl Registry {
         if is_empty? {
             return self.remove_files(id);
         }
-        self.root.write(|transaction| set_listed(transaction, &STREAMS, id, true))?;
+        self.index.advance(id, Status::Active)?;
         self.start(id);
         Ok(())
     }
@@ -58,14 +67,17 @@ impl Registry {
     }
 
     pub(super) fn start(&self, id: &Bytes32) {
-        let span = tracing::error_span!("stream", %id);
-        match span.in_scope(|| self.open_stream(id)) {
-            Ok(serving) => {
-                self.spawn(serving.stop.subscribe(), Arc::clone(&serving.stream.exchange).run().instrument(span));
-                self.set(id, Some(Entry::Serving(Arc::new(serving))));
-            }
-            Err(error) => self.quarantine(id, &error),
+        if let Err(error) = self.try_start(id) {
+            self.quarantine(id, &error);
         }
+    }
+
+    pub(super) fn try_start(&self, id: &Bytes32) -> Result<()> {
+        let span = tracing::error_span!("stream", %id);
+        let serving = span.in_scope(|| self.open_stream(id))?;
+        self.spawn(serving.stop.subscribe(), Arc::clone(&serving.stream.exchange).run().instrument(span));
+        self.set(id, Some(Entry::Serving(Arc::new(serving))));
+        Ok(())
     }
 
     fn open_stream(&self, id: &Bytes32) -> Result<Serving> {
@@ -74,6 +86,10 @@ impl Registry {
         let chain =
             Arc::new(LocalChain::open(Arc::clone(&store), self.identity.context.clone(), &self.address_of(id))?);
         ensure!(chain.records().stream.stream_id == *id, "its database belongs to another stream");
+        // A crash can come between closing a stream and listing it as closed.
+        if chain.records().stream.status != StreamStatus::Active {
+            self.index.advance(id, Status::Closed)?;
+        }
         let (stop, closing) = watch::channel(false);
         let env = Env {
             store,
@@ -89,10 +105,11 @@ impl Registry {
             stream,
             routes: routes.layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES)).layer(cors.clone()),
             stop,
+            activity: Default::default(),
         })
     }
 
-    fn quarantine(&self, id: &Bytes32, error: &anyhow::Error) {
+    pub(super) fn quarantine(&self, id: &Bytes32, error: &anyhow::Error) {
         let (cause, heals) =
             (format!("{error:#}"), matches!(error.downcast_ref(), Some(Error::Unavailable(_) | Error::InUse)));
         if !matches!(self.find(id), Some(Entry::Quarantined { cause: known, .. }) if known == cause) {
@@ -104,13 +121,13 @@ impl Registry {
     }
 
     /// Replaces a stream's entry, and stops the stream if it was served.
-    fn set(&self, id: &Bytes32, entry: Option<Entry>) {
+    pub(super) fn set(&self, id: &Bytes32, entry: Option<Entry>) {
         let mut streams = self.streams.write().unwrap_or_else(PoisonError::into_inner);
-        streams.main_ids.insert(key_stream_id(id), *id);
-        let before = match entry {
-            Some(entry) => streams.entries.insert(*id, entry),
-            None => streams.entries.remove(id),
-        };
+        let before = streams.remove(id);
+        if let Some(entry) = entry {
+            streams.main_ids.insert(key_stream_id(id), *id);
+            streams.entries.insert(*id, entry);
+        }
         drop(streams);
         if let Some(Entry::Serving(serving)) = before {
             serving.stop.send_replace(true);
@@ -122,16 +139,18 @@ impl Registry {
 
     /// Stops a stream and deletes its data. Returns false if the stream never existed.
     pub(super) fn delete(&self, id: &Bytes32) -> Result<bool> {
-        let _locks = [&self.copying, &self.executing].map(|lock| lock.lock().unwrap_or_else(PoisonError::into_inner));
-        if !ids(&*self.root, &STREAMS)?.contains(id) && !ids(&*self.root, &DELETED)?.contains(id) {
+        let _locks = (self.copying.lock().unwrap_or_else(PoisonError::into_inner), self.lock(id));
+        if self.index.status(id)?.is_none() {
             return Ok(false);
         }
-        self.root.write(|transaction| {
-            set_listed(transaction, &STREAMS, id, false)?;
-            set_listed(transaction, &DELETED, id, true)
-        })?;
+        // Another node finishes the deletion if this one dies.
+        if self.is_shared {
+            self.root.write(|transaction| schedule(transaction, id, self.options.clock.now_ms()))?;
+        }
+        self.index.advance(id, Status::Deleted)?;
         self.set(id, None);
         self.remove_files(id)?;
+        self.root.write(|transaction| Note::default().write(transaction, id))?;
         tracing::info!(stream = %id, "the stream was deleted");
         Ok(true)
     }
@@ -147,16 +166,19 @@ impl Registry {
     }
 
     fn check_streams(&self) -> Result<()> {
-        let _one_at_a_time = self.executing.lock().unwrap_or_else(PoisonError::into_inner);
         for (id, entry) in self.entries() {
-            match entry {
-                Entry::Serving(serving) => {
+            if matches!(&entry, Entry::Serving(serving) if serving.stream.exchange.env.store.failure().is_none()) {
+                continue;
+            }
+            let _one_at_a_time = self.lock(&id);
+            match self.find(&id) {
+                Some(Entry::Serving(serving)) => {
                     if let Some(damage @ Error::Damaged(_)) = serving.stream.exchange.env.store.failure() {
                         self.quarantine(&id, &damage.into());
                     }
                 }
-                Entry::Quarantined { heals: true, .. } => self.start(&id),
-                Entry::Quarantined { .. } => {}
+                Some(Entry::Quarantined { heals: true, .. }) => self.start(&id),
+                Some(Entry::Quarantined { .. }) | None => {}
             }
         }
         Ok(self.root.maintain()?)

@@ -1,39 +1,43 @@
 //! Many streams under one provider key. The registry stands in for the chain: instructions (§5) create and change them.
 //!
-//! The root store holds the provider's seed and the list of streams. Each stream has a store of its own, and its own block
-//! heights. The registry never sees an owner's private keys.
+//! The root store holds the list of streams, and in a data folder the provider's seed. Each stream has a store of its own, and
+//! its own block heights. The registry never sees an owner's private keys.
 
+mod activity;
 mod backup;
+mod index;
 mod instructions;
 mod lifecycle;
+mod notes;
+pub mod on_demand;
 mod operator;
+pub(crate) mod root;
 mod routes;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{ensure, Context, Result};
 use axum::Router;
 use futures_util::future::BoxFuture;
 use remuda_broker::clock::Clock;
 use remuda_broker::exchange;
-use remuda_broker::table::{Cell, Raw};
-use remuda_store::{Catalog, Read, Store};
-use remuda_wire::{Bytes32, Canonical};
+use remuda_store::{Catalog, Store};
+use remuda_wire::preimage::key_stream_id;
+use remuda_wire::Bytes32;
 use tokio::sync::watch;
 use tower_http::cors::CorsLayer;
 
+use self::activity::Activity;
+pub use self::activity::Visit;
 pub use self::backup::Backups;
+pub use self::index::{Index, Status};
+use self::instructions::Census;
 pub use self::operator::Report;
-use crate::identity::{public_key, Identity, SEED};
+pub use self::routes::{stream_named_by, MAX_INSTRUCTION_BYTES};
+use crate::identity::{public_key, Identity};
 use crate::stream::{Endpoint, Stream};
 
-/// The concatenated ids of all main streams.
-const STREAMS: Cell<Raw> = Cell::new("streams");
-/// The same of deleted streams. Creating one again would fork its signed history.
-const DELETED: Cell<Raw> = Cell::new("deleted-streams");
-/// Set in the root of a provider that has an operator token.
-const HOSTED: Cell<bool> = Cell::new("hosted");
 /// The default limit on streams that are not closed.
 pub const MAX_STREAMS: usize = 256;
 
@@ -65,6 +69,7 @@ struct Serving {
     stream: Arc<Stream>,
     routes: Router,
     stop: watch::Sender<bool>,
+    activity: Activity,
 }
 
 #[derive(Clone)]
@@ -84,43 +89,84 @@ struct Streams {
     main_ids: BTreeMap<Bytes32, Bytes32>,
 }
 
+impl Streams {
+    fn remove(&mut self, id: &Bytes32) -> Option<Entry> {
+        self.main_ids.remove(&key_stream_id(id));
+        self.entries.remove(id)
+    }
+}
+
 /// The streams that instructions created.
 pub struct Registry {
     options: Options,
     root: Arc<Store>,
+    index: Index,
     identity: Arc<Identity>,
+    /// Whether other nodes use the storage too. `streams` then has only those that are open here.
+    is_shared: bool,
     streams: RwLock<Streams>,
     /// The stores of other services, by their name in the catalog.
     attached: Mutex<Vec<(&'static str, Arc<Store>)>>,
-    /// Locked during each instruction, and each start or removal of a stream.
-    executing: Mutex<()>,
-    /// Locked during a backup or a deletion, and before `executing`.
+    /// Locked during a backup or a deletion, and before the other locks.
     copying: Mutex<()>,
+    /// Locked during a creation, and before `changing`.
+    creating: Mutex<Census>,
+    /// By the first byte of a stream's id. Locked during each instruction, and each start or removal of the stream.
+    changing: [Mutex<()>; 256],
     stop: watch::Sender<bool>,
 }
 
 impl Registry {
-    /// Opens the root and every stream. A stream that cannot be opened is quarantined.
+    /// Opens the root of a data folder and every stream. A stream that cannot be opened is quarantined.
     ///
     /// # Errors
-    /// When the root is damaged or lost, or a folder that had an operator token is opened without one.
+    /// When the root is damaged, lost or imported, or a folder that had an operator token is opened without one.
     pub fn open(options: Options) -> Result<Arc<Self>> {
-        let root = Arc::new(open_root(&*options.catalog)?);
-        if options.operator_tokens.is_empty() && HOSTED.get(&*root)?.is_some() {
+        let root = root::open_own(&*options.catalog)?;
+        if let Err(error) = root::claim_own(&root, !options.operator_tokens.is_empty()) {
             root.close()?;
-            bail!("This data folder belongs to `host`, and demo mode would open it to anyone. Use another --data.");
+            return Err(error);
         }
-        if !options.operator_tokens.is_empty() {
-            root.write(|transaction| {
-                HOSTED.put(transaction, &true);
-                anyhow::Ok(())
-            })?;
-        }
-        let identity = Arc::new(Identity::open(&root)?);
-        let (streams, attached, executing, copying, stop) = Default::default();
-        let registry = Arc::new(Self { options, root, identity, streams, attached, executing, copying, stop });
+        let identity = Identity::open(&root)?;
+        let registry = Self::new(options, root, Arc::new(identity), false)?;
         registry.start_all()?;
         Ok(registry)
+    }
+
+    /// Opens the root of storage that several nodes share. Streams are opened by [`Self::load`].
+    ///
+    /// # Errors
+    /// When the storage fails, belongs to another key, or has an unfinished import.
+    pub fn join(options: Options, identity: Arc<Identity>) -> Result<Arc<Self>> {
+        let root = root::open_shared(&*options.catalog, &identity)?;
+        ensure!(root::IMPORT.get(&root)?.is_none(), "An import into the database is unfinished. Run --import again.");
+        Self::new(options, root, identity, true)
+    }
+
+    fn new(options: Options, root: Store, identity: Arc<Identity>, is_shared: bool) -> Result<Arc<Self>> {
+        let root = Arc::new(root);
+        let (index, changing) = (Index::open(Arc::clone(&root))?, std::array::from_fn(|_| Mutex::default()));
+        let (streams, attached, copying, creating, stop) = Default::default();
+        let registry = Arc::new(Self {
+            options,
+            root,
+            index,
+            identity,
+            is_shared,
+            streams,
+            attached,
+            copying,
+            creating,
+            changing,
+            stop,
+        });
+        registry.start_supervision();
+        Ok(registry)
+    }
+
+    /// The list of all streams.
+    pub const fn index(&self) -> &Index {
+        &self.index
     }
 
     /// The root store.
@@ -194,39 +240,11 @@ impl Registry {
         streams.entries.get(streams.main_ids.get(id).unwrap_or(id)).cloned()
     }
 
+    fn lock(&self, id: &Bytes32) -> MutexGuard<'_, ()> {
+        self.changing[usize::from(id.0[0])].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn address_of(&self, id: &Bytes32) -> String {
         format!("{}/streams/{id}", self.options.address)
     }
-}
-
-/// A new root gets a new key, so it is created only where no stream exists.
-fn open_root(catalog: &dyn Catalog) -> Result<Store> {
-    const LOST: &str =
-        "The root database, provider.redb, holds the key of the existing streams. Restore it from a backup";
-    let is_new = catalog.names()?.is_empty();
-    let root = match catalog.open("") {
-        Ok(Some(engine)) => Store::new(engine),
-        Ok(None) if is_new => Store::new(catalog.create("")?),
-        Ok(None) => bail!("{LOST}: it is missing or empty"),
-        Err(error @ remuda_store::Error::Damaged(_)) => return Err(error).context(LOST),
-        Err(error) => return Err(error).context("cannot open the data folder"),
-    };
-    ensure!(is_new || SEED.get(&root)?.is_some(), "{LOST}: it has no key");
-    Ok(root)
-}
-
-fn ids(source: &dyn Read, list: &Cell<Raw>) -> Result<Vec<Bytes32>> {
-    list.get(source)?.unwrap_or_default().0.chunks(32).map(|id| Ok(Bytes32::from_bytes(id)?)).collect()
-}
-
-/// Adds an id to a list, or removes it.
-fn set_listed(
-    transaction: &remuda_store::Transaction<'_>,
-    list: &Cell<Raw>,
-    id: &Bytes32,
-    is_listed: bool,
-) -> Result<()> {
-    let others = ids(transaction, list)?.into_iter().filter(|other| other != id);
-    list.put(transaction, &Raw(others.chain(is_listed.then_some(*id)).flat_map(|id| id.0).collect()));
-    Ok(())
 }

@@ -1,5 +1,6 @@
 //! The routes under `/admin`, which need the operator token. `pkg/docs/operations.md` describes them.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -13,7 +14,8 @@ use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
-use super::{Entry, Registry};
+use super::notes::Note;
+use super::{Entry, Registry, Status};
 use crate::http::bytes32;
 use crate::problem::Problem;
 
@@ -45,7 +47,7 @@ pub struct Report {
 }
 
 impl Report {
-    fn of(id: &Bytes32, entry: Entry) -> Self {
+    pub(super) fn of(id: &Bytes32, entry: Entry) -> Self {
         let stream_id = id.to_string();
         let exchange = match entry {
             Entry::Serving(serving) => Arc::clone(&serving.stream.exchange),
@@ -67,9 +69,27 @@ impl Report {
 }
 
 impl Registry {
-    /// The state of every stream.
+    /// The state of every stream that is open or quarantined here. It blocks on the storage.
     pub fn reports(&self) -> Vec<Report> {
         self.entries().into_iter().map(|(id, entry)| Report::of(&id, entry)).collect()
+    }
+
+    /// The state of every stream. One that is not open here has its last stored report.
+    fn list(&self) -> anyhow::Result<Vec<Value>> {
+        let mut notes: HashMap<_, _> = Note::all(&*self.root).collect::<anyhow::Result<_>>()?;
+        let report = |(id, status): (Bytes32, Status)| {
+            if let Some(entry) = self.find(&id) {
+                return Ok(serde_json::to_value(Report::of(&id, entry))?);
+            }
+            let unopened =
+                || serde_json::to_value(Report { stream_id: id.to_string(), status: "active", ..Report::default() });
+            let mut report = notes.remove(&id).and_then(|note| note.report).map_or_else(unopened, Ok)?;
+            if status == Status::Closed && report["status"] == "active" {
+                report["status"] = "closed".into();
+            }
+            Ok(report)
+        };
+        self.index.existing()?.into_iter().map(report).collect()
     }
 
     fn main_stream(&self, id: &str) -> Result<(Bytes32, Entry), Problem> {
@@ -95,10 +115,7 @@ impl Registry {
 
 pub(super) fn routes() -> Router<Arc<Registry>> {
     Router::new()
-        .route(
-            "/admin/streams",
-            get(async |State(registry): State<Arc<Registry>>| Json(json!({ "streams": registry.reports() }))),
-        )
+        .route("/admin/streams", get(list))
         .route("/admin/streams/{id}", get(report).delete(delete))
         .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
@@ -129,6 +146,11 @@ fn parse_lanes(body: &[u8]) -> Result<(Vec<Bytes32>, bool), Problem> {
         return Err(bad_request(format!("Name at most {MAX_LANES} lanes at once, not {}.", lanes.len())));
     }
     Ok((lanes.iter().map(|lane| parse_id(lane)).collect::<Result<_, _>>()?, now))
+}
+
+async fn list(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
+    let clock = registry.options.clock.clone();
+    Ok(Json(json!({ "streams": clock.write(move || registry.list()).await? })))
 }
 
 async fn report(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<Json<Report>, Problem> {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! GET  /health                       200, or 503 while a write to the storage fails
-//! GET  /registry                     { context, provider, providerKey, streams }; operator token
+//! GET  /registry                     { context, provider, providerKey, streams }; operator token. ?streams=false omits them.
 //! POST /instructions?sender=ADDRESS  one canonical CbqsInstructionV1; operator token
 //! /admin/…                           operator token
 //! /streams/ID/cbqs, /snapshots/ID/…, /cbqs/broker-state?stream=ID
@@ -19,7 +19,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_registry::instruction::Instruction;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::{Address, Canonical};
+use remuda_wire::{Address, Bytes32, Canonical};
 use serde_json::{json, Value};
 use tower::{service_fn, ServiceExt};
 
@@ -29,7 +29,7 @@ use crate::problem::Problem;
 use crate::stream::Stream;
 
 /// Above the largest instruction, a provider with eight endpoints.
-const MAX_INSTRUCTION_BYTES: usize = 32 << 10;
+pub const MAX_INSTRUCTION_BYTES: usize = 32 << 10;
 
 impl Registry {
     /// All routes. `protected` adds routes for the operator. Requests that name none of the registry's streams go to `other`.
@@ -64,13 +64,12 @@ impl Registry {
     }
 
     fn named_by(&self, uri: &Uri) -> Option<Entry> {
-        let mut segments = uri.path().split('/').skip(1);
-        let id = match segments.next()? {
-            "streams" | "snapshots" => bytes32(segments.next()?),
-            "cbqs" => bytes32(&Query::<StateQuery>::try_from_uri(uri).ok()?.stream),
-            _ => return None,
-        };
-        self.find(&id.ok()?)
+        self.find(&stream_named_by(uri)?)
+    }
+
+    /// The stream that a request to `/instructions` is for, if the request is valid.
+    pub fn stream_instructed_by(&self, uri: &Uri, body: &[u8]) -> Option<Bytes32> {
+        self.stream_of(&sender(uri).ok()?, &Instruction::from_bytes(body).ok()?.action)
     }
 
     fn authenticate(&self, headers: &HeaderMap) -> Result<(), Problem> {
@@ -86,6 +85,24 @@ impl Registry {
             None => refuse("The operator token is missing. Use the provider's REMUDA_OPERATOR_TOKEN."),
         }
     }
+}
+
+/// The main stream or key stream that a URL names.
+pub fn stream_named_by(uri: &Uri) -> Option<Bytes32> {
+    let mut segments = uri.path().split('/').skip(1);
+    match (segments.next()?, segments.next()?) {
+        ("streams" | "snapshots", id) => bytes32(id).ok(),
+        ("cbqs", _) => bytes32(&Query::<StateQuery>::try_from_uri(uri).ok()?.stream).ok(),
+        ("admin", "streams") => bytes32(segments.next()?).ok(),
+        _ => None,
+    }
+}
+
+fn sender(uri: &Uri) -> Result<Address, Problem> {
+    let mut sender = Address::ZERO;
+    let given = uri.query().and_then(|query| query.strip_prefix("sender=")).unwrap_or_default();
+    hex::decode_to_slice(given, &mut sender.0).map_err(|_| Problem::invalid("`sender` must be 40 hex digits."))?;
+    Ok(sender)
 }
 
 async fn require_token(
@@ -116,14 +133,18 @@ async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Pr
     }))
 }
 
-async fn describe(State(registry): State<Arc<Registry>>) -> Json<Value> {
-    let streams: Vec<_> = registry.entries().iter().map(|(id, _)| id.to_string()).collect();
-    Json(json!({
+async fn describe(State(registry): State<Arc<Registry>>, uri: Uri) -> Result<Json<Value>, Problem> {
+    let mut description = json!({
         "context": hex::encode(registry.identity.context.to_bytes()),
         "provider": hex::encode(registry.identity.account().0),
         "providerKey": registry.provider_key().to_string(),
-        "streams": streams,
-    }))
+    });
+    if uri.query() != Some("streams=false") {
+        let clock = registry.options.clock.clone();
+        let streams = clock.write(move || registry.index.existing()).await?;
+        description["streams"] = streams.keys().map(ToString::to_string).collect();
+    }
+    Ok(Json(description))
 }
 
 async fn submit(State(registry): State<Arc<Registry>>, request: Request) -> Result<StatusCode, Problem> {
@@ -131,9 +152,7 @@ async fn submit(State(registry): State<Arc<Registry>>, request: Request) -> Resu
     if request.headers().get(header::CONTENT_TYPE).is_none_or(|value| value != "application/octet-stream") {
         return Err(Problem::invalid("Send the instruction as application/octet-stream."));
     }
-    let mut sender = Address::ZERO;
-    let given = request.uri().query().and_then(|query| query.strip_prefix("sender=")).unwrap_or_default();
-    hex::decode_to_slice(given, &mut sender.0).map_err(|_| Problem::invalid("`sender` must be 40 hex digits."))?;
+    let sender = sender(request.uri())?;
     let too_large = |_| Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "An instruction has at most 32 KiB.");
     let body = to_bytes(request.into_body(), MAX_INSTRUCTION_BYTES).await.map_err(too_large)?;
     let Instruction { action, .. } = Instruction::from_bytes(&body)

@@ -16,7 +16,7 @@ use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 34] = [
+const MAY_NAME: [(&str, &[&str]); 35] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
@@ -46,8 +46,9 @@ const MAY_NAME: [(&str, &[&str]); 34] = [
     ("wasm-streaming", &["wire", "position", "session", "client", "web", "streaming", "wasm-js"]),
     ("wasm-verifier", &["wasm-simd-link", "wire", "verify", "streaming", "watchtower", "bps"]),
     ("store", &[]),
+    ("store-postgres", &["store"]),
     ("broker", &["wire", "verify", "store"]),
-    ("provider", &["wire", "verify", "registry", "store", "broker", "streaming"]),
+    ("provider", &["wire", "verify", "registry", "store", "store-postgres", "broker", "streaming"]),
     ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),

@@ -10,10 +10,11 @@ use crate::workspace::Workspace;
 
 const TEST_WORDS: [&str; 6] = ["Lie", "Liar", "Faults", "DevKeys", "stranger", "/demo"];
 /// A crate, the libraries that it may not name, and whether it may contain [`TEST_WORDS`].
-const LAYERS: [(&str, &[&str], bool); 4] = [
+const LAYERS: [(&str, &[&str], bool); 5] = [
     ("remuda-store", &["axum", "hyper"], false),
-    ("remuda-broker", &["axum", "hyper", "redb"], false),
-    ("remuda-provider", &["redb"], false),
+    ("remuda-store-postgres", &["axum", "hyper"], false),
+    ("remuda-broker", &["axum", "hyper", "redb", "tokio-postgres"], false),
+    ("remuda-provider", &["redb", "tokio-postgres"], false),
     ("remuda-dev-provider", &[], true),
 ];
 

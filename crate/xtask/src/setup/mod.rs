@@ -8,6 +8,7 @@ mod browser;
 mod cache;
 mod nginx;
 mod node;
+mod postgres;
 mod wasm_target;
 
 use std::path::PathBuf;
@@ -51,6 +52,7 @@ impl<'a> Setup<'a> {
     pub fn everything(&self, engines: &[Engine]) -> Result<()> {
         self.wasm_toolchain()?;
         self.node()?;
+        self.postgres()?;
         engines.iter().try_for_each(|engine| match engine {
             Engine::Chromium => self.chromium().map(drop),
             Engine::Firefox => self.firefox().map(drop),
@@ -88,6 +90,11 @@ impl<'a> Setup<'a> {
     /// The path of nginx.
     pub fn nginx(&self) -> Result<PathBuf> {
         ready(&nginx::Nginx)
+    }
+
+    /// The folder of PostgreSQL's programs.
+    pub fn postgres(&self) -> Result<PathBuf> {
+        ready(&postgres::Postgres)
     }
 
     /// Firefox and its driver.

@@ -1,0 +1,18 @@
+//! The storage engine on PostgreSQL. Any number of processes may share one database.
+//!
+//! Opening a store takes its lease and raises its fencing number. Every commit and every read checks that number, so a process
+//! that was paused or cut off cannot write after another has taken over. PostgreSQL's clock decides when a lease has expired.
+//!
+//! The root store has no lease. All processes read and write it, so its rows must not depend on the order of writes.
+
+mod cache;
+mod catalog;
+mod engine;
+mod leases;
+mod migrations;
+mod pool;
+mod rows;
+mod settings;
+
+pub use catalog::{Database, Owner};
+pub use settings::{ConnectError, Settings};

@@ -1,0 +1,87 @@
+use std::time::Duration;
+
+use remuda_store::{Catalog, Error, WriteSet};
+use remuda_store_postgres::{Database, Settings};
+
+use crate::server::{connect, settings, until, Server};
+
+fn put(key: u8, value: &str) -> WriteSet {
+    [(vec![key], value.into())].into_iter().collect()
+}
+
+fn owner(database: &Database, name: &str) -> Option<String> {
+    database.owners(&[name.into()]).unwrap().remove(name).map(|owner| owner.address)
+}
+
+/// One server for all cases, because starting it takes longer than they do.
+#[test]
+fn a_store_has_one_writer() {
+    let server = Server::start();
+    a_replaced_owner_can_neither_write_nor_read(&server);
+    one_of_several_processes_gets_the_lease(&server);
+    a_commit_whose_answer_is_lost_succeeds(&server);
+    a_commit_in_doubt_ends_the_lease(&server);
+    a_database_that_lost_commits_ends_the_lease(&server);
+}
+
+fn a_replaced_owner_can_neither_write_nor_read(server: &Server) {
+    let (first, second) = (connect(&server.url(), "first"), connect(&server.url(), "second"));
+    let paused = first.create("replaced").unwrap();
+    paused.commit(&put(1, "first")).unwrap();
+    assert_eq!(second.open("replaced").err(), Some(Error::InUse));
+    assert_eq!(owner(&second, "replaced").as_deref(), Some("first"));
+    assert_eq!(second.view("replaced").unwrap().unwrap().commit(&put(1, "view")), Err(Error::InUse));
+
+    // The first process still believes in its lease, as after a pause of its whole machine.
+    server.sql("UPDATE remuda_leases SET expires_at = now()");
+    let successor = second.open("replaced").unwrap().unwrap();
+    assert!(first.holds("replaced") && paused.get(&[2]).is_err());
+    assert!(paused.commit(&put(1, "fork")).is_err() && !first.holds("replaced"));
+    paused.close().unwrap();
+    assert_eq!(owner(&first, "replaced").as_deref(), Some("second"));
+    assert_eq!(successor.get(&[1]).unwrap(), Some("first".into()));
+
+    successor.close().unwrap();
+    assert!(first.open("replaced").unwrap().is_some());
+}
+
+fn one_of_several_processes_gets_the_lease(server: &Server) {
+    let databases: Vec<_> = (0..4).map(|_| connect(&server.url(), "node")).collect();
+    for round in 0..10 {
+        let outcomes: Vec<_> = std::thread::scope(|scope| {
+            let attempts =
+                databases.iter().map(|database| scope.spawn(move || database.create(&format!("race{round}"))));
+            attempts.collect::<Vec<_>>().into_iter().map(|attempt| attempt.join().unwrap().err()).collect()
+        });
+        assert_eq!(outcomes.iter().flatten().collect::<Vec<_>>(), [&Error::InUse; 3]);
+    }
+}
+
+fn a_commit_whose_answer_is_lost_succeeds(server: &Server) {
+    let (line, url) = server.line();
+    let engine = connect(&url, "node").create("repeated").unwrap();
+    line.lose_answer(false);
+    engine.commit(&put(1, "once")).unwrap();
+    assert!(line.is_open(), "no answer was lost");
+    engine.commit(&put(2, "next")).unwrap();
+    assert_eq!(server.sql("SELECT commits FROM remuda_stores WHERE name = 'repeated'"), "2");
+}
+
+fn a_commit_in_doubt_ends_the_lease(server: &Server) {
+    let ((line, url), other) = (server.line(), connect(&server.url(), "other"));
+    let cut_off = Database::connect(&Settings { lease: Duration::from_secs(3), ..settings(&url, "cut") }).unwrap();
+    let engine = cut_off.create("doubt").unwrap();
+    line.lose_answer(true);
+    assert!(engine.commit(&put(1, "stored")).is_err());
+    assert!(!cut_off.holds("doubt") && engine.get(&[1]).is_err());
+    until(|| owner(&other, "doubt").is_none() && cut_off.failure().is_some());
+    assert_eq!(other.open("doubt").unwrap().unwrap().get(&[1]).unwrap(), Some("stored".into()));
+}
+
+fn a_database_that_lost_commits_ends_the_lease(server: &Server) {
+    let database = connect(&server.url(), "node");
+    let engine = database.create("promoted").unwrap();
+    engine.commit(&put(1, "lost")).unwrap();
+    server.sql("UPDATE remuda_stores SET commits = 0 WHERE name = 'promoted'");
+    assert!(engine.commit(&put(2, "after a hole")).is_err() && !database.holds("promoted"));
+}

@@ -1,0 +1,7 @@
+//! The engine on a real PostgreSQL server, which each test starts. `cargo xtask test` installs it.
+#![cfg(unix)]
+
+mod leases;
+mod server;
+mod settings;
+mod suite;
