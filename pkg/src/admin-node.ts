@@ -1,7 +1,7 @@
 /** `remuda/admin` in Node.js. */
 import * as wasm from "../generated/admin/remuda_admin.js";
 import { adminApi } from "./admin/api.js";
-import { folderStore } from "./admin/folder-store.js";
+import { nodeStore } from "./admin/node-store.js";
 import { RemudaError } from "./common/error.js";
 import { lazily } from "./common/lazy.js";
 import { readWasm } from "./node/files.js";
@@ -36,4 +36,4 @@ export const {
   basePrice,
   accruedRent,
   verifyPriceQuote,
-} = adminApi({ use, client, store: folderStore });
+} = adminApi({ use, client, store: nodeStore });

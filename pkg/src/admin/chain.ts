@@ -41,7 +41,6 @@ interface Registry {
   context: string;
   provider: string;
   providerKey: string;
-  streams: string[];
 }
 
 export class Chain {
@@ -73,11 +72,20 @@ export class Chain {
   }
 
   async registry(): Promise<Registry> {
-    const registry = jsonObject(await this.#fetch("/registry", { headers: bearer(this.#options.token) }));
+    const registry = jsonObject(await this.#fetch("/registry?streams=false", { headers: bearer(this.#options.token) }));
     if (typeof registry?.providerKey !== "string")
       throw adminError("admin/unreachable", `${this.node} is not a Remuda provider`);
     this.#pin(registry.providerKey);
     return registry as unknown as Registry;
+  }
+
+  /** The ids of all streams of Remuda's provider. */
+  async streamIds(): Promise<string[]> {
+    const init = { headers: bearer(this.#options.token) };
+    const { status, body } = await this.#exchange("/registry", init, { maxBytes: MAX_OPERATOR_BYTES });
+    const streams = jsonObject(body)?.streams;
+    if (!Array.isArray(streams)) throw this.#refusal(status, body);
+    return streams;
   }
 
   /** The stream at a finalized block, by default the latest. Null if it does not exist, or the block is pruned. */

@@ -17,6 +17,8 @@ export type { MoveDocumentOptions, MovedDocument } from "./move-document.js";
 export { moveDocument } from "./move-document.js";
 export type { CreateStreamOptions, LocateOptions, OpenStreamOptions, OwnerOptions } from "./open.js";
 export type { Backup, StreamUsage } from "./operator.js";
+export type { PostgresPool } from "./postgres-store.js";
+export { postgresStore } from "./postgres-store.js";
 export type { RecoverOptions, Recovery, RecoveryPlan } from "./recover.js";
 export type { Member, MigrationResult, StateStore } from "./state.js";
 export { StreamAdmin } from "./stream.js";

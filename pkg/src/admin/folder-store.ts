@@ -49,6 +49,12 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
   };
 }
 
+/** The keys that a folder has values for. */
+export async function folderKeys(folder: string): Promise<string[]> {
+  const names = await readdir(folder).catch(ifMissing([]));
+  return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+}
+
 function ifMissing<T>(result: T): (error: NodeJS.ErrnoException) => T {
   return (error) => {
     if (error.code === "ENOENT") return result;

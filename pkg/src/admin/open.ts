@@ -19,7 +19,7 @@ import type { StreamClass, StreamRecord, Whole } from "./types.js";
 /** What an owner needs to manage a stream: the provider's address, the owner keys and a store for members. */
 export interface OwnerOptions extends ChainOptions {
   keys: OwnerKeys;
-  /** Where members are recorded. A string is a folder in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
+  /** Where members are recorded. A string is a folder or a `postgres://` URL in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
   state?: StateStore | string;
   /**
    * Switches on verified authors for good: clients sign their records, and readers get `item.author`. It needs `state`.

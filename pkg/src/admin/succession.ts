@@ -28,7 +28,7 @@ export async function rediscover(owner: Owner, closed: StreamRecord): Promise<Ow
   const old = await owner.state.load();
   if (old.successor) return owner.of(old.successor);
   if (chain.readChain || !isStale(old, closed)) return null;
-  for (const id of (await chain.registry()).streams) {
+  for (const id of await chain.streamIds()) {
     const stream = (await chain.find(id).catch(skipQuarantined))?.stream;
     const link = stream?.ownerNonce.toString(16).padStart(16, "0").slice(0, LINK_DIGITS);
     if (stream?.owner !== closed.owner || link !== closed.streamId.slice(0, LINK_DIGITS)) continue;

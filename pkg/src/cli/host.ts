@@ -6,6 +6,7 @@ import { findProgram, installAdvice } from "../node/platform-package.js";
 import { onLauncherExit } from "./launcher.js";
 
 export const USAGE = `remuda host --data FOLDER [OPTIONS]
+remuda host --database URL --key-file FILE [OPTIONS]
   Starts the provider for real data. It takes the options of remuda-provider, and needs REMUDA_OPERATOR_TOKEN.`;
 
 const STOP_FLAG = "--stop-on-stdin-close";

@@ -11,7 +11,7 @@ export const KEYS_FILE = ".remuda-keys.json";
 export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then http://127.0.0.1:8339
   --provider-key HEX    refuses a provider with another key
   --keys FILE           default ${KEYS_FILE}
-  --state FOLDER        the member list; default .remuda-state
+  --state FOLDER        the member list, in a folder or at a postgres:// URL; default .remuda-state
 
   A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
 

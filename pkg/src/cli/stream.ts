@@ -18,6 +18,7 @@ import {
   withNewAdminKey,
 } from "../admin-node.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
+import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js";
 import { recover } from "./recover.js";
@@ -48,6 +49,7 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   restore-document NAME DOCUMENT [--lane]
                         reopens it and merges its kept history; exits 1 if content may be lost; needs the package yjs
                         with --lane, DOCUMENT is the id of its lane, or the start of that id
+  copy-state FOLDER     copies a state folder into --state, such as a PostgreSQL URL; stop your servers first
   new-admin-key         adds a new admin key to the key file; restart your servers next
   rotate-admin-key NAME [--now]
                         switches the stream to that key and voids every grant; --now does not check snapshots first
@@ -142,6 +144,7 @@ const ACTIONS: Record<string, Action> = {
     },
   },
   "restore-document": { counts: [2], options: ["lane"], run: restore },
+  "copy-state": { counts: [1], run: async ({ state }, folder) => print({ copied: await copyState(folder, state) }) },
   "new-admin-key": {
     counts: [0],
     async run({ keys }) {

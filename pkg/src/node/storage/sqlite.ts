@@ -4,6 +4,7 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type Sqlite from "better-sqlite3";
 import { RemudaError } from "../../common/error.js";
+import { requireBases, requireFrom } from "../require.js";
 
 const DRIVER = "better-sqlite3";
 const INSTALL = `npm install ${DRIVER}@12`;
@@ -17,18 +18,10 @@ export interface Location {
   driver: string;
 }
 
-/** A `require` that bundlers do not follow. They cannot bundle a native addon, and most users have not installed it. */
-function requireFrom(base: string): NodeRequire {
-  return process.getBuiltinModule("node:module").createRequire(base);
-}
-
-/** Returns the driver's path. A bundled server has no package folder, so its script and working directory are tried too. */
-export function findDriver(
-  bases: (string | undefined)[] = [import.meta.url, process.argv[1], join(process.cwd(), "index.js")],
-): string {
+/** Returns the driver's path. */
+export function findDriver(bases: string[] = requireBases()): string {
   let cause: unknown;
   for (const base of bases) {
-    if (!base) continue;
     try {
       const require = requireFrom(base);
       const { version } = require(`${DRIVER}/package.json`) as { version: string };
