@@ -1,19 +1,15 @@
 /** What happens to a team in a year. Each event ends with the servers running. */
 import assert from "node:assert/strict";
-import { cpSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backUpProvider, recoverStream } from "remuda/admin";
 import { setClock } from "./clock.cjs";
 import { CLASSES } from "./servers.mjs";
+import { replace } from "./storage.mjs";
 import { DAY_MS, until } from "./team.mjs";
 
 const HOUR_MS = 3_600_000;
 const MAX_DEVICES = 4;
-
-function replace(folder, source) {
-  rmSync(folder, { recursive: true, force: true });
-  cpSync(source, folder, { recursive: true });
-}
 
 export class Events {
   /** The time that has passed in jumps, and the error of each side's clock. */
@@ -155,8 +151,8 @@ export class Events {
     endpoint.isDown = true;
     this.#wasProviderLost ||= lost;
     await this.#restart("SIGKILL", () => {
-      if (lost) return rmSync("data", { recursive: true });
-      replace("data", this.#backup.folder);
+      if (lost) return team.provider.storage.lose();
+      team.provider.storage.restore(this.#backup.folder);
       if (team.pick([true, false])) replace("state", "state.backup");
     });
     await until(() => team.present.flatMap((device) => this.#unreportedRollback(device)), 30_000);

@@ -1,10 +1,11 @@
 /** The team's servers: `remuda-provider`, and an access endpoint for a fast stream and a standard stream. */
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { getRequestListener } from "@hono/node-server";
 import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import { Database, Folder } from "./storage.mjs";
 
 export const CLASSES = ["fast", "standard"];
 const BOT_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "LANE_ADMIN"];
@@ -13,6 +14,7 @@ export class Provider {
   /** How far its clock will be ahead of the system's after the next start. */
   aheadMs = 0;
   log = "";
+  storage = process.env.REMUDA_DATABASE ? new Database(process.env.REMUDA_DATABASE) : new Folder();
   #child;
 
   constructor(port) {
@@ -21,7 +23,7 @@ export class Provider {
   }
 
   async start() {
-    const flags = ["--data", "data", "--backups", "backups", "--listen", new URL(this.url).host];
+    const flags = [...this.storage.flags, "--backups", "backups", "--listen", new URL(this.url).host];
     const command = [process.env.REMUDA_PROVIDER, ...flags, "--clock-ahead-ms", `${this.aheadMs}`];
     // Without the trap, a write beyond the file size limit would kill the process.
     this.#child = spawn("sh", ["-c", 'trap "" XFSZ; exec "$@"', "sh", ...command]);
@@ -40,9 +42,8 @@ export class Provider {
     if (this.#child.kill(signal)) await once(this.#child, "exit");
   }
 
-  /** A file size limit stands in for a full disk. */
   fillDisk(isFull) {
-    execFileSync("prlimit", ["--pid", `${this.#child.pid}`, `--fsize=${isFull ? 1 : "unlimited"}:`]);
+    this.storage.fill(isFull, this.#child.pid);
   }
 
   async isHealthy() {

@@ -86,13 +86,19 @@ export class Team {
     return this.#save({ document }, (text) => device.type(document, text));
   }
 
+  /** The ways in which a device writes. Each resolves when its text is durable. */
+  writers(device) {
+    const post = (chat) => () => this.#save({ chat }, (text) => device.post(chat, "chat", text));
+    return {
+      edit: () => this.edit(device),
+      ...Object.fromEntries(CLASSES.map((chat) => [chat, post(chat)])),
+      job: () => this.#save({ isJob: true }, (text) => device.post("standard", "jobs", text)),
+    };
+  }
+
   /** One edit, one message on each stream, and one job. */
   write(device = this.pick(this.present)) {
-    return Promise.all([
-      this.edit(device),
-      ...CLASSES.map((chat) => this.#save({ chat }, (text) => device.post(chat, "chat", text))),
-      this.#save({ isJob: true }, (text) => device.post("standard", "jobs", text)),
-    ]);
+    return Promise.all(Object.values(this.writers(device)).map((write) => write()));
   }
 
   #missing(device) {

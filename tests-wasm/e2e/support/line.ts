@@ -10,6 +10,7 @@ export class Line {
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
+  #isHeld = false;
 
   private constructor(private readonly to: URL) {}
 
@@ -32,6 +33,12 @@ export class Line {
     if (isCut) for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Delays all bytes without closing anything, as a network that drops packets does. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    for (const socket of this.#sockets) socket[isHeld ? "cork" : "uncork"]();
+  }
+
   close(): void {
     this.cut(true);
     this.#server.close();
@@ -42,6 +49,7 @@ export class Line {
     for (const [one, other] of [[near, far], [far, near]] as const) {
       this.#sockets.add(one);
       one.setNoDelay();
+      if (this.#isHeld) one.cork();
       one.on("error", () => undefined);
       one.on("close", () => {
         this.#sockets.delete(one);
