@@ -53,6 +53,11 @@ pub(super) fn run(path: &Path, key_file: Option<&Path>, database: &dyn Catalog) 
         println!("The database has been imported into already. Nothing was copied.");
         return Ok(source.close()?);
     }
+    if MOVED.get(&*source)?.is_some() && IMPORT.get(&*target)?.is_none() {
+        tracing::warn!(
+            "This folder was imported before. If that database was served, stop its nodes for good, and recover every stream."
+        );
+    }
     let id = source.write(|transaction| {
         let id = IMPORT.get(transaction)?.map_or_else(random32, Ok)?;
         IMPORT.put(transaction, &id);
