@@ -17,7 +17,7 @@ use crate::{process, stamp};
 const SHIPPED: [&str; 9] =
     ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "simd", "verifier"];
 /// The modules that the demo pages import.
-const DEMO: [&str; 6] = ["client", "feeds", "inspect", "simd", "streaming", "verifier"];
+const DEMO: [&str; 7] = ["client", "feeds", "inspect", "recovery", "simd", "streaming", "verifier"];
 /// Also shipped, and always built alone: openmls enables features of shared crates that would enlarge the other modules.
 const MLS: &str = "mls";
 

@@ -21,7 +21,8 @@ const SOURCES: [&str; 11] = [
     "crate/remuda/src",
 ];
 /// The planes that those codes are of.
-const PLANES: [&str; 19] = [
+const PLANES: [&str; 20] = [
+    "actor",
     "admin",
     "backend",
     "client",

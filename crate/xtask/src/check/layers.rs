@@ -39,7 +39,7 @@ const MAY_NAME: [(&str, &[&str]); 34] = [
     ("wasm-mls", &[]),
     ("wasm-simd", &["wire"]),
     ("wasm-simd-link", &["wire"]),
-    ("wasm-recovery", &["watchtower"]),
+    ("wasm-recovery", &["wire", "verify", "watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
     ("wasm-testing", &["store", "broker", "provider", "dev-provider", "web"]),
