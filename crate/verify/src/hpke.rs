@@ -36,7 +36,7 @@ pub fn public_key(secret_key: &SecretBytes) -> Bytes32 {
 }
 
 /// What one message is sealed under.
-pub(crate) struct MessageKey {
+pub struct MessageKey {
     key: SecretBytes,
     nonce: Zeroizing<[u8; 12]>,
 }
@@ -44,12 +44,7 @@ pub(crate) struct MessageKey {
 impl MessageKey {
     /// Derives it from the agreed secret of the encapsulated key and the recipient's, for this `info`. `None` when the secret is
     /// all zero.
-    pub(crate) fn derive(
-        agreed: &SecretBytes,
-        encapsulated: &Bytes32,
-        recipient: &Bytes32,
-        info: &[u8],
-    ) -> Option<Self> {
+    pub fn derive(agreed: &SecretBytes, encapsulated: &Bytes32, recipient: &Bytes32, info: &[u8]) -> Option<Self> {
         if !is_contributory(agreed) {
             return None;
         }
@@ -68,13 +63,13 @@ impl MessageKey {
     }
 
     /// Opens the only message. `None` when it is not of this key and associated data.
-    pub(crate) fn open(&self, sealed: &[u8], associated_data: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+    pub fn open(&self, sealed: &[u8], associated_data: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
         let sealed = Payload { msg: sealed, aad: associated_data };
         self.cipher().decrypt(Nonce::from_slice(&*self.nonce), sealed).ok().map(Zeroizing::new)
     }
 
     /// Seals the only message: `ciphertext || tag`. `None` for one that the cipher cannot carry.
-    pub(crate) fn seal(&self, plaintext: &[u8], associated_data: &[u8]) -> Option<Vec<u8>> {
+    pub fn seal(&self, plaintext: &[u8], associated_data: &[u8]) -> Option<Vec<u8>> {
         let plain = Payload { msg: plaintext, aad: associated_data };
         self.cipher().encrypt(Nonce::from_slice(&*self.nonce), plain).ok()
     }
