@@ -36,6 +36,8 @@ const MEDIA_TYPE: &str = "application/cbor";
 pub enum FeedCommand {
     /// Take a content key.
     GiveKey(u64, SecretBytes),
+    /// Store the messages of this epoch without their key.
+    SkipEpoch(u64),
     /// Go on after `CURSOR_TOO_OLD`.
     Choose(Choice),
     /// Ask again after a failure.
@@ -233,6 +235,10 @@ impl FeedDriver {
             Input::Command(FeedCommand::GiveKey(key_epoch, key)) => {
                 self.status.borrow_mut().missing_epochs.remove(&key_epoch);
                 feed.give_key(key_epoch, key);
+            }
+            Input::Command(FeedCommand::SkipEpoch(key_epoch)) => {
+                self.status.borrow_mut().missing_epochs.remove(&key_epoch);
+                feed.skip_epoch(key_epoch);
             }
             Input::Command(FeedCommand::Choose(choice)) => {
                 self.went_on();
