@@ -5,6 +5,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::cbor::{decode, map, Value};
+use crate::content_key::{open, ContentKeys, OpenRefused};
 use crate::feed::{Batch, Content, Gap, Item};
 use crate::message::{Members, StreamMessage};
 use crate::refusal::WatchtowerRefusal;
@@ -95,9 +96,23 @@ impl StoredItem {
             Value::Null => Content::Plain(message.payload_inline.clone()),
             Value::Bytes(opened) => Content::Plain(opened),
             Value::Bool(false) => Content::Unopened,
+            Value::Bool(true) => Content::Skipped,
             _ => return Err(WatchtowerRefusal::MessageShape),
         };
         Ok(Self::Message { message, content })
+    }
+
+    /// Opens a payload that was stored sealed, if `keys` now has its key.
+    #[must_use]
+    pub fn opened_with(mut self, keys: &ContentKeys) -> Self {
+        if let Self::Message { message, content: content @ (Content::Unopened | Content::Skipped) } = &mut self {
+            match open(keys, message) {
+                Ok(opened) => *content = Content::Plain(opened.plaintext),
+                Err(OpenRefused::Aead) => *content = Content::Unopened,
+                Err(OpenRefused::StreamAccessRequired { .. }) => {}
+            }
+        }
+        self
     }
 }
 
@@ -109,6 +124,7 @@ fn gap_bytes(gap: &Gap) -> Vec<u8> {
 fn item_bytes(item: &Item) -> Vec<u8> {
     let content = match &item.content {
         Content::Unopened => Value::Bool(false),
+        Content::Skipped => Value::Bool(true),
         Content::Plain(_) if item.message.key_epoch.is_none() => Value::Null,
         Content::Plain(opened) => opened.as_slice().into(),
     };

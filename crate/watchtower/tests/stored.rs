@@ -1,5 +1,6 @@
 //! What is stored comes back as it was verified.
 
+use remuda_watchtower::content_key::ContentKeys;
 use remuda_watchtower::feed::{Content, Gap, Start};
 use remuda_watchtower::stored::{source_name, Standing, StoredItem};
 use remuda_watchtower::verifier::Cursor;
@@ -40,6 +41,31 @@ fn what_does_not_open_says_so() {
     let told = settle(&mut feed, &mut actor, 0);
     let items = rows(batches(&told)[0]);
     assert!(matches!(items[..], [StoredItem::Message { content: Content::Unopened, .. }]), "{items:?}");
+}
+
+#[test]
+fn a_skipped_epoch_is_stored_sealed_and_opens_with_its_key() {
+    let mut author = Author::new();
+    author.publish_sealed(1);
+    author.publish_sealed(2);
+    let mut actor = Actor::new(author);
+    let mut feed = from_zero();
+    run(&mut feed, &mut actor, 0);
+    feed.skip_epoch(1);
+    let told = settle(&mut feed, &mut actor, 0);
+    assert_eq!(feed.pending(), 1, "the next epoch still waits");
+    let message = actor.author.log[0].clone();
+    let stored = |content| StoredItem::Message { message: message.clone(), content };
+    assert_eq!(rows(batches(&told)[0]), [stored(Content::Skipped)]);
+
+    let mut keys = ContentKeys::default();
+    assert_eq!(stored(Content::Skipped).opened_with(&keys), stored(Content::Skipped));
+    keys.insert(message.stream_id.clone(), 1, epoch_key(2));
+    assert_eq!(stored(Content::Skipped).opened_with(&keys), stored(Content::Unopened));
+    keys.insert(message.stream_id.clone(), 1, epoch_key(1));
+    for sealed in [Content::Skipped, Content::Unopened] {
+        assert_eq!(stored(sealed).opened_with(&keys), stored(Content::Plain(1_u64.to_be_bytes().into())));
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 import type { Abortable } from "../common/abort.js";
-import { invalid, toBytes, toLimit, toOptions, toText, toU64 } from "../common/arguments.js";
+import { abortable } from "../common/abort.js";
+import { toBytes, toLimit, toOptions, toText, toU64 } from "../common/arguments.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -7,6 +8,7 @@ import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Spawn, Supervisor } from "../runtime/supervisor.js";
 import { spawnWorker } from "../feeds/spawn.js";
+import { filterText } from "./filter.js";
 import type { CustomFeedOptions, FeedQuery } from "./reader.js";
 import { readFeed } from "./reader.js";
 import type { FeedMethods } from "./methods.js";
@@ -15,7 +17,7 @@ import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, Too
 
 /** The events of a {@link Feed}, by name. */
 export interface FeedEvents extends SourceEvents<FeedStatus> {
-  /** Messages wait for the content key of this epoch: {@link Feed.giveKey}. */
+  /** Messages wait for the content key of this epoch: {@link Feed.giveKey} or {@link Feed.skipEpoch}. */
   "access-required": CustomEvent<{ keyEpoch: bigint }>;
   /** The position is no longer retained: {@link Feed.choose}. */
   "cursor-too-old": CustomEvent<CursorTooOld>;
@@ -32,6 +34,8 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   readonly #worker = this.supervisor as Supervisor<FeedMethods>;
   /** Part of the options, so that a restarted worker has every key. */
   #keys: { keyEpoch: bigint; key: Uint8Array }[] = [];
+  /** @internal Set by `FeedAccess.unlock`. Gives the feed a newer key for an epoch whose messages do not open. */
+  renewKey: ((keyEpoch: bigint) => Promise<void>) | null = null;
 
   /** @internal Use `openFeed`. */
   static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
@@ -47,7 +51,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       schedule,
       keys,
       mode,
-      ...(filter && { filter: JSON.stringify(filter, exactNumber) }),
+      ...(filter && { filter: filterText(filter) }),
       ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
       ...(whenTooOld && { whenTooOld }),
     }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : {});
@@ -67,7 +71,13 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
 
   /** Stored items after one, about `maxBytes` of them. Throws `RemudaError`: `client/closed`, a `store/…` code. */
   async read(after: bigint | number, maxBytes: number, options: Abortable = {}): Promise<FeedItem[]> {
-    return this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
+    const read = (): Promise<FeedItem[]> => this.#worker.call("read", [toU64(after, "after"), toLimit(maxBytes)], options.signal);
+    const items = await read();
+    const { renewKey } = this;
+    const stale = items.flatMap((item) => (item.kind === "message" && item.unopened === "watchtower/aead" ? (item.keyEpoch ?? []) : []));
+    if (!renewKey || stale.length === 0) return items;
+    await abortable(options, () => Promise.all([...new Set(stale)].map(renewKey)));
+    return read();
   }
 
   /**
@@ -104,11 +114,24 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
     return this.#worker.call("standing", [], options.signal);
   }
 
-  /** Takes the content key of an epoch: what waits for it is stored. Throws `misuse/argument` for a key of another length. */
+  /**
+   * Takes the content key of an epoch. Messages that wait for it are stored, and those that were stored sealed open when they are read.
+   * Throws `misuse/argument` for a key of another length.
+   */
   async giveKey(keyEpoch: bigint, key: Uint8Array, options: Abortable = {}): Promise<void> {
     const given = { keyEpoch: toU64(keyEpoch, "keyEpoch"), key: toBytes(key, "key").slice() };
     await this.#worker.call("giveKey", [given.keyEpoch, given.key], options.signal);
+    const known = this.#keys.findIndex((entry) => entry.keyEpoch === given.keyEpoch);
+    if (known >= 0) this.#keys.splice(known, 1);
     this.#keys.push(given);
+  }
+
+  /**
+   * Stops waiting for the key of an epoch, so that later messages can follow. Its messages are stored sealed, with a null `payload`.
+   * They open after {@link Feed.giveKey}. Throws `client/closed`, or the reason of `signal`.
+   */
+  async skipEpoch(keyEpoch: bigint, options: Abortable = {}): Promise<void> {
+    return this.#worker.call("skipEpoch", [toU64(keyEpoch, "keyEpoch")], options.signal);
   }
 
   /** Goes on after `cursor-too-old`: with the oldest that is retained, or at the head. What is lost becomes an item. */
@@ -129,11 +152,4 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
 
 function toMs(value: number, name: string): bigint {
   return toU64(typeof value === "number" ? Math.round(value) : value, name);
-}
-
-/** Sequences and times are `bigint`s elsewhere, and JSON has none. */
-function exactNumber(_: string, value: unknown): unknown {
-  if (typeof value !== "bigint") return value;
-  if (!Number.isSafeInteger(Number(value))) throw invalid("filter.value", "within ±(2^53 - 1)", value);
-  return Number(value);
 }

@@ -5,7 +5,7 @@ import type { MethodsOf, MethodTable, ServiceContext } from "../runtime/service.
 
 export const feedMethods = (feed: Feed, context: ServiceContext) =>
   ({
-    idempotent: bind(feed, "read", "standing", "giveKey", "prune", "usage"),
+    idempotent: bind(feed, "read", "standing", "giveKey", "skipEpoch", "prune", "usage"),
     once: { remove: (): Promise<void> => context.exclusively(() => feed.remove()) },
     leader: bind(feed, "choose", "retry", "push"),
   }) satisfies MethodTable;

@@ -65,7 +65,8 @@ export interface FeedMessage {
   tags: Record<string, string | boolean | number>;
   /** Opened where it was sealed; null where it does not open, as `unopened` says. */
   payload: Uint8Array | null;
-  unopened: "watchtower/aead" | null;
+  /** `watchtower/aead`: the key was wrong. `watchtower/access-required`: the epoch was skipped. Give the key, and read it again. */
+  unopened: "watchtower/aead" | "watchtower/access-required" | null;
   keyEpoch: bigint | null;
   signingKeyId: bigint;
   /** The message as it was signed, deterministic CBOR. */

@@ -14,8 +14,10 @@ use remuda_wasm_js::options::{function, optional_text};
 use remuda_wasm_js::source::{store, tell};
 use remuda_wasm_js::storage::retention;
 use remuda_wasm_js::thrown::{store_error, thrown};
+use remuda_watchtower::content_key::ContentKeys;
 use remuda_watchtower::feed::FeedConfig;
 use remuda_watchtower::stored::{source_name, Standing, StoredItem};
+use remuda_watchtower::StreamId;
 use remuda_web::feeds::source_key;
 use remuda_web::feeds::watchtower::{FeedCommand, FeedCommands, FeedDriver, FeedEvent, FeedOptions, FeedStatus};
 use remuda_web::OrderedStore;
@@ -32,6 +34,9 @@ use crate::source::{durable, prune, read, usage};
 pub struct Feed {
     store: Rc<OrderedStore>,
     source: SourceKey,
+    stream_id: StreamId,
+    /// Opens the messages that were stored sealed, in followers too.
+    keys: RefCell<ContentKeys>,
     commands: FeedCommands,
     status: Rc<RefCell<FeedStatus>>,
     on_event: Function,
@@ -55,7 +60,9 @@ impl Feed {
         let source = source_key(&source_name(&config.stream_id, filter.as_deref()));
         let driver = FeedDriver::new(feed_options, config.stream_id.clone(), source, Rc::clone(&store));
         let (commands, status) = (driver.commands(), driver.status());
-        Ok(Self { store, source, commands, status, on_event, driver: RefCell::new(Some((driver, config))) })
+        let (stream_id, keys) = (config.stream_id.clone(), RefCell::new(config.keys.clone()));
+        let driver = RefCell::new(Some((driver, config)));
+        Ok(Self { store, source, stream_id, keys, commands, status, on_event, driver })
     }
 
     /// Names its place in the database, the same in every tab.
@@ -92,7 +99,8 @@ impl Feed {
     /// # Errors
     /// Throws a `store/…`.
     pub async fn read(&self, after: u64, max_bytes: u32) -> Result<Array, JsValue> {
-        read(&self.store, self.source, after, max_bytes, feed_to_js::item).await
+        let item = |number, row: &[u8]| feed_to_js::item(number, row, &self.keys.borrow());
+        read(&self.store, self.source, after, max_bytes, item).await
     }
 
     /// Where it durably stands: `{ lastItem, lastSequence }`, the latter null before the first.
@@ -143,8 +151,16 @@ impl Feed {
     /// Throws `misuse/argument`.
     #[wasm_bindgen(js_name = giveKey)]
     pub fn give_key(&self, key_epoch: u64, key: &[u8]) -> Result<(), JsValue> {
-        self.commands.send(FeedCommand::GiveKey(key_epoch, content_key(key)?));
+        let key = content_key(key)?;
+        self.keys.borrow_mut().insert(self.stream_id.clone(), key_epoch, key.clone());
+        self.commands.send(FeedCommand::GiveKey(key_epoch, key));
         Ok(())
+    }
+
+    /// Stores the messages of an epoch without waiting for its key.
+    #[wasm_bindgen(js_name = skipEpoch)]
+    pub fn skip_epoch(&self, key_epoch: u64) {
+        self.commands.send(FeedCommand::SkipEpoch(key_epoch));
     }
 
     /// Goes on after `cursor-too-old`: `"resume"` or `"reattach"`.

@@ -4,6 +4,7 @@ use js_sys::{Array, Object, Reflect};
 use remuda_wasm_js::object::{number, time_ms, Builder, ToJs};
 use remuda_wasm_js::source::failure_event;
 use remuda_wasm_js::thrown::failure_object;
+use remuda_watchtower::content_key::ContentKeys;
 use remuda_watchtower::feed::{Content, Gap};
 use remuda_watchtower::message::Tags;
 use remuda_watchtower::stored::StoredItem;
@@ -16,9 +17,9 @@ use wasm_bindgen::{JsCast, JsValue};
 use crate::source::stored_event;
 
 /// A stored row; `None` when it is none of ours.
-pub fn item(number: u64, row: &[u8]) -> Option<JsValue> {
+pub fn item(number: u64, row: &[u8], keys: &ContentKeys) -> Option<JsValue> {
     let item = Builder::new().with("item", &number);
-    Some(match StoredItem::from_bytes(row).ok()? {
+    Some(match StoredItem::from_bytes(row).ok()?.opened_with(keys) {
         StoredItem::Gap(Gap { first, last }) => {
             item.with("kind", "gap").with("first", &first).with("last", &last).build()
         }
@@ -31,6 +32,7 @@ fn message_members(item: Builder, message: &StreamMessage, content: &Content) ->
     let (payload, unopened) = match content {
         Content::Plain(payload) => (payload.as_slice().to_js(), JsValue::NULL),
         Content::Unopened => (JsValue::NULL, WatchtowerRefusal::Aead.code().to_js()),
+        Content::Skipped => (JsValue::NULL, WatchtowerRefusal::AccessRequired.code().to_js()),
     };
     item.with("kind", "message")
         .with("sequence", &message.sequence)

@@ -171,6 +171,7 @@ pub struct Feed {
     advanced: bool,
     waiting: VecDeque<Waiting>,
     epochs_asked: BTreeSet<u64>,
+    epochs_skipped: BTreeSet<u64>,
     idle: u32,
     failures: u32,
     /// A push came while a request was under way.
@@ -206,6 +207,7 @@ impl Feed {
             advanced: false,
             waiting: VecDeque::new(),
             epochs_asked: BTreeSet::new(),
+            epochs_skipped: BTreeSet::new(),
             idle: 0,
             failures: 0,
             pull_again: false,
@@ -450,6 +452,16 @@ impl Feed {
     /// A content key came. What waits for it is delivered.
     pub fn give_key(&mut self, key_epoch: u64, key: SecretBytes) {
         self.keys.insert(self.verifier.stream_id.clone(), key_epoch, key);
+        self.release(key_epoch);
+    }
+
+    /// Stops waiting for the key of an epoch. Until a key comes, its messages are delivered as [`Content::Skipped`].
+    pub fn skip_epoch(&mut self, key_epoch: u64) {
+        self.epochs_skipped.insert(key_epoch);
+        self.release(key_epoch);
+    }
+
+    fn release(&mut self, key_epoch: u64) {
         self.epochs_asked.remove(&key_epoch);
         self.deliver();
         if self.phase == Phase::Full {

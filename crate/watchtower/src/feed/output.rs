@@ -25,6 +25,8 @@ pub enum Content {
     Plain(Vec<u8>),
     /// It is sealed and does not open under the key of its epoch: `watchtower/aead`. The message keeps the envelope.
     Unopened,
+    /// It is sealed, and its epoch was skipped: `watchtower/access-required`. The message keeps the envelope.
+    Skipped,
 }
 
 /// One message that the filter wants.

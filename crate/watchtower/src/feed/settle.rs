@@ -55,6 +55,9 @@ impl Feed {
         match open(&self.keys, message) {
             Ok(opened) => Ok(Some(Content::Plain(opened.plaintext))),
             Err(OpenRefused::Aead) => Ok(Some(Content::Unopened)),
+            Err(OpenRefused::StreamAccessRequired { key_epoch }) if self.epochs_skipped.contains(&key_epoch) => {
+                Ok(Some(Content::Skipped))
+            }
             Err(OpenRefused::StreamAccessRequired { key_epoch }) => Err(key_epoch),
         }
     }
