@@ -12,6 +12,7 @@
 //! | [`evidence`] | two signed messages for one sequence |
 //! | [`filter`] | the JSON filter language |
 //! | [`content_key`], [`mirror`] | paid mode: derived keys, sealed payloads, byte-layout mirrors |
+//! | [`partial`], [`threshold`] | the committee's partial signatures: opened, verified and combined (feature `recovery`) |
 //! | [`recovery`] | the content key from the committee's signature (feature `recovery`) |
 //! | [`transport`], [`feed`] | `get_since` and `get_key_history`; the machine that pulls with them |
 //! | [`stored`] | what of a feed is durable |
@@ -29,6 +30,8 @@ pub mod feed;
 pub mod filter;
 pub mod message;
 pub mod mirror;
+#[cfg(feature = "recovery")]
+pub mod partial;
 pub mod publisher;
 #[cfg(feature = "recovery")]
 pub mod recovery;
@@ -36,6 +39,8 @@ pub mod refusal;
 pub mod schedule;
 pub mod signing;
 pub mod stored;
+#[cfg(feature = "recovery")]
+pub mod threshold;
 pub mod transport;
 pub mod verifier;
 

@@ -65,27 +65,41 @@ pub fn unwrap_content_key(
     if wrapped.aad != aad {
         return Err(WatchtowerRefusal::Aad);
     }
-    let shared = compress(&Bls12_381::pairing(sigma, ephemeral).0).ok_or(WatchtowerRefusal::Aead)?;
-    let key = SecretBytes::filled(|key| {
-        let extracted = Hkdf::<Sha256>::new(Some(dst.as_bytes()), &shared);
-        let expanded = extracted.expand_multi_info(&[dst.as_bytes(), &aad], key);
-        debug_assert!(expanded.is_ok());
-    });
+    let key = wrapping_key(dst, sigma, ephemeral, &aad).ok_or(WatchtowerRefusal::Aead)?;
     let cipher = Aes256Gcm::new(key.expose().into());
     let sealed = Payload { msg: &wrapped.ciphertext, aad: &aad };
     let opened = cipher.decrypt(Nonce::from_slice(&wrapped.nonce), sealed).map_err(|_| WatchtowerRefusal::Aead)?;
     opened.as_slice().try_into().map(SecretBytes::new).map_err(|_| WatchtowerRefusal::Aead)
 }
 
+/// Derives `K` from the pairing of two points. `None` if either is the identity.
+pub fn wrapping_key(dst: &str, g1: G1Affine, g2: G2Affine, aad: &[u8]) -> Option<SecretBytes> {
+    let shared = compress(&Bls12_381::pairing(g1, g2).0)?;
+    Some(SecretBytes::filled(|key| {
+        let extracted = Hkdf::<Sha256>::new(Some(dst.as_bytes()), &shared);
+        let expanded = extracted.expand_multi_info(&[dst.as_bytes(), aad], key);
+        debug_assert!(expanded.is_ok());
+    }))
+}
+
 /// A point of the prime-order subgroup other than the identity, in its one compressed encoding.
-fn point<P: AffineRepr>(bytes: &[u8]) -> Result<P, WatchtowerRefusal> {
+///
+/// # Errors
+/// [`WatchtowerRefusal::Point`] for any other bytes.
+pub fn point<P: AffineRepr>(bytes: &[u8]) -> Result<P, WatchtowerRefusal> {
     let point = P::deserialize_compressed(bytes).map_err(|_| WatchtowerRefusal::Point)?;
-    let mut again = Vec::new();
-    point.serialize_compressed(&mut again).map_err(|_| WatchtowerRefusal::Point)?;
-    if again != bytes || point.is_zero() {
+    if point_bytes(&point) != bytes || point.is_zero() {
         return Err(WatchtowerRefusal::Point);
     }
     Ok(point)
+}
+
+/// The compressed encoding of a point: 48 bytes in G1, and 96 in G2.
+pub fn point_bytes<P: AffineRepr>(point: &P) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let written = point.serialize_compressed(&mut bytes);
+    debug_assert!(written.is_ok(), "a vector takes every write");
+    bytes
 }
 
 /// The torus compression of a pairing's result (Naehrig, Barreto, Schwabe, §4.1): `(c0 + 1) / c1`, six field elements of

@@ -1,4 +1,7 @@
-//! The one export: bytes in, a key out. What it means is in `remuda_watchtower::recovery`.
+//! The exports for paid feeds: actor calls as CBOR, partial signatures and content keys. The rules are in `remuda_watchtower`.
+
+pub mod cbor;
+pub mod delivery;
 
 use remuda_watchtower::mirror::CIP7_CONTENT_KEY_IBE_DOMAIN;
 use remuda_watchtower::recovery::{self, WrappedDek};
