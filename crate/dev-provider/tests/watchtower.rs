@@ -23,6 +23,7 @@ const HONEST: FeedSettings = FeedSettings {
     feed_rotate_every: 0,
     feed_lie: None,
     feed_lie_after: 10,
+    feed_block_ms: 0,
 };
 
 fn actor(settings: FeedSettings) -> FeedActor {

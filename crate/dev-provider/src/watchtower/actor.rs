@@ -1,26 +1,22 @@
 //! The stream actor (CIP-7): what it takes from a publisher, what it retains, and what it answers.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use anyhow::{ensure, Context};
-use remuda_verify::signature::verify_signature;
-use remuda_watchtower::cbor::{decode, map, Map, Value};
+use anyhow::Context;
+use remuda_watchtower::cbor::Map;
 use remuda_watchtower::content_key::SecretBytes;
 use remuda_watchtower::publisher::Draft;
-use remuda_watchtower::schedule::KeyEntry;
-use remuda_watchtower::signing::{sha256, Profile};
 use remuda_watchtower::{StreamId, StreamMessage, Tag};
 use remuda_wire::Bytes32;
 use serde_json::json;
 
 use super::author::Author;
+use super::call::{Args, Refusal};
 use super::lie::FeedLie;
+use super::log::MessageLog;
 use super::FeedSettings;
 use remuda_broker::clock::Clock;
-
-/// `MAX_GET_SINCE_LIMIT`.
-const MAX_LIMIT: u64 = 500;
 
 /// An answer: of status 409 when it is refused, else 200.
 #[derive(Clone, Debug)]
@@ -36,8 +32,8 @@ impl Answer {
         Self { refused: false, body: body.to_bytes() }
     }
 
-    fn refused(body: Map) -> Self {
-        Self { refused: true, body: body.to_bytes() }
+    fn refused(refusal: &Refusal) -> Self {
+        Self { refused: true, body: refusal.to_bytes() }
     }
 }
 
@@ -53,11 +49,7 @@ pub struct FeedActor {
 #[derive(Debug)]
 struct ActorState {
     author: Author,
-    schedule: Vec<KeyEntry>,
-    /// Messages from `floor_sequence` to `head_sequence`.
-    ring: VecDeque<StreamMessage>,
-    head_sequence: u64,
-    floor_sequence: u64,
+    log: MessageLog,
 }
 
 impl FeedActor {
@@ -68,8 +60,7 @@ impl FeedActor {
     pub fn new(settings: &FeedSettings, seed: Bytes32, clock: Clock) -> anyhow::Result<Self> {
         let stream_id = StreamId::Text(format!("feed-{}", &seed.to_string()[..12]));
         let (author, first) = Author::new(seed, stream_id.clone())?;
-        let state =
-            ActorState { author, schedule: vec![first], ring: VecDeque::new(), head_sequence: 0, floor_sequence: 1 };
+        let state = ActorState { author, log: MessageLog::new(first.pubkey, settings.feed_capacity.into()) };
         let actor = Self { settings: settings.clone(), stream_id, clock, state: Mutex::new(state) };
         (0..settings.feed_backlog).try_for_each(|_| actor.publish_demo().map(drop))?;
         Ok(actor)
@@ -90,7 +81,7 @@ impl FeedActor {
     /// For a payload that is too large.
     pub fn publish(&self, kind: &str, payload: &[u8]) -> anyhow::Result<u64> {
         let mut state = self.state();
-        let next = state.head_sequence + 1;
+        let next = state.log.head_sequence() + 1;
         let every = self.settings.feed_rotate_every;
         if every > 0 && next > 1 && (next - 1).is_multiple_of(every) {
             state.rotate()?;
@@ -105,7 +96,7 @@ impl FeedActor {
         };
         let key_epoch = self.settings.feed_paid.then(|| next / self.settings.feed_epoch_messages);
         let message = state.author.write(draft, key_epoch)?;
-        state.accept(message, u64::from(self.settings.feed_capacity))?;
+        state.log.accept(message)?;
         Ok(next)
     }
 
@@ -135,7 +126,7 @@ impl FeedActor {
     pub fn info(&self) -> serde_json::Value {
         let state = self.state();
         let StreamId::Text(stream_id) = &self.stream_id else { return serde_json::Value::Null };
-        let schedule = state.schedule.iter().map(|entry| {
+        let schedule = state.log.schedule().iter().map(|entry| {
             json!({
                 "signingKeyId": entry.signing_key_id.to_string(),
                 "pubkey": entry.pubkey.to_string(),
@@ -146,8 +137,8 @@ impl FeedActor {
             "streamId": stream_id,
             "schedule": schedule.collect::<Vec<_>>(),
             "paid": self.settings.feed_paid,
-            "headSequence": state.head_sequence.to_string(),
-            "floorSequence": state.floor_sequence.to_string(),
+            "headSequence": state.log.head_sequence().to_string(),
+            "floorSequence": state.log.floor_sequence().to_string(),
         })
     }
 
@@ -157,22 +148,15 @@ impl FeedActor {
 
     /// `get_since`. `None` when the body is not the documented request.
     pub fn get_since(&self, body: &[u8]) -> Option<Answer> {
-        let request = decode(body).ok()?.into_map()?;
-        let (cursor, limit) = (request.get("cursor")?.as_u64()?, request.get("limit")?.as_u64()?);
+        let args = Args::decode(body).ok()?;
+        let (cursor, limit) = (args.u64("cursor").ok()?, args.u64("limit").ok()?);
         let state = self.state();
         let lie = self.lie_at(cursor);
-        if !(1..=MAX_LIMIT).contains(&limit) {
-            return Some(Answer::refused(map([("code", "LIMIT_EXCEEDED".into())])));
-        }
-        if cursor + 1 < state.floor_sequence || lie == Some(FeedLie::FalseFloor) {
-            return Some(Answer::refused(map([
-                ("code", "CURSOR_TOO_OLD".into()),
-                ("floor_sequence", state.floor_sequence.into()),
-                ("head_sequence", state.head_sequence.into()),
-            ])));
-        }
-        let after = state.ring.iter().filter(|message| message.sequence > cursor);
-        let mut page: Vec<_> = after.take(usize::try_from(limit).ok()?).cloned().collect();
+        let mut page = match state.log.page(cursor, limit) {
+            Ok(_) if lie == Some(FeedLie::FalseFloor) => return Some(Answer::refused(&state.log.too_old())),
+            Ok(page) => page,
+            Err(refusal) => return Some(Answer::refused(&refusal)),
+        };
         if lie.is_none() {
             // What is below the threshold is told honestly, up to it.
             let honest = |message: &StreamMessage| message.sequence <= self.settings.feed_lie_after;
@@ -182,11 +166,7 @@ impl FeedActor {
             Some(lie) => lie.bend_page(page, &state.author),
             None => page.iter().map(StreamMessage::to_value).collect(),
         };
-        let mut answer = Answer::ok(map([
-            ("messages", Value::Array(messages)),
-            ("head_sequence", state.head_sequence.into()),
-            ("floor_sequence", state.floor_sequence.into()),
-        ]));
+        let mut answer = Answer::ok(state.log.page_answer(messages));
         if lie == Some(FeedLie::TrailingByte) {
             answer.body.push(0);
         }
@@ -195,39 +175,14 @@ impl FeedActor {
 
     /// `get_key_history`. `None` when the body is not the documented request.
     pub fn get_key_history(&self, body: &[u8]) -> Option<Answer> {
-        let request = decode(body).ok()?.into_map()?;
-        let (from, limit) = (request.get("from_signing_key_id")?.as_u64()?, request.get("limit")?.as_u64()?);
-        if !(1..=MAX_LIMIT).contains(&limit) {
-            return Some(Answer::refused(map([("code", "LIMIT_EXCEEDED".into())])));
-        }
-        let state = self.state();
-        let entries = state.schedule.iter().filter(|entry| entry.signing_key_id >= from);
-        let entries = entries.take(usize::try_from(limit).ok()?).map(KeyEntry::to_value);
-        Some(Answer::ok(map([("entries", Value::Array(entries.collect()))])))
+        let args = Args::decode(body).ok()?;
+        let history = self.state().log.key_history(args.u64("from_signing_key_id").ok()?, args.u64("limit").ok()?);
+        Some(history.map_or_else(|refusal| Answer::refused(&refusal), Answer::ok))
     }
 }
 
 impl ActorState {
     fn rotate(&mut self) -> anyhow::Result<u64> {
-        let entry = self.author.rotate()?;
-        self.schedule.push(entry);
-        Ok(entry.signing_key_id)
-    }
-
-    /// `publish`: the checks of the document, then the ring buffer.
-    fn accept(&mut self, message: StreamMessage, capacity: u64) -> anyhow::Result<()> {
-        let active = self.schedule.last().context("a key")?;
-        ensure!(message.sequence == self.head_sequence + 1, "the next sequence");
-        ensure!(message.signing_key_id == active.signing_key_id, "the active key");
-        ensure!(message.payload_hash == sha256(&message.payload_inline), "the hash of the payload");
-        let signed = Profile::default().signing_bytes(&message);
-        verify_signature(&active.pubkey, &signed, &message.publisher_sig).context("the publisher's signature")?;
-        self.head_sequence = message.sequence;
-        self.ring.push_back(message);
-        if self.head_sequence - self.floor_sequence + 1 > capacity {
-            self.ring.pop_front();
-            self.floor_sequence += 1;
-        }
-        Ok(())
+        Ok(self.log.rotate(self.author.rotate()?.pubkey).signing_key_id)
     }
 }

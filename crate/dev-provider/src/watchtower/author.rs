@@ -45,6 +45,16 @@ impl Author {
         Ok((Self { seed, stream_id, publisher, key, signing_key_id: 1 }, first))
     }
 
+    /// Continues a stream after `head_sequence`.
+    ///
+    /// # Errors
+    /// Never for a key that it made itself.
+    pub fn resume(&mut self, head_sequence: u64) -> anyhow::Result<()> {
+        let publisher = Publisher::new(self.stream_id.clone(), head_sequence, self.signing_key_id, &pubkey(&self.key));
+        self.publisher = publisher.context("a key")?;
+        Ok(())
+    }
+
     /// Which stream it writes.
     pub const fn stream_id(&self) -> &StreamId {
         &self.stream_id

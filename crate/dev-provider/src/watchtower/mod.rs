@@ -9,27 +9,38 @@
 //! GET  /demo/watchtower/content-key?epoch=N   JSON: what the committee would deliver to who paid
 //! ```
 //!
-//! In memory: each start is a stream of its own.
+//! That feed is in memory: each start is a stream of its own. Every other stream is on the durable [`chain`], whose
+//! routes are in [`chain_routes`].
 
 pub mod actor;
 pub mod author;
+pub mod call;
+pub mod chain;
+pub mod chain_routes;
+mod committee;
+mod journal;
+mod key_manager;
 pub mod lie;
+mod log;
+mod paid_stream;
+mod seller;
+mod stream;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Query, State};
 use axum::http::{header, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use clap::Args;
-use remuda_watchtower::StreamId;
 use serde::Deserialize;
 use serde_json::json;
 
 use actor::{Answer, FeedActor};
+use call::path_segment;
 use lie::FeedLie;
 use remuda_broker::clock::Clock;
 use remuda_broker::signer::random32;
@@ -61,6 +72,9 @@ pub struct FeedSettings {
     /// Cursors below this are answered honestly.
     #[arg(long, default_value_t = 10)]
     pub feed_lie_after: u64,
+    /// Time between the blocks that count key epochs, in milliseconds; 0: only when asked.
+    #[arg(long, default_value_t = 1_000)]
+    pub feed_block_ms: u64,
 }
 
 /// Opens the feed, its author writing at its own pace, and its routes.
@@ -87,9 +101,10 @@ async fn write(actor: Arc<FeedActor>, per_second: u32) {
 }
 
 fn routes(actor: Arc<FeedActor>) -> Router {
+    let stream = path_segment(actor.stream_id());
     Router::new()
-        .route("/watchtower/{stream}/get_since", post(get_since))
-        .route("/watchtower/{stream}/get_key_history", post(get_key_history))
+        .route(&format!("/watchtower/{stream}/get_since"), post(get_since))
+        .route(&format!("/watchtower/{stream}/get_key_history"), post(get_key_history))
         .route("/demo/watchtower", get(info))
         .route("/demo/watchtower/publish", post(publish))
         .route("/demo/watchtower/rotate", post(rotate))
@@ -97,11 +112,8 @@ fn routes(actor: Arc<FeedActor>) -> Router {
         .with_state(actor)
 }
 
-fn answer(actor: &FeedActor, stream: &str, of: impl FnOnce(&FeedActor) -> Option<Answer>) -> Response {
-    if *actor.stream_id() != StreamId::Text(stream.into()) {
-        return (StatusCode::NOT_FOUND, "no such stream").into_response();
-    }
-    let Some(Answer { refused, body }) = of(actor) else {
+fn answer(answer: Option<Answer>) -> Response {
+    let Some(Answer { refused, body }) = answer else {
         return (StatusCode::BAD_REQUEST, "not the documented request").into_response();
     };
     let status = if refused { StatusCode::CONFLICT } else { StatusCode::OK };
@@ -109,12 +121,12 @@ fn answer(actor: &FeedActor, stream: &str, of: impl FnOnce(&FeedActor) -> Option
     (status, headers, body).into_response()
 }
 
-async fn get_since(State(actor): State<Arc<FeedActor>>, Path(stream): Path<String>, body: Bytes) -> Response {
-    answer(&actor, &stream, |actor| actor.get_since(&body))
+async fn get_since(State(actor): State<Arc<FeedActor>>, body: Bytes) -> Response {
+    answer(actor.get_since(&body))
 }
 
-async fn get_key_history(State(actor): State<Arc<FeedActor>>, Path(stream): Path<String>, body: Bytes) -> Response {
-    answer(&actor, &stream, |actor| actor.get_key_history(&body))
+async fn get_key_history(State(actor): State<Arc<FeedActor>>, body: Bytes) -> Response {
+    answer(actor.get_key_history(&body))
 }
 
 async fn info(State(actor): State<Arc<FeedActor>>) -> Response {
