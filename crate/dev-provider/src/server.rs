@@ -19,7 +19,8 @@ use crate::bps::BrokerSettings;
 use crate::http::router;
 use crate::settings::Settings;
 use crate::site::Site;
-use crate::watchtower::FeedSettings;
+use crate::watchtower::chain::Chain;
+use crate::watchtower::{chain_routes, FeedSettings};
 use crate::wrapper::Wrapper;
 use crate::{bps, pages, watchtower, writer};
 
@@ -72,6 +73,9 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
     let backend = Backend::new(beside.backend, closing);
     backend.rows.persist_in(&settings.data)?;
     let feeds = watchtower::open(&beside.watchtower, Clock::System)?.merge(bps::open(&beside.bps, Clock::System)?);
+    let seed = site.keys.identity.derive("watchtower");
+    let chain = Chain::open(&settings.data, seed, beside.watchtower.feed_block_ms, Clock::System)?;
+    let feeds = feeds.merge(chain_routes::routes(chain, settings.control));
     let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(Arc::clone(&site)));
     let routes = router(
         Arc::clone(&site),

@@ -8,7 +8,7 @@ import { refuse, refuseSocket } from "./backend.js";
 
 const PROTOCOLS = [
   { name: "gRPC-Web topics", path: /^\/xmtp\.backend\.v1\./, flag: "--backend-" },
-  { name: "Watchtower", path: /^\/(watchtower\/[^/]+\/get_|demo\/watchtower(\/|\?|$))/, flag: "--feed-" },
+  { name: "Watchtower", path: /^\/(watchtower\/[^/]+\/(get_|submit\/)|demo\/watchtower(\/|\?|$))/, flag: "--feed-" },
   { name: "BPS", path: /^\/(bps\/(direct|subscribe|publish|feeds)|demo\/bps)(\/|\?|$)/, flag: "--bps-" },
 ] as const;
 const GRPC_UNIMPLEMENTED = "12";
