@@ -1,13 +1,9 @@
-/// <reference types="node" />
-/** `remuda/watchtower/recovery` in Node.js, whose `fetch` reads no files. */
-import { readFile } from "node:fs/promises";
-import init, * as glue from "../generated/recovery/remuda_recovery.js";
+/** `remuda/watchtower/recovery` in Node.js. */
 import { recoveryApi } from "./watchtower/recovery-api.js";
+import { withRecovery } from "./watchtower/recovery-load-node.js";
 
 export { RemudaError } from "./common/error.js";
+export type { Combined, CommitteeKeys, PartialSignature } from "./watchtower/partials.js";
 export type { WrappedDek } from "./watchtower/recovery-api.js";
 
-export const { unwrapContentKey } = recoveryApi(async () => {
-  await init({ module_or_path: await readFile(new URL("../generated/recovery/remuda_recovery_bg.wasm", import.meta.url)) });
-  return glue;
-});
+export const { combinePartials, unwrapContentKey } = recoveryApi(withRecovery);

@@ -1,12 +1,9 @@
 /** `remuda/watchtower/recovery` in browsers: the pairing, in an artefact of its own. */
-import init, * as glue from "../generated/recovery/remuda_recovery.js";
 import { recoveryApi } from "./watchtower/recovery-api.js";
-import { compile } from "./common/wasm.js";
+import { withRecovery } from "./watchtower/recovery-load.js";
 
 export { RemudaError } from "./common/error.js";
+export type { Combined, CommitteeKeys, PartialSignature } from "./watchtower/partials.js";
 export type { WrappedDek } from "./watchtower/recovery-api.js";
 
-export const { unwrapContentKey } = recoveryApi(async () => {
-  await init({ module_or_path: await compile(new URL("../generated/recovery/remuda_recovery_bg.wasm", import.meta.url)) });
-  return glue;
-});
+export const { combinePartials, unwrapContentKey } = recoveryApi(withRecovery);
