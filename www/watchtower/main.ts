@@ -5,11 +5,14 @@ import { RemudaError, openFeed } from "remuda/watchtower";
 import { byTestId, digest, element, facts, grouped, say } from "../shared/dom.js";
 import type { Tone } from "../shared/source-view.js";
 import { Newest, badge, button, chip, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
+import type { Purchase } from "./purchase.js";
 
 /** Rows that are drawn; the rest stays in the database. */
 const SHOWN = 16;
 const DRAW_MS = 120;
 const RETRY_MS = 2_000;
+/** Stands for the paid feed that the development provider sells itself. */
+const DEMO_PAID = "demo-paid";
 
 /** `GET {node}/demo/watchtower`. */
 interface Info {
@@ -24,7 +27,9 @@ const database = address.get("database") ?? "remuda-feeds";
 /** Only messages of this kind, when one is named. */
 const kind = address.get("kind");
 /** Whether the demo's word on the keys is taken before the actor's. */
-const isPinned = address.get("pinned") !== "false";
+const isPinned = address.get("pinned") !== "false" && !address.has("stream");
+/** A stream on the node's chain. Without one, the page follows the demo's free feed. */
+const stream = address.get("stream");
 
 const STATES: Record<FeedStatus["state"], [Tone, string]> = {
   idle: ["quiet", "following elsewhere"],
@@ -38,6 +43,7 @@ const STATES: Record<FeedStatus["state"], [Tone, string]> = {
 class Page {
   readonly #feed: Feed;
   readonly #info: Info;
+  readonly #purchase: Purchase | null;
   readonly #rows = new Newest("items", SHOWN);
   #stored = 0n;
   #gaps = 0n;
@@ -47,7 +53,8 @@ class Page {
   #failure: Failure | null = null;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
-  constructor(feed: Feed, info: Info) {
+  constructor(feed: Feed, info: Info, purchase: Purchase | null) {
+    this.#purchase = purchase;
     this.#feed = feed;
     this.#info = info;
     feed.addEventListener("status", () => this.draw());
@@ -58,10 +65,12 @@ class Page {
     byTestId("publish").addEventListener("submit", (event) => {
       event.preventDefault();
       const text = byTestId<HTMLInputElement>("publish-text");
-      void this.#attempt(() => json(`${node}/demo/watchtower/publish`, { text: text.value }));
+      void this.#attempt(() => json(`${node}/demo/watchtower/${stream === null ? "publish" : "paid"}`, { text: text.value }));
       text.value = "";
     });
     byTestId("rotate").addEventListener("click", () => void this.#attempt(() => json(`${node}/demo/watchtower/rotate`, {})));
+    byTestId("publish").hidden = stream !== null && stream !== DEMO_PAID;
+    byTestId("rotate").hidden = stream !== null;
     say(byTestId("where"), `node ${node} · stream ${info.streamId} · database ${database}`);
   }
 
@@ -105,8 +114,10 @@ class Page {
       this.#last = item;
       const data = { kind: "message", sequence: String(item.sequence), signingKey: String(item.signingKeyId) };
       const sealed = item.keyEpoch === null ? "" : `, opened with the key of epoch ${item.keyEpoch}`;
-      const verdict = item.payload === null ? badge("refused", item.unopened ?? "") : badge("verified", `key ${item.signingKeyId}`, `Signed by key ${item.signingKeyId}${sealed}`);
-      const text = element("span", {}, element("small", {}, item.messageKind), readable(item.payload));
+      const isSkipped = item.unopened === "watchtower/access-required";
+      const unopened = isSkipped ? badge("waiting", "no key") : badge("refused", item.unopened ?? "");
+      const verdict = item.payload === null ? unopened : badge("verified", `key ${item.signingKeyId}`, `Signed by key ${item.signingKeyId}${sealed}`);
+      const text = element("span", {}, element("small", {}, item.messageKind), isSkipped ? `sealed, epoch ${item.keyEpoch} is over` : readable(item.payload));
       this.#rows.add(row("item", data, `#${item.sequence}`, text, verdict));
     }
     this.draw();
@@ -158,7 +169,7 @@ class Page {
         button("Resume at the oldest", () => void this.#feed.choose("resume"), "resume"),
         button("Go to the head", () => void this.#feed.choose("reattach"), "reattach"),
       );
-    } else if (missingEpochs.length > 0) {
+    } else if (missingEpochs.length > 0 && !this.#purchase) {
       const epoch = missingEpochs[0]!;
       drawNotice(
         `${status.pending} messages are sealed under epoch ${epoch} and wait, in order, for its key.`,
@@ -200,10 +211,32 @@ class Page {
   }
 }
 
+/** Loads the actor's entry point only for a stream on the chain. */
+async function find(): Promise<{ info: Info; purchase: Purchase | null }> {
+  if (stream === null) return { info: await json<Info>(`${node}/demo/watchtower`), purchase: null };
+  const { Purchase } = await import("./purchase.js");
+  const isDemo = stream === DEMO_PAID;
+  const streamId = isDemo ? (await json<{ streamId: string }>(`${node}/demo/watchtower/paid`, {})).streamId : stream;
+  const purchase = await Purchase.open(node, streamId, isDemo);
+  return { info: { streamId, schedule: [], paid: purchase !== null }, purchase };
+}
+
+function drawLinks(): void {
+  for (const [id, name] of [["free-feed", null], ["paid-feed", DEMO_PAID]] as const) {
+    const link = byTestId<HTMLAnchorElement>(id);
+    const query = new URLSearchParams(address);
+    if (name === null) query.delete("stream");
+    else query.set("stream", name);
+    link.search = String(query);
+    if (name === stream) link.setAttribute("aria-current", "page");
+  }
+}
+
 async function main(): Promise<void> {
+  drawLinks();
   for (;;) {
     try {
-      const info = await json<Info>(`${node}/demo/watchtower`);
+      const { info, purchase } = await find();
       drawNotice(null);
       const schedule: KeyEntry[] = info.schedule.map(({ signingKeyId, pubkey, effectiveSequence }) => ({
         signingKeyId: BigInt(signingKeyId),
@@ -220,10 +253,11 @@ async function main(): Promise<void> {
         ...(isPinned && { schedule }),
         ...(kind !== null && { filter: { field: "kind", op: "eq", value: kind } }),
       });
-      await new Page(feed, info).follow();
+      purchase?.start(feed);
+      await new Page(feed, info, purchase).follow();
       return;
     } catch (thrown) {
-      if (thrown instanceof RemudaError) throw thrown;
+      if (thrown instanceof RemudaError && thrown.code !== "actor/unreachable") throw thrown;
       drawNotice(`${node} does not answer (${String(thrown)}); trying again.`);
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
