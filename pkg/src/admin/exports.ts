@@ -20,4 +20,6 @@ export type { Backup, StreamUsage } from "./operator.js";
 export type { RecoverOptions, Recovery, RecoveryPlan } from "./recover.js";
 export type { Member, MigrationResult, StateStore } from "./state.js";
 export { StreamAdmin } from "./stream.js";
+export type { TopicsTokenOptions } from "./topics-token.js";
+export { issueTopicsToken } from "./topics-token.js";
 export type * from "./types.js";
