@@ -2,7 +2,7 @@
 import init, { Topics, networkChanged } from "../../generated/streaming/remuda_streaming.js";
 import { serve } from "../runtime/host.js";
 import { lockName } from "../runtime/locks.js";
-import type { Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
+import type { OpenService, Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { topicsMethods } from "./methods.js";
 import { workerModule } from "../runtime/worker-module.js";
@@ -17,7 +17,11 @@ import { tokenCache } from "./token.js";
  * application makes and gives to `openTopics`.
  */
 export function serveTopics(processor: TopicProcessor): void {
-  serve(async (options: ServiceOptions, context) => (await openService(processor, options, context)).service);
+  serve(topicsService(processor));
+}
+
+export function topicsService(processor: TopicProcessor): OpenService {
+  return async (options: ServiceOptions, context) => (await openService(processor, options, context)).service;
 }
 
 /** Opens the database. The processor is not called before the service is returned to the runtime. */

@@ -1,6 +1,6 @@
 /** Shares the leader's catch-up status with the other tabs, and wakes every tab when one of them makes progress. */
 import type { Service, ServiceContext } from "../runtime/service.js";
-import type { Topic, TopicsStatus } from "./types.js";
+import type { GrpcStatus, Topic, TopicsStatus } from "./types.js";
 
 /** The part of the status that is the same in every tab. */
 type CatchUpStatus = Pick<TopicsStatus, "generation" | "topics" | "active" | "complete" | "blocked" | "isCaughtUp">;
@@ -9,7 +9,8 @@ type CatchUpStatus = Pick<TopicsStatus, "generation" | "topics" | "active" | "co
 export type EngineEvent =
   | { type: "status"; status: TopicsStatus }
   | { type: "rewound"; topic: Topic; sequenceId: bigint }
-  | { type: "progress" | "messages" | "failure" | "cancelled" };
+  | { type: "failure"; failure: { grpc?: GrpcStatus } }
+  | { type: "progress" | "messages" | "cancelled" };
 
 type Notice = { catchUp: CatchUpStatus } | { relayed: EngineEvent } | { isWritten: true };
 
@@ -20,6 +21,7 @@ export class Tabs {
   onEvent: (event: EngineEvent) => void = () => undefined;
   readonly #host: ServiceContext;
   readonly #waiters = new Set<() => void>();
+  readonly #outOfStep = new Set<Topic>();
   #catchUp: CatchUpStatus | undefined;
   #status: TopicsStatus | undefined;
 
@@ -59,6 +61,14 @@ export class Tabs {
     };
   }
 
+  /** A group that is out of step is not caught up, although its topic is processed. */
+  setOutOfStep(group: Topic, isOutOfStep: boolean): void {
+    if (this.#outOfStep.has(group) === isOutOfStep) return;
+    if (isOutOfStep) this.#outOfStep.add(group);
+    else this.#outOfStep.delete(group);
+    if (this.#status && this.#host.isLeader) this.#emit({ type: "status", status: this.#status });
+  }
+
   /** Tells the leader that this tab has queued or cancelled a send. */
   written(): void {
     if (!this.#host.isLeader) this.#broadcast({ isWritten: true });
@@ -84,11 +94,14 @@ export class Tabs {
   }
 
   #emit(event: EngineEvent): void {
+    // A stream that ends with OK is no failure. Our backend ends one so when its token expires.
+    if (event.type === "failure" && event.failure.grpc?.code === "OK") return;
     this.onEvent(event);
     if (event.type === "status") {
       this.#status = event.status;
       if (this.#host.isLeader) {
-        const { generation, topics, active, complete, blocked, isCaughtUp } = event.status;
+        const { generation, topics, active, complete, blocked } = event.status;
+        const isCaughtUp = event.status.isCaughtUp && this.#outOfStep.size === 0;
         this.#catchUp = { generation, topics, active, complete, blocked, isCaughtUp };
         this.#broadcast({ catchUp: this.#catchUp });
       }

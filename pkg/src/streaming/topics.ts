@@ -89,14 +89,16 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
     if (typeof worker !== "function") throw invalid("worker", "a function that returns a new Worker", worker);
+    // A Node thread has locks of its own, and a folder that no other client can open.
+    const isThread = "isThread" in worker;
     const spawn = (): WorkerLike => {
-      if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
+      if (!isThread && !globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
       return worker() as WorkerLike;
     };
     const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
     const common = commonOptions(options);
     const topics = new Topics(Object.assign(spawn, { isCustom: true, factory: worker }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
-    claimBackend(common, topics.supervisor);
+    if (!isThread) claimBackend(common, topics.supervisor);
     return topics.start(options);
   }
 

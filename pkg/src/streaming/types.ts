@@ -9,10 +9,17 @@ export type Topic = string;
 /** The content of a topic: a group's messages, an installation's welcomes, or an inbox's identity updates. */
 export type TopicKind = "group" | "welcome" | "identity";
 
+/** The part of a `Worker` of `node:worker_threads` that topics use. */
+export interface WorkerThread {
+  postMessage(message: unknown): void;
+  on(event: "message" | "error" | "exit", listener: (value: unknown) => void): unknown;
+  terminate(): unknown;
+}
+
 /** Options of `openTopics`: the backend, the local storage and the worker that processes envelopes. */
 export interface TopicsOptions extends StorageOptions, DialOptions {
-  /** Makes the application's worker, which calls `serveTopics` of `remuda/streaming/worker`. */
-  worker: () => Worker;
+  /** Makes the application's worker, which calls `serveTopics` of `remuda/streaming/worker`. In Node it is a worker thread. */
+  worker: () => Worker | WorkerThread;
   /**
    * The header `authorization` of every request, or a function that returns it.
    * The function is called before the first request, and again whenever the backend answers UNAUTHENTICATED.
@@ -47,7 +54,10 @@ export interface TopicsStatus extends CommonStatus {
   complete: number;
   /** Topics whose next envelope waits for something. */
   blocked: number;
-  /** Whether the backend streams every topic, and all are complete, including groups that were just joined. The same in every tab. */
+  /**
+   * Whether the backend streams every topic, and all are complete, including groups that were just joined.
+   * It is false while an MLS group is out of step. The same in every tab.
+   */
   isCaughtUp: boolean;
 }
 

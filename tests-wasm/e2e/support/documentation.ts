@@ -19,8 +19,8 @@ const FILES = {
   `,
 };
 
-/** These pages hold whole programs, which `manual.spec.ts`, `authors.spec.ts` and the `pack` suite run. */
-const PROGRAMS = /^(README|docs\/(admin|authors|getting-started|platforms|tutorial))\.md|^docs\/(testing|watchtower)\.md-2$/;
+/** These pages hold whole programs, which `manual.spec.ts`, `authors.spec.ts`, `topics-node.spec.ts` and the `pack` suite run. */
+const PROGRAMS = /^(README|docs\/(admin|authors|getting-started|platforms|topics-backend|tutorial))\.md|^docs\/(testing|watchtower)\.md-2$/;
 const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");

@@ -5,6 +5,8 @@ import type { MlsClient, MlsMessage } from "../../../pkg/src/streaming-mls.js";
 declare const mls: MlsClient;
 declare const log: MlsMessage[];
 declare const events: string[];
+/** A test that needs tokens exposes this function to the page. */
+declare const authorization: (() => Promise<string>) | undefined;
 
 const POLICY = `{
   checkCredential: ({ identity }) => new TextDecoder().decode(identity) !== "mallory",
@@ -21,7 +23,7 @@ export class BrowserMember {
     site: string,
     endpoint: string,
     identity: string,
-    { user = identity, policy = POLICY } = {},
+    { user = identity, policy = POLICY, envelopes = "plain" } = {},
   ): Promise<BrowserMember> {
     await page.goto(site);
     const member = new BrowserMember(page);
@@ -30,6 +32,7 @@ export class BrowserMember {
         const { openMls } = await import(`${location.origin}/pkg/dist/streaming-mls.js`);
         const source = `import { serveMls } from "${location.origin}/pkg/dist/streaming-mls-worker.js"; serveMls(${policy});`;
         const url = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
+        if (typeof authorization === "function") Object.assign(options, { authorization });
         Object.assign(window, {
           log: [],
           events: [],
@@ -46,7 +49,7 @@ export class BrowserMember {
         await mls.publishKeyPackage();
         return (await mls.self()).installation;
       },
-      { endpoint, identity, user, policy },
+      { endpoint, identity, user, policy, envelopes },
     );
     return member;
   }
@@ -68,6 +71,10 @@ export class BrowserMember {
   /** Failure codes, group states and invitations, in order. */
   events(): Promise<string[]> {
     return this.page.evaluate(() => events);
+  }
+
+  status(): Promise<MlsClient["topics"]["status"]> {
+    return this.page.evaluate(() => mls.topics.status);
   }
 
   /** Stops the worker as a suspended page does, until `wake`. */

@@ -45,6 +45,8 @@ test("a member who missed a commit is told, holds its messages, and is repaired 
     problem: { cause: "missed-commit" },
     unheard: [alice.installation],
   });
+  await bob.sync();
+  expect(await bob.status()).toMatchObject({ state: "connected", isCaughtUp: false });
   const { number } = await bob.call("send", group, "held");
   await expect(bob.call("confirmed", group, number, { timeoutMs: 300 })).rejects.toThrow("processor/out-of-step");
 
@@ -56,6 +58,7 @@ test("a member who missed a commit is told, holds its messages, and is repaired 
   await expect.poll(() => bob.texts()).toEqual(["welcome back", "held"]);
   await expect.poll(() => alice.texts()).toContain("held");
   expect(await bob.call("groupInfo", group)).toMatchObject({ state: "active", problem: null });
+  await expect.poll(async () => (await bob.status()).isCaughtUp).toBe(true);
 });
 
 test("forged envelopes, welcome pointers and key packages block nothing", async ({ startGroup, connect }) => {

@@ -6,14 +6,15 @@ use openmls::prelude::*;
 use openmls_rust_crypto::OpenMlsRustCrypto;
 use wasm_bindgen::prelude::{wasm_bindgen, JsError};
 
-use crate::installation::{config, validate, Installation, KEY_BYTES};
+use crate::credential::identity_of;
+use crate::installation::{join_config, validate, Installation, KEY_BYTES};
 use crate::storage::{self, StoredGroup, VERSION};
 
 /// A leaf of the group's tree.
 #[wasm_bindgen(getter_with_clone)]
 #[derive(Clone)]
 pub struct Member {
-    /// The content of its basic credential.
+    /// The identity in its basic credential.
     pub identity: Vec<u8>,
     /// Its signature key.
     pub key: Vec<u8>,
@@ -21,16 +22,7 @@ pub struct Member {
 
 impl From<&LeafNode> for Member {
     fn from(leaf: &LeafNode) -> Self {
-        Self {
-            identity: leaf.credential().serialized_content().to_vec(),
-            key: leaf.signature_key().as_slice().to_vec(),
-        }
-    }
-}
-
-impl From<openmls::group::Member> for Member {
-    fn from(member: openmls::group::Member) -> Self {
-        Self { identity: member.credential.serialized_content().to_vec(), key: member.signature_key }
+        Self { identity: identity_of(leaf), key: leaf.signature_key().as_slice().to_vec() }
     }
 }
 
@@ -77,6 +69,10 @@ impl Group {
         Self { provider, group, proposals: Vec::new() }
     }
 
+    fn member_at(&self, index: LeafNodeIndex) -> Option<Member> {
+        self.group.public_group().leaf(index).map(Member::from)
+    }
+
     /// Loads the bytes of [`Group::save`].
     pub fn load(state: &[u8]) -> Result<Self, JsError> {
         let unreadable = || {
@@ -89,8 +85,9 @@ impl Group {
         let provider = storage::import(&stored.entries);
         let mut group = MlsGroup::load(provider.storage(), &stored.id)?.ok_or_else(unreadable)?;
         // Groups of earlier releases have a lower limit of skipped messages.
-        if group.configuration() != config().join_config() {
-            group.set_configuration(provider.storage(), config().join_config())?;
+        let config = join_config();
+        if *group.configuration() != config {
+            group.set_configuration(provider.storage(), &config)?;
         }
         Ok(Self { provider, group, proposals: serde_json::from_slice(stored.proposals.as_slice())? })
     }
@@ -120,7 +117,7 @@ impl Group {
 
     /// The members, in leaf order.
     pub fn members(&self) -> Vec<Member> {
-        self.group.members().map(Member::from).collect()
+        self.group.members().filter_map(|member| self.member_at(member.index)).collect()
     }
 
     /// `MLS-Exporter(label, context, 32)`.
@@ -229,7 +226,7 @@ impl Group {
         };
         let Sender::Member(index) = processed.sender() else { return refused("invalid") };
         let (index, aad) = (*index, processed.aad().to_vec());
-        let sender = self.group.member_at(index).map(Member::from);
+        let sender = self.member_at(index);
         let (mut removed, mut is_leaving) = (Vec::new(), false);
         let (kind, content) = match processed.into_content() {
             ProcessedMessageContent::ApplicationMessage(message) => ("application", message.into_bytes()),
@@ -240,7 +237,7 @@ impl Group {
             }
             ProcessedMessageContent::StagedCommitMessage(commit) => {
                 let leaves = commit.remove_proposals().map(|proposal| proposal.remove_proposal().removed());
-                removed.extend(leaves.filter_map(|leaf| self.group.member_at(leaf)).map(Member::from));
+                removed.extend(leaves.filter_map(|leaf| self.member_at(leaf)));
                 self.group.merge_staged_commit(&self.provider, *commit)?;
                 ("commit", Vec::new())
             }

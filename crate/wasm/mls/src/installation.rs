@@ -6,6 +6,7 @@ use openmls_rust_crypto::{OpenMlsRustCrypto, RustCrypto};
 use openmls_traits::signatures::{Signer, SignerError};
 use wasm_bindgen::prelude::{wasm_bindgen, JsError};
 
+use crate::credential::{wrap, WRAPPED_IDENTITY};
 use crate::group::{Group, Member};
 use crate::storage::{self, Entry};
 
@@ -25,6 +26,8 @@ const MAX_SKIPPED_MESSAGES: u32 = 100_000;
 pub struct Installation {
     credential: CredentialWithKey,
     secret_key: Vec<u8>,
+    /// The extension types in the capabilities of its leaves.
+    extensions: &'static [ExtensionType],
 }
 
 /// A key package to publish, and its private keys.
@@ -61,7 +64,14 @@ impl Installation {
             keys.split_at_checked(KEY_BYTES).ok_or_else(|| JsError::new("the stored key pair is truncated"))?;
         let credential =
             CredentialWithKey { credential: BasicCredential::new(identity).into(), signature_key: public.into() };
-        Ok(Self { credential, secret_key: secret.to_vec() })
+        Ok(Self { credential, secret_key: secret.to_vec(), extensions: &[ExtensionType::LastResort] })
+    }
+
+    /// An installation whose credential is XMTP's `MlsCredential`, with `identity` as its inbox id.
+    #[wasm_bindgen(js_name = forXmtp)]
+    pub fn for_xmtp(identity: Vec<u8>, keys: &[u8]) -> Result<Self, JsError> {
+        let plain = Self::new(wrap(String::from_utf8(identity)?), keys)?;
+        Ok(Self { extensions: &[ExtensionType::LastResort, WRAPPED_IDENTITY], ..plain })
     }
 
     /// Makes a last-resort key package, because the backend gives the newest one to every inviter.
@@ -70,7 +80,7 @@ impl Installation {
         let provider = OpenMlsRustCrypto::default();
         let bundle = KeyPackage::builder()
             .key_package_lifetime(lifetime())
-            .leaf_node_capabilities(capabilities())
+            .leaf_node_capabilities(capabilities(self.extensions))
             .mark_as_last_resort()
             .build(CIPHERSUITE, &provider, self, self.credential.clone())?;
         Ok(NewKeyPackage {
@@ -96,8 +106,13 @@ impl Installation {
     #[wasm_bindgen(js_name = createGroup)]
     pub fn create_group(&self, id: &[u8]) -> Result<Vec<u8>, JsError> {
         let provider = OpenMlsRustCrypto::default();
-        let group =
-            MlsGroup::new_with_group_id(&provider, self, &config(), GroupId::from_slice(id), self.credential.clone())?;
+        let group = MlsGroup::new_with_group_id(
+            &provider,
+            self,
+            &config(self.extensions),
+            GroupId::from_slice(id),
+            self.credential.clone(),
+        )?;
         Group::new(provider, group).save()
     }
 
@@ -111,7 +126,7 @@ impl Installation {
             return Ok(None);
         };
         // A rejection must not depend on the clock (STR-074).
-        let staged = StagedWelcome::build_from_welcome(&provider, config().join_config(), welcome)
+        let staged = StagedWelcome::build_from_welcome(&provider, &join_config(), welcome)
             .and_then(|builder| builder.skip_lifetime_validation().build());
         let staged = match staged {
             Ok(staged) => staged,
@@ -148,20 +163,18 @@ fn lifetime() -> Lifetime {
     Lifetime::init(0, Lifetime::new(LIFETIME_SECONDS).not_after())
 }
 
-fn capabilities() -> Capabilities {
-    Capabilities::new(
-        None,
-        Some(&[CIPHERSUITE]),
-        Some(&[ExtensionType::LastResort]),
-        None,
-        Some(&[CredentialType::Basic]),
-    )
+fn capabilities(extensions: &[ExtensionType]) -> Capabilities {
+    Capabilities::new(None, Some(&[CIPHERSUITE]), Some(extensions), None, Some(&[CredentialType::Basic]))
 }
 
-pub fn config() -> MlsGroupCreateConfig {
+pub fn join_config() -> MlsGroupJoinConfig {
+    config(&[]).join_config().clone()
+}
+
+fn config(extensions: &[ExtensionType]) -> MlsGroupCreateConfig {
     MlsGroupCreateConfig::builder()
         .ciphersuite(CIPHERSUITE)
-        .capabilities(capabilities())
+        .capabilities(capabilities(extensions))
         .lifetime(lifetime())
         .wire_format_policy(MIXED_CIPHERTEXT_WIRE_FORMAT_POLICY)
         .use_ratchet_tree_extension(true)

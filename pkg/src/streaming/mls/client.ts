@@ -68,11 +68,13 @@ export class MlsClient extends EventTarget implements AsyncDisposable {
     return this.#worker.call("publishKeyPackage", [options.rotate ?? false], options.signal);
   }
 
-  /** Creates a group, also offline. `id` has 16 or 32 bytes; the default is 16 random bytes. */
+  /**
+   * Creates a group, also offline. `id` has 16 or 32 bytes; the default is 16 random bytes.
+   * With `envelopes: "xmtp"` the id is a new public key, and passing `id` throws `client/invalid-argument`.
+   */
   async createGroup(options: { id?: Uint8Array | string } & Abortable = {}): Promise<Topic> {
-    const group = topicOf("group", options.id ?? crypto.getRandomValues(new Uint8Array(16)));
-    await this.#worker.call("createMlsGroup", [group], options.signal);
-    return group;
+    const id = options.id ?? null;
+    return this.#worker.call("createMlsGroup", [id === null ? null : topicOf("group", id)], options.signal);
   }
 
   /** Every group that this installation is or was in, except those that it declined or forgot. */
@@ -225,12 +227,18 @@ export class MlsClient extends EventTarget implements AsyncDisposable {
  * Throws `processor/identity-changed` if the database belongs to another identity.
  */
 export async function openMls(given: MlsOptions): Promise<MlsClient> {
-  const { identity, ...options } = toOptions(given);
+  const { identity, envelopes = "plain", ...options } = toOptions(given);
+  if (envelopes !== "plain" && envelopes !== "xmtp") throw invalid('`envelopes` must be "plain" or "xmtp"');
+  const isXmtp = envelopes === "xmtp";
   const check = (value: unknown): Uint8Array => toBytes(value, "identity", MAX_IDENTITY_BYTES);
   const topics =
     typeof identity === "function"
-      ? Topics.open(options, {}, { identity: async (installation: string) => check(await identity(installation)) })
-      : Topics.open(options, { identity: check(identity) });
+      ? Topics.open(
+          options,
+          { isXmtp },
+          { identity: async (installation: string) => check(await identity(installation)) },
+        )
+      : Topics.open(options, { isXmtp, identity: check(identity) });
   return new MlsClient(await topics);
 }
 

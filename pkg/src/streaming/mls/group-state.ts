@@ -24,6 +24,8 @@ export interface Problem {
 
 /** Every u64 is a decimal string. */
 export interface Notes {
+  /** The secret that a signed group's id and signatures derive from, in hex. */
+  root?: string | undefined;
   /** The last installed welcome. Its `id` is the tag of its anchor. */
   welcome?: { id: string; sender: StoredMember; epoch: string; anchor: string };
   /** The ids of every installed welcome. Installing one twice would reuse the keys of its first epoch. */

@@ -22,6 +22,12 @@ export interface StoredKeyPackage {
   replacedAtMs?: number;
 }
 
+/** The header of the stored signature key. */
+interface StoredSigner extends StoredMember {
+  /** Whether its credential is XMTP's protobuf message. */
+  isXmtp?: boolean;
+}
+
 export class Keys {
   readonly signer: Installation;
   readonly member: StoredMember;
@@ -29,20 +35,27 @@ export class Keys {
   readonly #welcomes: Topic;
 
   private constructor(topics: Topics, stored: Uint8Array) {
-    const [member, keys] = decode<StoredMember>(stored);
+    const [{ isXmtp, ...member }, keys] = decode<StoredSigner>(stored);
+    const identity = hexToBytes(member.identity);
     this.member = member;
-    this.signer = new Installation(hexToBytes(member.identity), keys);
+    this.signer = isXmtp ? Installation.forXmtp(identity, keys) : new Installation(identity, keys);
     this.#topics = topics;
     this.#welcomes = `01${member.installation}`;
   }
 
-  /** Loads the installation, or creates it with the identity that `identify` returns. */
-  static async open(topics: Topics, identify: (installation: string) => Promise<Uint8Array>): Promise<Keys> {
+  /** Loads the installation, or creates it with the identity that `identify` returns. `isXmtp` applies to a new one. */
+  static async open(
+    topics: Topics,
+    isXmtp: boolean,
+    identify: (installation: string) => Promise<Uint8Array>,
+  ): Promise<Keys> {
     const stored = await update(topics, SIGNER_TOPIC, async (stored) => {
       if (stored) return stored;
       const keys = Installation.generateKeys();
       const installation = bytesToHex(keys.subarray(0, 32));
-      return encode<StoredMember>({ installation, identity: bytesToHex(await identify(installation)) }, keys);
+      const identity = await identify(installation);
+      if (isXmtp) requireText(identity);
+      return encode<StoredSigner>({ installation, identity: bytesToHex(identity), isXmtp }, keys);
     });
     const keys = new Keys(topics, stored);
     await topics.follow([keys.#welcomes]);
@@ -76,6 +89,15 @@ export class Keys {
     return keyPackages(
       await update(this.#topics, this.#welcomes, async (stored) => encode(change(keyPackages(stored)))),
     );
+  }
+}
+
+function requireText(identity: Uint8Array): void {
+  try {
+    new TextDecoder("utf-8", { fatal: true }).decode(identity);
+  } catch (cause) {
+    const details = 'with `envelopes: "xmtp"`, `identity` must be UTF-8 text; encode binary data as base64';
+    throw RemudaError.client("client/invalid-argument", details, cause);
   }
 }
 

@@ -8,6 +8,7 @@ import { inOrder } from "../in-order.js";
 import type { Tabs } from "../tabs.js";
 import type { Topic, UnsentEntry } from "../types.js";
 import { mlsError } from "./errors.js";
+import { generateRoot, topicOfRoot } from "./group-key.js";
 import { describeGroup, endedState, membersOf, type Notes, readNotes, withGroup } from "./group-state.js";
 import { fetchInvitation } from "./invitee.js";
 import type { Keys } from "./keys.js";
@@ -27,9 +28,11 @@ export interface MlsParts {
   sender: Sender;
   watcher: GroupWatcher;
   send(group: Topic, content: Uint8Array): Promise<bigint>;
+  /** Whether new groups are signed. */
+  isXmtp: boolean;
 }
 
-export function mlsMethods({ topics, tabs, keys, sender, watcher, send }: MlsParts) {
+export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }: MlsParts) {
   async function readState(topic: Topic): Promise<Uint8Array> {
     const state = await topics.readState(topic);
     if (!state || readNotes(state)[0].ended?.isForgotten) throw mlsError("processor/not-a-member", topic);
@@ -119,7 +122,16 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send }: MlsPar
       publishKeyPackage: (rotate: boolean): Promise<void> => keys.publish(rotate),
     },
     once: {
-      async createMlsGroup(topic: Topic): Promise<void> {
+      async createMlsGroup(chosen: Topic | null): Promise<Topic> {
+        if (isXmtp && chosen)
+          throw RemudaError.client(
+            "client/invalid-argument",
+            'with `envelopes: "xmtp"` a group\'s id is a new key; leave out `id`',
+          );
+        const root = isXmtp ? generateRoot() : undefined;
+        const topic = root
+          ? topicOfRoot(root)
+          : (chosen ?? `00${bytesToHex(crypto.getRandomValues(new Uint8Array(16)))}`);
         const id = bytesToHex(crypto.getRandomValues(new Uint8Array(32)));
         const messages = transcript({ sender: keys.member, added: [keys.member], removed: [] }, Date.now()).map(
           (message) => ({
@@ -128,8 +140,9 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send }: MlsPar
           }),
         );
         const created = keys.signer.createGroup(hexToBytes(topic.slice(2)));
-        const state = encode<Notes>({ used: [] }, created);
+        const state = encode<Notes>({ root, used: [] }, created);
         await topics.createGroup(topic, { state, messages });
+        return topic;
       },
       sendMessage: (topic: Topic, content: Uint8Array): Promise<bigint> => enqueue(topic, { type: "message" }, content),
       leave: (topic: Topic, isDeclining: boolean): Promise<bigint> => enqueue(topic, { type: "leave", isDeclining }),

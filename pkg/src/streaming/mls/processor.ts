@@ -1,12 +1,13 @@
 /** MLS as a topic processor. Each call maps one stored state to the next, which commits with the topic's position. */
 import { type Group, Installation, welcomeFor } from "../../../generated/mls/remuda_mls.js";
 import { serverNs, welcomeEnvelope, welcomeMetadata } from "../../../generated/streaming/remuda_streaming.js";
-import { bytesToHex, hexToBytes } from "../../common/hex.js";
+import { hexToBytes } from "../../common/hex.js";
 import type { Envelope, NewMessage } from "../processor.js";
 import type { StrictOutcome, StrictProcessor } from "../strict.js";
 import type { Topic } from "../types.js";
 import { mlsError } from "./errors.js";
 import { endedState, membersOf, type Notes, readNotes, saveState, withGroup } from "./group-state.js";
+import { readJoinMetadata, writeJoinMetadata } from "./join-metadata.js";
 import { type Keys, keyPackages } from "./keys.js";
 import { allows, type Change, isTrusted, topicOf } from "./policy.js";
 import { consume, decode, encode, fromWasm, idsOf, type MessageHeader, type StoredMember } from "./records.js";
@@ -25,8 +26,6 @@ const SIGNS: Record<string, [Reason, GroupProblem["cause"]]> = {
   "invalid-commit": ["invalid", "refused-commit"],
   policy: ["policy", "refused-commit"],
 };
-const ANCHOR_LABEL = "remuda join anchor";
-const ANCHOR_BYTES = 8;
 
 /** Learns of changes before they commit. The commit may still fail. */
 export interface Observer {
@@ -102,7 +101,7 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
       const commits = [...(notes.problem.commits ?? []), ...(staged.number ? [staged.number] : [])];
       notes.problem = { ...notes.problem, hasProbed: staged.isProbe === true, commits };
     }
-    const metadata = joinMetadata(group, sequenceId);
+    const metadata = writeJoinMetadata(group, sequenceId, notes.root);
     const followUp = change.added.map(({ installation }) => {
       const reference = staged.references?.[installation];
       const welcome = reference ? welcomeFor(body, hexToBytes(reference)) : body;
@@ -159,17 +158,16 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
 
   #install(group: Group, sender: StoredMember, metadata: Uint8Array, sentAtMs: number): StrictOutcome {
     if (![16, 32].includes(group.id().length)) return rejected("malformed");
-    const anchor =
-      metadata.length < ANCHOR_BYTES ? 0n : new DataView(metadata.buffer, metadata.byteOffset).getBigInt64(0);
-    if (anchor <= 0n || bytesToHex(metadata) !== bytesToHex(joinMetadata(group, anchor))) return rejected("anchor");
+    const authentic = readJoinMetadata(group, metadata);
+    if (!authentic) return rejected("anchor");
+    const { anchor, tag: id, root } = authentic;
     const [topic, epoch, change] = [topicOf(group), group.epoch(), { sender, added: [this.#keys.member], removed: [] }];
     if (!membersOf(group).every((member) => isTrusted(this.#policy, member)) || !allows(this.#policy, group, change)) {
       this.#observer.report(mlsError("processor/welcome-refused", `group ${topic}`));
       return rejected("policy");
     }
-    const id = bytesToHex(metadata.subarray(ANCHOR_BYTES));
     const welcome = { id, sender, epoch: String(epoch), anchor: String(anchor) };
-    const notes: Notes = { welcome, used: [id], lastCommit: { sequenceId: welcome.anchor } };
+    const notes: Notes = { root, welcome, used: [id], lastCommit: { sequenceId: welcome.anchor } };
     this.#observer.changing(topic, welcome.id);
     const messages = transcript(change, sentAtMs);
     return { outcome: "joined", group: topic, anchor, epoch, state: saveState(group, notes), messages };
@@ -209,13 +207,6 @@ export function transcript(change: Change, sentAtMs: number): NewMessage[] {
   return change.added.length + change.removed.length > 0
     ? [{ kind: "membership-change", content: encode<MessageHeader>({ ...change, sentAtMs }) }]
     : [];
-}
-
-/** The position of the adding commit, with a tag that only members of its epoch can compute. */
-function joinMetadata(group: Group, sequenceId: bigint): Uint8Array {
-  const anchor = new Uint8Array(ANCHOR_BYTES);
-  new DataView(anchor.buffer).setBigInt64(0, sequenceId);
-  return Uint8Array.of(...anchor, ...group.exportSecret(ANCHOR_LABEL, anchor));
 }
 
 function applied(group: Group, notes: Notes, messages: NewMessage[]): Extract<StrictOutcome, { outcome: "applied" }> {

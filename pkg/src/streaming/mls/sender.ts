@@ -4,6 +4,7 @@ import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { Prepared } from "../processor.js";
 import type { NumberedPreparation } from "../strict.js";
 import { mlsError } from "./errors.js";
+import { signed } from "./group-key.js";
 import { membersOf, type Notes, readNotes, saveState, withGroup } from "./group-state.js";
 import type { Keys } from "./keys.js";
 import { allows } from "./policy.js";
@@ -73,6 +74,11 @@ export class Sender {
   /** Returns null for upkeep that another member has done already. */
   prepare({ group: topic, number, state, content }: NumberedPreparation): Prepared | null {
     if (!state) throw mlsError("processor/not-a-member", topic);
+    const prepared = this.#encrypt(number, state, content);
+    return prepared && signed(prepared, readNotes(state)[0].root);
+  }
+
+  #encrypt(number: bigint, state: Uint8Array, content: Uint8Array): Prepared | null {
     const [intent, body] = decode<Intent>(content);
     return withGroup(state, (group, notes) => {
       const epoch = String(group.epoch());

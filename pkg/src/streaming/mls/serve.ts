@@ -3,7 +3,7 @@ import init from "../../../generated/mls/remuda_mls.js";
 import { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
 import { serve } from "../../runtime/host.js";
-import type { ServiceOptions } from "../../runtime/service.js";
+import type { OpenService, ServiceOptions } from "../../runtime/service.js";
 import { workerModule } from "../../runtime/worker-module.js";
 import type { Envelope } from "../processor.js";
 import { openService } from "../serve.js";
@@ -20,7 +20,11 @@ import { type GroupChanges, GroupWatcher } from "./watcher.js";
 
 /** Runs MLS groups in this worker. Call it once, in the first turn of the worker that is passed to `openMls`. */
 export function serveMls(policy: MlsPolicy): void {
-  serve(async (options: ServiceOptions & { identity?: Uint8Array }, context) => {
+  serve(mlsService(policy));
+}
+
+export function mlsService(policy: MlsPolicy): OpenService {
+  return async (options: ServiceOptions & { identity?: Uint8Array; isXmtp?: boolean }, context) => {
     if (typeof policy?.checkCredential !== "function")
       throw RemudaError.client("client/invalid-argument", "`serveMls` needs a `checkCredential` function");
     // The processor needs the keys, and they are in the database that this opens.
@@ -42,7 +46,8 @@ export function serveMls(policy: MlsPolicy): void {
         ),
       }),
     ]);
-    const keys = await Keys.open(topics, async (installation) => {
+    const { isXmtp = false } = options;
+    const keys = await Keys.open(topics, isXmtp, async (installation) => {
       const identity = options.identity ?? (await context.callPage<Uint8Array>("identity", installation));
       if (!isTrusted(policy, { installation, identity: bytesToHex(identity) }))
         throw mlsError("processor/not-allowed", "this installation's own identity");
@@ -52,14 +57,14 @@ export function serveMls(policy: MlsPolicy): void {
       throw mlsError("processor/identity-changed", `user ${options.user}`);
     const send = service.methods.once.send as MlsParts["send"];
     const sender: Sender = new Sender(keys, policy);
-    const watcher = new GroupWatcher(topics, sender, context, send);
+    const watcher = new GroupWatcher(topics, sender, tabs, send);
     const processor: MlsProcessor = new MlsProcessor(keys, policy, watcher);
     const keyPackage = new KeyPackagePublisher(keys, context);
     tabs.onEvent = (event) => {
       watcher.handle(event);
       keyPackage.handle(event);
     };
-    const { idempotent, once } = mlsMethods({ topics, tabs, keys, sender, watcher, send });
+    const { idempotent, once } = mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp });
     Object.assign(service.methods.idempotent, idempotent);
     Object.assign(service.methods.once, once);
     return {
@@ -72,5 +77,5 @@ export function serveMls(policy: MlsPolicy): void {
         return service.lead();
       },
     };
-  });
+  };
 }

@@ -1,15 +1,21 @@
 import type { Abortable } from "../../common/abort.js";
-import type { DeliveryCursor, SendStatus, Topic, TopicsOptions } from "../types.js";
+import type { DeliveryCursor, SendStatus, Topic, TopicsOptions, WorkerThread } from "../types.js";
 
 /** Options of `openMls`: those of `openTopics`, with an MLS worker and this installation's identity. */
 export interface MlsOptions extends TopicsOptions {
-  /** Makes the application's worker, which calls `serveMls` of `remuda/streaming/mls/worker`. */
-  worker: () => Worker;
+  /** Makes the application's worker, which calls `serveMls` of `remuda/streaming/mls/worker`. In Node it is a worker thread. */
+  worker: () => Worker | WorkerThread;
   /**
    * The content of this installation's basic credential. Text is encoded as UTF-8.
    * A function receives the installation id, so that your server can certify it. The first value is stored for good.
    */
   identity: Identity | ((installation: string) => Identity | Promise<Identity>);
+  /**
+   * The format of a new installation and of new groups. Default `plain`. Existing ones keep theirs, and both work together.
+   * With `xmtp`, the credential is XMTP's protobuf message, and a group's id is a public key that signs its envelopes.
+   * `identity` must then be UTF-8 text.
+   */
+  envelopes?: "plain" | "xmtp";
 }
 
 /** The content of an MLS basic credential, such as a user id. Text is encoded as UTF-8. */

@@ -2,7 +2,7 @@
 import type { Topics } from "../../../generated/streaming/remuda_streaming.js";
 import type { ServiceContext } from "../../runtime/service.js";
 import { inOrder } from "../in-order.js";
-import type { EngineEvent } from "../tabs.js";
+import type { EngineEvent, Tabs } from "../tabs.js";
 import type { Topic, UnsentEntry } from "../types.js";
 import { mlsError } from "./errors.js";
 import { describeGroup, type Notes, readNotes, withGroup } from "./group-state.js";
@@ -23,6 +23,7 @@ interface Emitted {
 export class GroupWatcher implements Observer {
   readonly #topics: Topics;
   readonly #sender: Sender;
+  readonly #tabs: Tabs;
   readonly #context: ServiceContext;
   readonly #send: (group: Topic, content: Uint8Array) => Promise<bigint>;
   readonly #emitted = new Map<Topic, Emitted>();
@@ -32,12 +33,13 @@ export class GroupWatcher implements Observer {
   constructor(
     topics: Topics,
     sender: Sender,
-    context: ServiceContext,
+    tabs: Tabs,
     send: (group: Topic, content: Uint8Array) => Promise<bigint>,
   ) {
     this.#topics = topics;
     this.#sender = sender;
-    this.#context = context;
+    this.#tabs = tabs;
+    this.#context = tabs.context;
     this.#send = send;
   }
 
@@ -89,6 +91,7 @@ export class GroupWatcher implements Observer {
     if (!state) return;
     const [[notes], info, last] = [readNotes(state), describeGroup(topic, state), this.#emitted.get(topic)];
     const { epoch, problem, unheard, leaving } = info;
+    this.#tabs.setOutOfStep(topic, info.state === "out-of-step");
     const isNewWelcome = notes.welcome?.id === expectedWelcome && last?.welcome !== expectedWelcome;
     const emitted: Emitted = {
       info: JSON.stringify([
