@@ -26,12 +26,12 @@ enum Command {
     /// Demo mode: serve one stream and give anyone access to it. Never for production.
     Serve(Box<Serve>),
     /// The same as `remuda-provider`. Set REMUDA_OPERATOR_TOKEN to the token that may create and change them.
-    Host(HostSettings),
+    Host(Box<HostSettings>),
 }
 
 fn main() -> std::process::ExitCode {
     match Arguments::parse().command {
         Command::Serve(serve) => remuda_provider::server::run(server::serve(serve.settings, serve.beside)),
-        Command::Host(settings) => remuda_provider::server::run(host::serve("remuda-dev-provider", settings)),
+        Command::Host(settings) => remuda_provider::server::run(host::serve("remuda-dev-provider", *settings)),
     }
 }
