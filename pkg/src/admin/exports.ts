@@ -22,4 +22,6 @@ export { postgresStore } from "./postgres-store.js";
 export type { RecoverOptions, Recovery, RecoveryPlan } from "./recover.js";
 export type { Member, MigrationResult, StateStore } from "./state.js";
 export { StreamAdmin } from "./stream.js";
+export type { TopicsTokenOptions } from "./topics-token.js";
+export { issueTopicsToken } from "./topics-token.js";
 export type * from "./types.js";
