@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Worker } from "node:worker_threads";
 import pg from "pg";
 import {
   backUpProvider,
@@ -13,15 +14,21 @@ import {
   postgresStore,
 } from "remuda/admin";
 import { getFileBlob, putFile } from "remuda/files";
+import { openMls } from "remuda/streaming/mls";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster, metric } from "../support/cluster.js";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, freePort, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+import { bearer, hostTopics, SECRET } from "../support/topics-host.js";
 
 async function startCluster(programs: Programs, count: number, flags: string[] = []) {
   const cluster = new Cluster(programs, await Postgres.start(programs), await freePort()).writeKey();
-  await Promise.all([cluster.balance(), ...Array.from({ length: count }, () => cluster.add(flags))]);
+  await Promise.all([
+    cluster.balance(),
+    ...Array.from({ length: count }, () => cluster.add(flags, { REMUDA_TOPICS_SECRET: SECRET })),
+  ]);
   return {
     cluster,
     owner: { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: cluster.database.url },
@@ -153,6 +160,29 @@ test.describe(() => {
     for (const { texts } of [follow(stranded), follow(forwarded)])
       await expect.poll(() => texts).toEqual(["before", "before", "meanwhile", "sent to the paused node"]);
     expect([await cluster.owner(streamId), await metric(paused, "lost_leases_total")]).toEqual([other, 1]);
+  });
+
+  test("an MLS group continues on another node, and its topics are in a backup", async ({ programs }) => {
+    const { cluster, owner } = await startCluster(programs, 3, ["--topics", "--backups", "backups"]);
+    const worker = () => new Worker(join(ROOT, "tests-wasm/e2e/support/mls-thread.mjs"), { execArgv: [] });
+    const options = { endpoint: cluster.url, allowLoopback: true, worker };
+    const open = (identity: string) =>
+      programs.own(openMls({ ...options, identity, authorization: () => bearer(identity) }));
+    const [alice, bob] = [await open("alice"), await open("bob")];
+    await bob.publishKeyPackage();
+    const group = await alice.createGroup();
+    await alice.confirmed(group, (await alice.addMembers(group, [(await bob.self()).installation])).number);
+    const messages = bob.messages();
+    for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+      await (await cluster.owner("topics")).end(signal);
+      await alice.confirmed(group, (await alice.send(group, signal)).number);
+      let { value } = await messages.next();
+      while (value.kind !== "application") ({ value } = await messages.next());
+      expect(new TextDecoder().decode(value.content)).toBe(signal);
+    }
+    const stored = await metric(await cluster.owner("topics"), "topics_envelopes");
+    const { folder } = await backUpProvider(owner);
+    expect(await metric(await hostTopics(programs, ["--data", folder]), "topics_envelopes")).toBe(stored);
   });
 
   test("a database outage gives retryable errors, and ends by itself", async ({ programs }) => {
