@@ -71,6 +71,7 @@ test("an honest file: the verdict in words, the history, the lane map, and what 
 });
 
 test("every sample is judged as it should be, and names its rule", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(180_000);
   const provider = await provide({ writer: 0 });
   await open(page, provider);
@@ -150,6 +151,7 @@ test("files of evidence of feeds and broadcasts are judged by their own rules", 
 });
 
 test("a file of 100 MB has progress, is cancelled at once, and keeps the page free", async ({ page, provide }, info) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(240_000);
   const provider = await provide({ writer: 0 });
   await open(page, provider);

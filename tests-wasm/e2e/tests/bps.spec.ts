@@ -1,4 +1,5 @@
 import type { Page } from "@playwright/test";
+import { FULL } from "../../support/machine.mjs";
 import type { Provider } from "../support/provider.js";
 import { SCREENS, expect, test } from "../support/test.js";
 
@@ -104,6 +105,7 @@ test("a broker that goes away is come back to, under another challenge and the n
 });
 
 test("pictures", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const honest = await provide({ writer: 0 });
   const lying = await provide({ writer: 0, more: ["--bps-lie", "alter-payload"] });
   for (const viewport of VIEWPORTS) {

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "vite";
+import { FULL } from "../../support/machine.mjs";
 import { expect, freePort, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { SCREENS } from "../support/test.js";
@@ -17,6 +18,7 @@ test("the chat example answers each message once, through restarts of the provid
   browser,
   programs,
 }) => {
+  test.skip(!FULL, "runs with --full");
   await build({ root: example(""), logLevel: "error", build: { outDir: join(programs.folder, "dist") } });
   const port = await freePort();
   const host = await programs.host(["--origin", `http://127.0.0.1:${port}`]);

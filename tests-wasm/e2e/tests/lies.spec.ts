@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { FULL } from "../../support/machine.mjs";
 import { Lanes, SCREENS, expect, test } from "../support/test.js";
 
 /** Every lie of the provider, and the code that catches it (VERDICTS). */
@@ -41,6 +42,7 @@ for (const [lie, code] of Object.entries(LIES)) {
 }
 
 test("a picture of a lie", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide({ lie: "withhold-record", lieAfter: 30 });
   for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 }]) {
     await page.setViewportSize(viewport);

@@ -11,7 +11,7 @@ const seeds = (count: number, variant: string) =>
   Array.from({ length: count }, (_, index) => ({ seed: FIRST_SEED + index, variant }));
 const VARIANTS = FULL ? [...seeds(8, " with authors"), ...seeds(8, " on PostgreSQL")] : [];
 
-for (const { seed, variant } of [...seeds(FULL ? 100 : 2, ""), ...VARIANTS]) {
+for (const { seed, variant } of [...seeds(FULL ? 100 : 1, ""), ...VARIANTS]) {
   test(`a year${variant}, seed ${seed}.`, async ({ programs }) => {
     test.skip(process.platform !== "linux", "The full disk needs prlimit, and the memory check needs /proc.");
     test.setTimeout(900_000);

@@ -93,7 +93,7 @@ async function violations(tabs, accepted, stream) {
   });
 }
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 200 : 2); seed++) {
+for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 200 : 1); seed++) {
   test(`soak, seed ${seed}.`, async ({ site }) => {
     const random = randomness(seed);
     const pick = (choices) => choices[Math.floor(random() * choices.length)];

@@ -1,3 +1,4 @@
+import { FULL } from "../../support/machine.mjs";
 import { Lanes, SCREENS, expect, expectWhole, test } from "../support/test.js";
 
 test("records arrive in every lane, verified and durable", async ({ page, provide }) => {
@@ -84,6 +85,7 @@ test("stored rows are shown while the node is away", async ({ page, provide }) =
 
 for (const [name, viewport] of Object.entries({ desktop: { width: 1280, height: 800 }, phone: { width: 390, height: 844 } })) {
   test(`a picture at ${name} width`, async ({ page, provide }) => {
+    test.skip(name === "phone" && !FULL, "runs with --full");
     await page.setViewportSize(viewport);
     const provider = await provide({ writer: 25 });
     const lanes = await Lanes.open(page, provider);

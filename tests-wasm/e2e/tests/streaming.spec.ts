@@ -180,6 +180,7 @@ for (const kind of BACKENDS) test.describe(kind, () => {
   });
 
   test("the largest envelopes are sent and received", async ({ page, site, startBackend }) => {
+    test.skip(!FULL, "runs with --full");
     const { url, endpoint } = await startBackend(kind);
     // The group's id and the protobuf framing take 24 bytes. Five envelopes exceed tonic's default limit of 4 MiB.
     const length = 2 ** 20 - 24;

@@ -1,4 +1,5 @@
 import type { Page } from "@playwright/test";
+import { FULL } from "../../support/machine.mjs";
 import type { Provider } from "../support/provider.js";
 import { SCREENS, expect, test } from "../support/test.js";
 
@@ -39,6 +40,7 @@ test("a feed is followed, across a new key and a reload", async ({ page, provide
 });
 
 test("a backlog of 10,000 is pulled, verified and stored in at most 20 calls", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   test.setTimeout(180_000);
   const provider = await provide({ writer: 0, more: ["--feed-backlog", "10000"] });
   let calls = 0;
@@ -170,6 +172,7 @@ for (const [lie, code] of Object.entries(LIES)) {
 }
 
 test("pictures", async ({ page, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const honest = await provide({ writer: 0, more: ["--feed-backlog", "40"] });
   const lying = await provide({ writer: 0, more: ["--feed-backlog", "40", "--feed-lie", "alter-payload", "--feed-lie-after", "30"] });
   for (const viewport of VIEWPORTS) {

@@ -5,7 +5,7 @@ import { expect, test } from "../support/test.js";
 
 for (const editor of ["prosemirror", "tiptap", "codemirror", "lexical"]) {
   test(`two browsers type into ${editor}`, async ({ browser, provide, watch }) => {
-    test.skip(editor === "tiptap" && !FULL, "runs with --full");
+    test.skip(["tiptap", "lexical"].includes(editor) && !FULL, "runs with --full");
     const provider = await provide({ writer: 0, pages: PAGES });
     const open = async (name: string) => {
       // Editors write style elements into their page, which the policy of these pages forbids.
