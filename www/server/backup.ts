@@ -3,6 +3,7 @@ import { rename, writeFile } from "node:fs/promises";
 import type { StreamAdmin } from "remuda/admin";
 import type { RemudaProvider } from "remuda/yjs";
 import { Catalog } from "../wiki/catalog.js";
+import { FileIndex, MissingFile } from "../wiki/files/file-index.js";
 import { Library } from "../wiki/library.js";
 import { TREE } from "../wiki/names.js";
 import { catchUp } from "../wiki/transfer/catch-up.js";
@@ -10,8 +11,14 @@ import { exportWiki } from "../wiki/transfer/export.js";
 
 const PATIENCE_MS = 60_000;
 
-/** Resolves to the number of pages. Throws, and leaves `file` as it was, unless every page was read in full. */
-export async function backUp(stream: StreamAdmin, title: string, file: string): Promise<number> {
+export interface Backup {
+  pages: number;
+  /** The files that members have added to a page, but not uploaded yet. */
+  waiting: string[];
+}
+
+/** Throws, and leaves `file` as it was, unless every page and every uploaded file was read in full. */
+export async function backUp(stream: StreamAdmin, title: string, file: string): Promise<Backup> {
   const remuda = await stream.connect();
   const library = new Library(Promise.resolve(remuda), new Map());
   const requireSynced = async (providers: RemudaProvider[]): Promise<void> => {
@@ -29,10 +36,16 @@ export async function backUp(stream: StreamAdmin, title: string, file: string): 
     await requireSynced(
       catalog.all.map(({ lane, room }) => library.open(lane, room ?? { document: lane, awareness: lane })),
     );
-    const zip = await exportWiki({ catalog, read: (lane) => library.peek(lane) }, title);
+    const index = new FileIndex(tree.doc);
+    const files = { read: (id: string) => index.download(remuda, id, { cache: false }) };
+    const { zip, missing } = await exportWiki({ catalog, files, read: (lane) => library.peek(lane) }, title);
+    const failed = missing.filter(({ error }) => !(error instanceof MissingFile));
+    const target = failed.length > 0 ? `${file}.incomplete` : file;
     await writeFile(`${file}.partial`, new Uint8Array(await zip.arrayBuffer()), { mode: 0o600, flush: true });
-    await rename(`${file}.partial`, file);
-    return catalog.size;
+    await rename(`${file}.partial`, target);
+    if (failed.length === 0) return { pages: catalog.size, waiting: missing.map(({ label }) => label) };
+    const causes = failed.map(({ label, error }) => `\n  ${label}: ${error.message}`).join("");
+    throw new Error(`${file} was not written, because files could not be read. The rest is in ${target}.${causes}`);
   } finally {
     library.close();
     await remuda.close();

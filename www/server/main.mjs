@@ -7,8 +7,12 @@ import { parseArgs } from "node:util";
 import { serve } from "@hono/node-server";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
 import { createApp, PAGES } from "./app.mjs";
+import { Enforcer } from "./enforcer.mjs";
+import { Oidc, oidcSettings } from "./oidc.mjs";
 import { startProvider } from "./provider.mjs";
-import { recover } from "./recover.mjs";
+import { Receipts } from "./receipts.mjs";
+import { findOne, recover } from "./recover.mjs";
+import { logError } from "./service.mjs";
 import { openState } from "./state.mjs";
 import { Team } from "./team.mjs";
 
@@ -20,6 +24,15 @@ const USAGE = `Usage: node www/server/main.mjs --data FOLDER [options]
   --port PORT     Default: 8400
   --url URL       Public URL of this server, if it is behind a proxy.
   --new-owner     Print an owner link even though the wiki has an owner.
+  --sign-in NAME  Print a link that signs one browser in as this member, by name or key.
+  --verify-authors  Sign edits from now on, in a wiki of release 0.2.0. It cannot be undone.
+
+  --oidc-issuer URL         Let members sign in through this OpenID Connect provider. It takes:
+  --oidc-client ID          The client's id. Set its secret, if it has one, in WIKI_OIDC_SECRET.
+  --oidc-admit DOMAIN       Accounts with a verified address there join without an invite. May be repeated.
+                            * admits every account of the issuer.
+  --oidc-role ROLE          Their role: editor or reader. Default: editor
+  --oidc-session-days DAYS  How long a sign-in lasts. Default: 30
 
   --provider URL           Public URL of a running provider. Set its token in REMUDA_OPERATOR_TOKEN.
                            Without it, the wiki starts its own provider, which takes:
@@ -31,6 +44,8 @@ const USAGE = `Usage: node www/server/main.mjs --data FOLDER [options]
 
   --recover       After a restore, list the members and exit. Stop the server first. It takes:
   --remove NAME   A member to remove, by name or key. May be repeated.
+  --revoke KEY    A device to revoke. May be repeated.
+  --role NAME=ROLE  Make a member an owner, editor or reader. May be repeated.
   --lost          The provider's data is gone. Pages return from members' browsers.
   --yes           Move the wiki to a new stream with the listed members.`;
 
@@ -49,8 +64,17 @@ async function main() {
       port: { type: "string", default: "8400" },
       url: { type: "string" },
       "new-owner": { type: "boolean" },
+      "sign-in": { type: "string" },
+      "verify-authors": { type: "boolean" },
+      "oidc-issuer": { type: "string" },
+      "oidc-client": { type: "string" },
+      "oidc-admit": { type: "string", multiple: true },
+      "oidc-role": { type: "string" },
+      "oidc-session-days": { type: "string" },
       recover: { type: "boolean" },
       remove: { type: "string", multiple: true },
+      revoke: { type: "string", multiple: true },
+      role: { type: "string", multiple: true },
       lost: { type: "boolean" },
       yes: { type: "boolean" },
       help: { type: "boolean" },
@@ -63,22 +87,25 @@ async function main() {
     throw new Error("--provider names a running provider, so it cannot be combined with the other --provider options.");
   if (values.export !== undefined && (!values.export || values.recover))
     throw new Error("--export needs a file name, and cannot be combined with --recover.");
-  if (!values.recover && (values.remove || values.lost || values.yes))
-    throw new Error("--remove, --lost and --yes need --recover.");
+  if (!values.recover && (values.remove || values.revoke || values.role || values.lost || values.yes))
+    throw new Error("--remove, --revoke, --role, --lost and --yes need --recover.");
   if (!existsSync(PAGES)) throw new Error(`${PAGES} is missing. Run \`npm run build -w www\` to build the pages.`);
 
+  const signIn = oidcSettings(values);
   const state = openState(data);
-  const team = new Team(state);
+  const team = new Team(state, signIn);
+  const { people } = team.roster;
+  const returning = values["sign-in"] === undefined ? null : findOne(people, "--sign-in", values["sign-in"]);
   const isNew = !state.get("owner-keys");
   if (isNew && values.export) throw new Error(`${data} holds no wiki. Give the server's --data folder.`);
-  if (isNew && (team.members.length > 0 || values.recover))
+  if (isNew && (people.length > 0 || values.recover))
     throw new Error(`owner-keys.json is missing from ${data}. Restore it from a backup.`);
   if (isNew && !values.provider) state.set("operator-token", JSON.stringify(randomBytes(32).toString("hex")));
   const token = values.provider ? process.env.REMUDA_OPERATOR_TOKEN : JSON.parse(state.get("operator-token") ?? "null");
   if (!token && values.provider) throw new Error("Set REMUDA_OPERATOR_TOKEN to the provider's operator token.");
   if (!token) throw new Error(`The wiki in ${data} uses a separate provider. Give its URL with --provider.`);
-  // Pages of an earlier release cannot read signed edits, so only a new wiki has them.
-  if (isNew) state.set("authors", "true");
+  // Pages of an earlier release cannot read signed edits, so an existing wiki gets them only on request.
+  if (isNew || (values["verify-authors"] && !values.export)) state.set("authors", "true");
   if (isNew) state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
 
   const providerPort = values["provider-port"] ?? "8339";
@@ -98,18 +125,23 @@ async function main() {
     process.exit(0);
   }
   // A wiki that has members must not silently start again on an empty provider.
-  const stream = await (team.members.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
+  const stream = await (people.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
 
-  const server = serve({
-    fetch: createApp({ title, provider, team, stream }).fetch,
-    hostname: host,
-    port: Number(port),
-  });
+  const enforcer = new Enforcer(team, stream);
+  await enforcer.settle().catch(logError);
+
+  // The redirect URI of a sign-in needs the port, which the system may choose.
+  const server = serve({ fetch: (request) => app.fetch(request), hostname: host, port: Number(port) });
   await once(server, "listening");
   const address = /** @type {import("node:net").AddressInfo} */ (server.address());
   const page = `${values.url?.replace(/\/+$/, "") ?? `http://${host}:${address.port}`}/wiki.html`;
-  if (team.members.length === 0 || values["new-owner"])
-    console.log(`Owner link (works once): ${page}#invite=${team.invite(true)}`);
+  const [receipts, oidc] = [new Receipts(keys.root, stream.streamId), signIn && new Oidc(signIn, page)];
+  const app = createApp({ title, provider, team, stream, enforcer, receipts, oidc });
+  if (people.length === 0 || values["new-owner"])
+    console.log(`Owner link (works once): ${page}#invite=${team.invite("owner")}`);
+  if (returning) console.log(`Sign-in link (works once): ${page}#device=${team.deviceLink(returning.id)}`);
+  if (!options.authors)
+    console.log("Names in comments and history are not verified. To change that, add --verify-authors.");
   console.log(`The wiki is at ${page}`);
 }
 
@@ -126,7 +158,8 @@ async function exportTo(file, options, title) {
     get: (key) => changes.get(key) ?? options.state.get(key),
     set: (key, value) => changes.set(key, value),
   };
-  const pages = await backUp(await openStream({ ...options, state }), title, file);
+  const { pages, waiting } = await backUp(await openStream({ ...options, state }), title, file);
+  for (const name of waiting) console.error(`Not in the zip, because its author has not uploaded it yet: ${name}`);
   console.log(`Saved ${file}. Pages: ${pages}.`);
 }
 

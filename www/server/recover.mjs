@@ -1,50 +1,78 @@
 /** Moves the wiki to a new stream after a restore, or after the loss of its provider. */
 import { recoverStream } from "remuda/admin";
+import { changeRights, revokeDevice } from "./admission.mjs";
+import { hasAccess } from "./roster.mjs";
+import { ROLES } from "./team.mjs";
 
 /**
- * @typedef {import("./team.mjs").Team} Team
+ * @typedef {import("./roster.mjs").Roster} Roster
  * @typedef {import("remuda/admin").OwnerOptions & { name: string }} Owner
- * @typedef {{ remove?: string[] | undefined, lost?: boolean | undefined, yes?: boolean | undefined }} Flags
+ * @typedef {{ remove?: string[], revoke?: string[], role?: string[], lost?: boolean, yes?: boolean }} Flags
  */
 
 const KEY_DIGITS = 12;
 
-/** @type {(team: Team, owner: Owner, flags: Flags) => Promise<void>} */
-export async function recover(team, owner, { remove: given = [], lost = false, yes = false }) {
-  const leaving = given.map((text) => findMember(team, text));
-  const isStaying = (/** @type {import("./team.mjs").Member} */ member) =>
-    member.removedAtMs === null && !leaving.includes(member.holderKey);
-  const add = team.members.filter(isStaying).map(({ holderKey }) => holderKey);
-  const remove = team.members.map(({ holderKey }) => holderKey).filter((key) => !add.includes(key));
+/** @type {(team: import("./team.mjs").Team, owner: Owner, flags: Flags) => Promise<void>} */
+export async function recover(team, owner, flags) {
+  const { roster } = team;
+  correct(roster, flags);
+  const add = roster.devices.filter((device) => hasAccess(roster, device)).map(({ id }) => id);
+  const remove = roster.devices.map(({ id }) => id).filter((id) => !add.includes(id));
   const confirm = () => {
-    for (const member of team.members) {
-      const role = isStaying(member) ? (member.isOwner ? "owner" : "member") : "removed";
-      console.log(`${role.padEnd(8)}${member.holderKey.slice(0, KEY_DIGITS)}  ${JSON.stringify(member.name)}`);
-    }
-    if (!yes)
+    print(roster);
+    if (!flags.yes)
       throw new Error(
-        "Nothing was changed. Add --remove for each person who was removed after the backup, then --yes.",
+        "Nothing was changed. Repeat the changes since the backup with --remove, --revoke and --role. Then add --yes.",
       );
-    for (const key of leaving) team.setRemoved(key, true);
-    // The backup may hold invites that were used or cancelled since.
-    team.cancelInvites();
+    // The backup may hold links and recovery codes that were used, cancelled or replaced since.
+    for (const person of roster.people) delete person.recovery;
+    team.update((stored) => {
+      Object.assign(stored, roster, { links: {} });
+      // The new stream starts with these members and new grants.
+      delete stored.pending;
+    });
     return true;
   };
-  const { documents = 0 } = await recoverStream({ ...owner, add, remove, lost, confirm });
+  const { documents = 0 } = await recoverStream({ ...owner, add, remove, lost: flags.lost ?? false, confirm });
   console.log(`Recovered. Documents copied: ${documents}. Start the server, and make a backup.`);
-  console.log(
-    "Members add their newer text when they open the wiki. People who joined after the backup need a new invite.",
-  );
+  console.log("Members add their newer text when they open the wiki, and need new recovery codes.");
+  console.log("People and devices that joined after the backup need a new link.");
 }
 
-/** @type {(team: Team, text: string) => string} Returns the holder key. */
-function findMember(team, text) {
-  const [first, second] = team.members.filter(
-    ({ name, holderKey }) => name === text || (text.length >= KEY_DIGITS && holderKey.startsWith(text)),
+/** @type {(roster: Roster, flags: Flags) => void} */
+function correct(roster, { remove = [], revoke = [], role = [] }) {
+  for (const text of remove)
+    changeRights(roster, findOne(roster.people, "--remove", text), { removedAtMs: Date.now() });
+  for (const text of revoke) revokeDevice(roster, findOne(roster.devices, "--revoke", text), true);
+  for (const text of role) {
+    const [, name = "", wanted] = /^(.+)=(\w+)$/s.exec(text) ?? [];
+    const found = ROLES.find((it) => it === wanted);
+    if (!found) throw new Error(`--role takes NAME=ROLE, where ROLE is one of: ${ROLES.join(", ")}.`);
+    changeRights(roster, findOne(roster.people, "--role", name), { role: found });
+  }
+}
+
+/** @type {(roster: Roster) => void} */
+function print({ people, devices }) {
+  for (const { id, name, role, removedAtMs } of people) {
+    const standing = removedAtMs !== null ? "removed" : role === "editor" ? "member" : role;
+    console.log(`${standing.padEnd(8)}${id.slice(0, KEY_DIGITS)}  ${JSON.stringify(name)}`);
+    for (const device of removedAtMs === null ? devices : []) {
+      if (device.person !== id || device.revokedAtMs !== null) continue;
+      const since = new Date(device.addedAtMs).toISOString().slice(0, 10);
+      console.log(`  device  ${device.id.slice(0, KEY_DIGITS)}  ${device.label}, since ${since}`);
+    }
+  }
+}
+
+/** @type {<T extends { id: string, name?: string }>(list: T[], flag: string, text: string) => T} By name, or by the start of a key. */
+export function findOne(list, flag, text) {
+  const found = list.filter(({ id, name }) => name === text || (text.length >= KEY_DIGITS && id.startsWith(text)));
+  if (found[0] && found.length === 1) return found[0];
+  const choices = (found.length > 0 ? found : list).map(
+    ({ id, name }) => `\n  ${id.slice(0, KEY_DIGITS)}  ${name ? JSON.stringify(name) : ""}`,
   );
-  if (first && !second) return first.holderKey;
-  const count = first ? "several members" : "no member";
   throw new Error(
-    `--remove ${JSON.stringify(text)} matches ${count}. Run --recover alone, and pass a key from its list.`,
+    `${flag} ${JSON.stringify(text)} matches ${found.length > 0 ? "several" : "none"} of these. Pass a key:${choices.join("")}`,
   );
 }

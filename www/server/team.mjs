@@ -1,104 +1,185 @@
-/** The team's members and invites. Tokens and invite codes are stored only as hashes. */
-import { createHash, randomBytes } from "node:crypto";
-import { HTTPException } from "hono/http-exception";
+/** The team's people and their devices. Each change is stored here first, and `Enforcer` then applies it to the stream. */
+import { randomBytes } from "node:crypto";
+import { admitByAccount, admitByCode, changeRights, deviceOf, REMOVED, revokeDevice } from "./admission.mjs";
+import { refusal } from "./refusal.mjs";
+import { hash, personOf, readRoster, updateRoster } from "./roster.mjs";
 
 /**
  * @typedef {import("../wiki/service.js").Member} Member
- * @typedef {import("../wiki/service.js").Profile} Profile
- * @typedef {{ expiresAtMs: number, isOwner: boolean }} Invite
- * @typedef {{ version: 1, members: Record<string, Member>, invites: Record<string, Invite> }} Roster
+ * @typedef {import("./admission.mjs").Browser} Browser
+ * @typedef {import("./roster.mjs").Roster} Roster
+ * @typedef {import("./roster.mjs").Person} Person
+ * @typedef {import("./roster.mjs").Device} Device
+ * @typedef {import("./roster.mjs").Role} Role
+ * @typedef {{ person: Person, device: Device }} Caller
+ * @typedef {{ issuer: string, sessionMs: number }} Sessions People with an account at `issuer` sign in again after `sessionMs`.
  */
 
-const KEY = "team";
-const INVITE_MS = 7 * 24 * 3_600_000;
+/** @type {readonly Role[]} */
+export const ROLES = ["owner", "editor", "reader"];
+const HOUR_MS = 3_600_000;
+const INVITE_MS = 7 * 24 * HOUR_MS;
 
-/** @type {(secret: string) => string} */
-const hash = (secret) => createHash("sha256").update(secret).digest("hex");
+const newCode = () => randomBytes(24).toString("base64url");
 
-/** @type {(status: 400 | 403 | 404 | 409, message: string) => HTTPException} */
-export const refusal = (status, message) => new HTTPException(status, { message });
+/** @type {(name: string) => string} */
+const folded = (name) => name.normalize("NFKC").toLowerCase();
 
 export class Team {
   #state;
+  #sessions;
 
-  /** @param {import("./state.mjs").State} state */
-  constructor(state) {
+  /**
+   * @param {import("./state.mjs").State} state
+   * @param {Sessions | null} [sessions]
+   */
+  constructor(state, sessions = null) {
     this.#state = state;
+    this.#sessions = sessions;
   }
 
-  /** @returns {Member[]} Removed members included. */
-  get members() {
-    return Object.values(this.#read().members);
+  /** @returns {Roster} A copy. */
+  get roster() {
+    return readRoster(this.#state);
   }
 
-  /** @type {(token: string) => Member | null} Null for a removed member. */
+  /** @type {<T>(change: (roster: Roster) => T) => T} */
+  update(change) {
+    return updateRoster(this.#state, change);
+  }
+
+  /** @type {(viewer: Person) => Member[]} Removed members included. Only they and owners see a person's details. */
+  members(viewer) {
+    const { people, devices } = this.roster;
+    return people.map((person) => {
+      const { id, name, role, addedAtMs, removedAtMs, account, recovery } = person;
+      const own = devices.filter((device) => device.person === id);
+      const details = (viewer.id === id || viewer.role === "owner") && {
+        devices: own
+          .filter(({ revokedAtMs }) => revokedAtMs === null)
+          .map(({ id, label, origin, addedAtMs, seenAtMs }) => ({ id, label, origin, addedAtMs, seenAtMs })),
+        account: account && this.#hasAccount(person) ? (account.email ?? account.subject) : null,
+        hasRecoveryCode: recovery !== undefined,
+      };
+      const keys = { holderKey: id, hpkeKey: own[0]?.hpkeKey ?? "", users: own.map(({ id }) => id) };
+      return { name, ...keys, addedAtMs, removedAtMs, isOwner: role === "owner", role, ...details };
+    });
+  }
+
+  /** @type {(token: string) => Caller} Throws 401 if signing in again is enough, and 403 otherwise. */
   authenticate(token) {
-    const member = this.#read().members[hash(token)];
-    return member?.removedAtMs === null ? member : null;
+    const { roster } = this;
+    const device = deviceOf(roster, token);
+    if (!device) throw refusal(403, "This wiki is private. Ask an owner for an invite link, or sign in.");
+    const person = personOf(roster, device);
+    if (person.removedAtMs !== null) throw refusal(403, REMOVED);
+    if (device.revokedAtMs !== null) throw refusal(403, "This device was signed out.");
+    if (this.#hasAccount(person) && Date.now() > device.signedInAtMs + (this.#sessions?.sessionMs ?? 0))
+      throw refusal(401, "Your session has expired.");
+    return { person, device };
   }
 
-  /** @type {(isOwner: boolean) => string} A new owner invite replaces the previous one. */
-  invite(isOwner) {
-    const code = randomBytes(24).toString("base64url");
-    return this.#update(({ invites }) => {
-      for (const [key, invite] of Object.entries(invites)) {
-        if (invite.expiresAtMs < Date.now() || (isOwner && invite.isOwner)) delete invites[key];
-      }
-      invites[hash(code)] = { expiresAtMs: Date.now() + INVITE_MS, isOwner };
-      return code;
+  /** @type {(browser: Browser, name: string, code: string) => void} */
+  join(browser, name, code) {
+    this.update((roster) => admitByCode(roster, browser, name, code));
+  }
+
+  /** @type {(browser: Browser, name: string, account: import("./roster.mjs").Account, newRole: Role | null) => void} */
+  signIn(browser, name, account, newRole) {
+    this.update((roster) => admitByAccount(roster, browser, name, account, newRole));
+  }
+
+  /** @type {(caller: Caller, label: string) => void} Writes at most once an hour for each device. */
+  noteVisit({ device }, label) {
+    if (Date.now() < device.seenAtMs + HOUR_MS && label === device.label) return;
+    this.update((roster) => Object.assign(find(roster.devices, device.id), { seenAtMs: Date.now(), label }));
+  }
+
+  /** @type {(id: string, name: string) => void} */
+  rename(id, name) {
+    this.update(({ people }) => {
+      const person = find(people, id);
+      if (folded(person.name) !== folded(name) && people.some((other) => folded(other.name) === folded(name)))
+        throw refusal(409, "Another member has this name. Choose a different one.");
+      person.name = name;
     });
   }
 
-  cancelInvites() {
-    this.#update((roster) => {
-      roster.invites = {};
-    });
+  /** @type {(role: Role, maker?: Device) => string} An owner invite of the server's command replaces the previous one. */
+  invite(role, maker) {
+    const isReplaced = (/** @type {import("./roster.mjs").Link} */ link) => role === "owner" && link.role === "owner";
+    return this.#addLink({ expiresAtMs: Date.now() + INVITE_MS, role, ...(maker && { madeBy: maker.id }) }, isReplaced);
   }
 
   /**
-   * Uses up an invite to admit the browser that holds `token`. A current member needs none and only changes name.
-   * @type {(token: string, profile: Profile, code: string) => Member}
+   * A link that signs one browser in as this person, and replaces the previous one.
+   * A person's own link lasts an hour. One that must be sent to them lasts as long as an invite.
+   * @type {(person: string, maker?: Device) => string}
    */
-  join(token, profile, code) {
-    return this.#update(({ members, invites }) => {
-      const [known, invite] = [members[hash(token)], invites[hash(code)]];
-      const isValid = invite !== undefined && invite.expiresAtMs >= Date.now();
-      const isMember = known?.removedAtMs === null && known.holderKey === profile.holderKey;
-      if (isMember && !(isValid && invite.isOwner)) return Object.assign(known, { name: profile.name });
-      if (!code) throw refusal(403, "This wiki is private. Ask its owner for an invite link.");
-      if (!isValid)
-        throw refusal(403, "This invite link was used, was cancelled or has expired. Ask the owner for a new one.");
-      if (known && known.holderKey !== profile.holderKey) {
-        throw refusal(409, "This browser has lost its keys. Clear this site's data, then open the invite link again.");
-      }
-      if (!known && Object.values(members).some(({ holderKey }) => holderKey === profile.holderKey)) {
-        throw refusal(409, "This browser's key is in use. Clear this site's data, then open the invite link again.");
-      }
-      delete invites[hash(code)];
-      const member = { ...profile, addedAtMs: Date.now(), removedAtMs: null, isOwner: invite.isOwner };
-      members[hash(token)] = member;
-      return member;
+  deviceLink(person, maker) {
+    if (find(this.roster.people, person).removedAtMs !== null) throw refusal(409, "Let this member back in first.");
+    const own = maker?.person === person && { expiresAtMs: Date.now() + HOUR_MS, signedInAtMs: maker.signedInAtMs };
+    const link = { expiresAtMs: Date.now() + INVITE_MS, person, ...(maker && { madeBy: maker.id }), ...own };
+    return this.#addLink(link, (other) => other.person === person);
+  }
+
+  cancelLinks() {
+    this.update((roster) => {
+      roster.links = {};
     });
   }
 
-  /** @type {(holderKey: string, isRemoved: boolean) => void} */
-  setRemoved(holderKey, isRemoved) {
-    this.#update(({ members }) => {
-      const member = Object.values(members).find((member) => member.holderKey === holderKey);
-      if (member) member.removedAtMs = isRemoved ? Date.now() : null;
+  /** @type {(caller: Caller) => string} The code works until it is replaced. */
+  newRecoveryCode({ person, device }) {
+    if (this.#hasAccount(person)) throw refusal(409, "You sign in with your account, so you need no recovery code.");
+    // People write it down, so it has no letters that look alike.
+    const code = randomBytes(16).toString("hex");
+    this.update(({ people }) => {
+      find(people, person.id).recovery = { hash: hash(code), madeBy: device.id };
+    });
+    return code.replace(/.{4}(?=.)/g, "$&-");
+  }
+
+  /** @type {(id: string, change: Partial<Pick<Person, "role" | "removedAtMs">>) => void} */
+  changeRights(id, change) {
+    this.update((roster) => changeRights(roster, find(roster.people, id), change));
+  }
+
+  /** @type {(id: string) => void} */
+  unlinkAccount(id) {
+    this.update(({ people }) => delete find(people, id).account);
+  }
+
+  /** @type {(id: string, caller: Caller) => void} */
+  revokeDevice(id, caller) {
+    this.update((roster) => {
+      const device = find(roster.devices, id);
+      if (device.person !== caller.person.id && caller.person.role !== "owner")
+        throw refusal(403, "Only an owner can revoke another member's device.");
+      revokeDevice(roster, device, id !== caller.device.id);
     });
   }
 
-  /** @returns {Roster} */
-  #read() {
-    return JSON.parse(this.#state.get(KEY) ?? "null") ?? { version: 1, members: {}, invites: {} };
+  /** @type {(person: Person) => boolean} An account at an issuer that the wiki no longer uses does not count. */
+  #hasAccount({ account }) {
+    return account !== undefined && account.issuer === this.#sessions?.issuer;
   }
 
-  /** @type {<T>(change: (roster: Roster) => T) => T} Synchronous, so two requests cannot use one invite. */
-  #update(change) {
-    const roster = this.#read();
-    const result = change(roster);
-    this.#state.set(KEY, JSON.stringify(roster));
-    return result;
+  /** @type {(link: import("./roster.mjs").Link, isReplaced: (other: import("./roster.mjs").Link) => boolean) => string} */
+  #addLink(link, isReplaced) {
+    const code = newCode();
+    this.update(({ links }) => {
+      for (const [key, other] of Object.entries(links))
+        if (other.expiresAtMs < Date.now() || isReplaced(other)) delete links[key];
+      links[hash(code)] = link;
+    });
+    return code;
   }
+}
+
+/** @type {<T extends { id: string }>(list: T[], id: string) => T} */
+function find(list, id) {
+  const found = list.find((it) => it.id === id);
+  if (!found) throw refusal(404, "There is no such member or device.");
+  return found;
 }

@@ -8,7 +8,7 @@ import { SCHEMA } from "../wiki/content/schema.js";
 import { readMarkdownFile } from "../wiki/markdown/file.js";
 import { writeMarkdown } from "../wiki/markdown/write.js";
 import { TEXT } from "../wiki/names.js";
-import { contentOf } from "../wiki/transfer/export.js";
+import { contentOf } from "../wiki/text.js";
 
 const INLINE = ["text", "code", "emph", "strong", "link", "image"];
 /** These examples have a bare address and no link. GitHub Flavored Markdown makes the address a link. */

@@ -1,7 +1,6 @@
 import { RemudaError } from "remuda";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
-import { Team } from "../server/team.mjs";
 import { History } from "../wiki/history.js";
 import { type Facts, saveState } from "../wiki/save-state.js";
 import { locate, terms } from "../wiki/terms.js";
@@ -47,28 +46,4 @@ it("history stores an unchanged image once", () => {
   for (const text of ["a", "b", "b", "c"]) history.save(page(text));
   expect(history.versions.map((version) => history.content(version))).toEqual(["c", "b", "a"].map(page));
   expect(Y.encodeStateAsUpdate(doc).length).toBeLessThan(12_000);
-});
-
-describe("an invite", () => {
-  const ben = { name: "Ben", holderKey: "b", hpkeKey: "b" };
-  afterEach(() => void vi.useRealTimers());
-
-  it("can be retried by its user, but not after a removal", () => {
-    const team = new Team(new Map());
-    const code = team.invite(false);
-    expect(team.join("token", ben, code)).toEqual(team.join("token", ben, code));
-    team.setRemoved("b", true);
-    expect(() => team.join("token", ben, code)).toThrow("was used");
-  });
-
-  it("stops working when cancelled, or after seven days", () => {
-    const team = new Team(new Map());
-    const cancelled = team.invite(false);
-    team.cancelInvites();
-    expect(() => team.join("token", ben, cancelled)).toThrow("cancelled");
-    const old = team.invite(false);
-    vi.setSystemTime(Date.now() + 7 * 24 * 3_600_000 + 1);
-    expect(() => team.join("token", ben, old)).toThrow("expired");
-    expect(team.members).toEqual([]);
-  });
 });

@@ -4,14 +4,16 @@ import { BlobReader, TextWriter, ZipReader } from "@zip.js/zip.js/lib/zip-core-c
 import { downloadZip } from "client-zip";
 import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
-import { randomHex } from "../wiki/bytes.js";
+import { randomHex, sha256 } from "../wiki/bytes.js";
 import { Catalog } from "../wiki/catalog.js";
 import { SCHEMA } from "../wiki/content/schema.js";
+import { fileAddress, parseFileAddress } from "../wiki/files/address.js";
 import { textOf } from "../wiki/markdown/write.js";
 import { COMMENTS, TEXT } from "../wiki/names.js";
-import { contentOf, exportWiki } from "../wiki/transfer/export.js";
+import { contentOf } from "../wiki/text.js";
+import { exportWiki } from "../wiki/transfer/export.js";
 import { type ImportOptions, importWiki } from "../wiki/transfer/import.js";
-import { fileName } from "../wiki/transfer/paths.js";
+import { fileName, safeFileName } from "../wiki/transfer/paths.js";
 import { Report } from "../wiki/transfer/report.js";
 
 type Files = Record<string, string | Uint8Array<ArrayBuffer>>;
@@ -20,6 +22,15 @@ class Wiki {
   readonly catalog = new Catalog(new Y.Doc());
   readonly report = new Report();
   readonly #docs = new Map<string, Y.Doc>();
+  readonly stored = new Map<string, Blob>();
+  readonly files = {
+    add: async (content: Blob, name: string) => {
+      const id = await sha256(await content.arrayBuffer());
+      this.stored.set(id, content);
+      return fileAddress({ id, name });
+    },
+    read: async (id: string) => this.stored.get(id) ?? Promise.reject(new Error("It is gone.")),
+  };
   newLane = async () => ({ lane: randomHex(), room: randomHex() });
   page = (lane: string) => ({ doc: this.read(lane), whenStored: async () => undefined });
 
@@ -31,8 +42,6 @@ class Wiki {
     await importWiki(this, files, {
       report: this.report,
       askEncoding: () => Promise.reject(new Error("asked")),
-      imageSource: async (file) =>
-        `data:${file.type};base64,${Buffer.from(await file.arrayBuffer()).toString("base64")}`,
       onProgress: () => undefined,
       onFirstPage: () => undefined,
       ...options,
@@ -54,7 +63,9 @@ class Wiki {
         isArchived: page.isArchiveRoot,
         comments: this.read(page.lane).getArray(COMMENTS).toJSON(),
         text: textOf(content),
-        addresses: Array.from(json.matchAll(/"(?:href|src)":"(.*?)"/g), ([, address]) => address),
+        addresses: Array.from(json.matchAll(/"(?:href|src)":"(.*?)"/g), ([, address]) =>
+          address.replace(/^#file\/\w+\//, "file "),
+        ),
         json,
       };
     });
@@ -97,7 +108,7 @@ describe("an import", () => {
         "→Handbook / guide / 2-first",
         "→Handbook / guide / 10-last",
         "→Handbook",
-        "data:image/png;base64,UE5H",
+        "file logo.png",
         "none.png",
       ],
       ["Handbook / guide"],
@@ -113,6 +124,21 @@ describe("an import", () => {
       "docs/plan.pdf": [expect.stringContaining("Not imported")],
       "docs/.git": [expect.stringContaining("hidden")],
     });
+  });
+
+  it("stores linked files and inline images as files, but no hidden file", async () => {
+    const text = "[a](My%20plan.PDF#page=2) [b](.env) ![](data:image/gif;base64,R0lG) [![](.x/a.png)](.x/a.png)";
+    const wiki = await new Wiki().import(
+      folder({ "d/a.md": text, "d/my plan.pdf": "%PDF", "d/.env": "KEY", "d/.x/a.png": "PNG" }),
+    );
+    expect(wiki.pages[1]?.addresses).toEqual([
+      "file my%20plan.pdf",
+      ".env",
+      "file image.gif",
+      "file a.png",
+      "file a.png",
+    ]);
+    expect(await Promise.all([...wiki.stored.values()].map((blob) => blob.text()))).toEqual(["%PDF", "GIF", "PNG"]);
   });
 
   it("makes a page of every file, whatever the names", async () => {
@@ -191,7 +217,7 @@ describe("an export", () => {
 
   it("imports as the same wiki, as a zip and unpacked", async () => {
     const wiki = await sample();
-    const zip = await exportWiki(wiki, "Ours");
+    const { zip } = await exportWiki(wiki, "Ours");
     expect((await new Wiki().import([new File([zip], "a.zip")])).pages).toEqual(wiki.pages);
     const files = Object.entries(await unzip(zip)).map(([name, text]) => [
       `Ours/${name}`,
@@ -202,17 +228,69 @@ describe("an export", () => {
 
   it("has safe names and working links without its manifest", async () => {
     const wiki = await sample();
-    const { "wiki.json": _, ...files } = await unzip(await exportWiki(wiki, "Ours"));
+    const { "wiki.json": _, ...files } = await unzip((await exportWiki(wiki, "Ours")).zip);
     expect(Object.keys(files)).toEqual(expect.arrayContaining(["-up.md", "a-b.md", "A-B 2.md", "files 2.md"]));
-    expect(files["Handbook/Café menu.md"]).toMatch(/\[c\]\(\.\.\/Handbook\.md\) !\[\]\(\.\.\/files\/\w+\.png\)/);
+    expect(files["Handbook/Café menu.md"]).toMatch(/\[c\]\(\.\.\/Handbook\.md\) !\[\]\(\.\.\/files\/\w+\/logo\.png\)/);
     const links = ({ pages }: Wiki) => pages.map(({ path, addresses }) => [path, ...addresses].join()).sort();
     expect(links(await new Wiki().import(await zipped(files)))).toEqual(links(wiki));
   });
 
   it("that was edited since imports with the edit", async () => {
-    const files = await unzip(await exportWiki(await sample(), "Ours"));
+    const files = await unzip((await exportWiki(await sample(), "Ours")).zip);
     const { pages } = await new Wiki().import(await zipped({ ...files, "a-b.md": "# New\n\nEdited" }));
     expect(pages.find(({ path }) => path === "New")).toMatchObject({ text: "Edited", comments: [{ text: "Hm" }] });
+  });
+
+  async function withAttachments(names: string[]): Promise<Wiki> {
+    const [wiki, lane] = [new Wiki(), randomHex()];
+    wiki.catalog.add(lane, "Page", null);
+    const manifest = new Blob([JSON.stringify({ format: "remuda-wiki", version: 9 })]);
+    const links = names.map(async (text) => ({
+      type: "text",
+      text,
+      marks: [{ type: "link", attrs: { href: await wiki.files.add(manifest, text) } }],
+    }));
+    const content = [{ type: "paragraph", content: await Promise.all(links) }];
+    prosemirrorToYXmlFragment(SCHEMA.nodeFromJSON({ type: "doc", content }), wiki.read(lane).getXmlFragment(TEXT));
+    return wiki;
+  }
+
+  it("keeps every attachment under its name, and makes a page of none", async () => {
+    const names = [
+      "notes.md",
+      "NOTES.md",
+      "wiki.json",
+      ".env",
+      "a.zip",
+      "../<b>?50% #1).html",
+      "Page.html",
+      "語".repeat(99),
+    ];
+    const wiki = await withAttachments(names);
+    const copy = await new Wiki().import([new File([(await exportWiki(wiki, "Ours")).zip], "a.zip")]);
+    expect([copy.pages, [...copy.stored.keys()], String(copy.report)]).toEqual([
+      wiki.pages,
+      [...wiki.stored.keys()],
+      "",
+    ]);
+    expect(names.map((name) => parseFileAddress(fileAddress({ id: randomHex(), name }))?.name)).toEqual(names);
+  });
+
+  it("names a file that it cannot read, and keeps its address", async () => {
+    const wiki = await withAttachments(["plan.pdf"]);
+    wiki.stored.clear();
+    const { zip, missing } = await exportWiki(wiki, "Ours");
+    expect(missing).toEqual([{ label: "plan.pdf in Page.md", error: new Error("It is gone.") }]);
+    expect((await new Wiki().import([new File([zip], "a.zip")])).pages).toEqual(wiki.pages);
+  });
+
+  it("writes an image that an earlier release stored in a page as a file", async () => {
+    const wiki = await withAttachments([]);
+    const content = [{ type: "paragraph", content: [{ type: "image", attrs: { src: "data:image/gif;base64,R0lG" } }] }];
+    const text = wiki.read(wiki.catalog.first?.lane ?? "").getXmlFragment(TEXT);
+    prosemirrorToYXmlFragment(SCHEMA.nodeFromJSON({ type: "doc", content }), text);
+    const files = Object.entries(await unzip((await exportWiki(wiki, "Ours")).zip));
+    expect(files).toContainEqual([expect.stringMatching(/^files\/\w+\/image.gif$/), "GIF"]);
   });
 
   it("names files within the limits of file systems", () => {
@@ -222,5 +300,6 @@ describe("an export", () => {
       "a-gpj.exe",
       "語".repeat(33),
     ]);
+    expect(safeFileName(`${"語".repeat(99)}.pdf`)).toBe(`${"語".repeat(33)}.pdf`);
   });
 });

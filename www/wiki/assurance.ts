@@ -11,10 +11,12 @@ import { auditWiki } from "./audit.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
+import { openUploads } from "./files/dialogs.js";
 import { TEXT } from "./names.js";
 import { showNote } from "./note.js";
 import { addressOf } from "./route.js";
 import { type SaveState, saveState } from "./save-state.js";
+import { openSignIn } from "./sign-in.js";
 import type { Workspace } from "./workspace.js";
 
 const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\//;
@@ -62,10 +64,11 @@ export class Assurance {
       if (!this.#sheet.contains(target as Node) && !this.#badge.contains(target as Node)) this.#toggle(false);
     });
     addEventListener("beforeunload", (event) => {
-      if (workspace.library.providers.some(({ stored }) => !stored)) event.preventDefault();
+      if ([...workspace.library.providers, workspace.files].some(({ stored }) => !stored)) event.preventDefault();
     });
     for (const name of ["online", "offline"]) addEventListener(name, this.#update);
     for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
+    workspace.files.addEventListener("status", this.#update);
     workspace.membership.addEventListener("change", this.#update);
     setInterval(this.#update, STALL_MS / 10);
   }
@@ -127,7 +130,7 @@ export class Assurance {
   };
 
   #draw(): void {
-    const { library, tree, membership } = this.workspace;
+    const { library, tree, membership, files } = this.workspace;
     const [status, provider] = [this.#remuda?.status, this.#shown?.provider ?? tree];
     const stranded = this.#strandedEdits();
     const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
@@ -141,10 +144,12 @@ export class Assurance {
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
     const state = saveState({
-      all,
+      all: [...all, files],
       shown: [provider, tree],
       connection,
       isRemoved: membership.isRemoved,
+      refusal: membership.refusal,
+      isReader: membership.me.role === "reader",
       halted: status?.halted?.meaning ?? null,
       isStalled:
         this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > (areNew ? NEW_PAGE_STALL_MS : STALL_MS),
@@ -161,6 +166,7 @@ export class Assurance {
       element("p", {}, detail),
       facts([
         ["Your edits", pending === 0 ? "all saved" : "not all sent yet"],
+        ["Your files", files.pendingDurable === 0 ? "all uploaded" : `${files.pendingDurable} not uploaded yet`],
         ["Others’ edits", provider.assurance === "lane-set" && !this.#isCaught ? "verified" : "not all verified"],
         ["Connection", connection],
         ["Last proof", digest(provider.evidence)],
@@ -183,11 +189,23 @@ export class Assurance {
   }
 
   #remedy(): HTMLElement | null {
-    const { library, membership } = this.workspace;
+    const { library, membership, files } = this.workspace;
     const refused = () => library.providers.filter(({ saveError }) => saveError);
     const incomplete = () =>
       library.providers.filter(({ historyError }) => historyError?.code === "client/history-missing");
-    if (membership.isRemoved) return null;
+    if (membership.isRemoved) {
+      const signIn = async (): Promise<void> => openSignIn(membership);
+      return membership.info.kind === "team"
+        ? action("Sign in again", { class: "plain", "data-testid": "sign-in-again" }, signIn)
+        : null;
+    }
+    if (files.saveError && refused().length === 0) {
+      const retry = action("Try again", { class: "plain" }, async () => files.retry());
+      const show = action("Show the files", { class: "plain", "data-testid": "show-uploads" }, async () =>
+        openUploads(files),
+      );
+      return element("span", { class: "buttons" }, retry, show);
+    }
     if (refused().length > 0) {
       return action("Try again", { class: "plain" }, async () => {
         for (const provider of refused()) provider.connect();

@@ -14,7 +14,7 @@ export async function auditWiki(workspace: Workspace): Promise<void> {
     ...(await service.trust()),
   });
   if (!tab) throw new Error("The browser blocked the auditor's tab. Allow pop-ups for this wiki.");
-  probe(workspace, tab).catch(showError);
+  if (workspace.membership.mayWrite) probe(workspace, tab).catch(showError);
 }
 
 /** An idle stream has nothing to sign, so empty records go to the cursor lane while the auditor records. */

@@ -5,3 +5,5 @@ export const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => by
 export const unhex = (text: string): Uint8Array<ArrayBuffer> => Uint8Array.from(text.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 
 export const randomHex = (): string => hex(crypto.getRandomValues(new Uint8Array(32)));
+
+export const sha256 = async (bytes: BufferSource): Promise<string> => hex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));

@@ -1,7 +1,9 @@
 /** Comments of a page, in its document: they travel, and are verified, with the text. */
 import type { Editor } from "@tiptap/core";
+import type { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
 import { byTestId, element } from "../shared/dom.js";
+import { type Authors, type Byline, byline } from "./authors.js";
 import { COMMENTS } from "./names.js";
 import { face } from "./people.js";
 
@@ -17,23 +19,37 @@ export interface Comment {
 
 const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const QUOTE = 160;
+/** Any member may resolve a comment. Its author must have signed the other fields. */
+const SIGNED_FIELDS = ["text", "quote", "atMs"];
+/** After these, more authors may be known. */
+const PROOF_EVENTS = ["durable", "sync", "sync-status"] as const;
+
+type Fields = Y.Map<string | number | boolean>;
+
+export function bylineOf(comment: Fields, authors: Authors): Byline {
+  // Yjs has no public way to get the id of a map's entry.
+  const ids = SIGNED_FIELDS.flatMap((field) => comment._map.get(field)?.id ?? []);
+  return authors.of(ids, { name: String(comment.get("name")), by: String(comment.get("by")) });
+}
 
 export class Comments {
   readonly #where = byTestId("comments");
-  readonly #list: Y.Array<Y.Map<string | number | boolean>>;
+  readonly #list: Y.Array<Fields>;
   readonly #items = element("ol");
   readonly #title = element("h2", { id: "comments-title" });
   readonly #toggle = element("button", { type: "button", class: "quiet", "data-testid": "show-resolved" });
   readonly #changed = () => this.#draw();
   #quote = "";
   #showsResolved = false;
+  #drawnBylines = "";
 
   constructor(
-    doc: Y.Doc,
+    private readonly provider: RemudaProvider,
     private readonly editor: Editor,
+    private readonly authors: Authors,
     private readonly me: () => { holderKey: string; name: string },
   ) {
-    this.#list = doc.getArray(COMMENTS);
+    this.#list = provider.doc.getArray(COMMENTS);
     this.#where.replaceChildren(element("header", {}, this.#title, this.#toggle), this.#items, this.#form());
     this.#toggle.addEventListener("click", () => {
       this.#showsResolved = !this.#showsResolved;
@@ -41,11 +57,22 @@ export class Comments {
     });
     this.#where.hidden = false;
     this.#list.observeDeep(this.#changed);
+    for (const name of PROOF_EVENTS) provider.on(name, this.refresh);
     this.#draw();
   }
 
   close(): void {
     this.#list.unobserveDeep(this.#changed);
+    for (const name of PROOF_EVENTS) this.provider.off(name, this.refresh);
+  }
+
+  /** Draws the comments again if a name or its standing has changed. */
+  readonly refresh = (): void => {
+    if (this.#bylines() !== this.#drawnBylines) this.#draw();
+  };
+
+  #bylines(): string {
+    return JSON.stringify(this.#list.map((comment) => bylineOf(comment, this.authors)));
   }
 
   #form(): HTMLFormElement {
@@ -73,6 +100,7 @@ export class Comments {
   }
 
   #draw(): void {
+    this.#drawnBylines = this.#bylines();
     const open = this.#list.toArray().filter((comment) => comment.get("isDone") !== true);
     this.#title.textContent = open.length === 0 ? "Comments" : `Comments (${open.length})`;
     const resolved = this.#list.length - open.length;
@@ -83,8 +111,9 @@ export class Comments {
     if (focused >= 0) (this.#items.children[focused]?.querySelector("button") ?? this.#where.querySelector("textarea"))?.focus();
   }
 
-  #item(comment: Y.Map<string | number | boolean>): HTMLLIElement {
-    const { by, name, atMs, text, quote, isDone } = comment.toJSON() as Comment;
+  #item(comment: Fields): HTMLLIElement {
+    const { atMs, text, quote, isDone } = comment.toJSON() as Comment;
+    const author = bylineOf(comment, this.authors);
     const date = new Date(atMs);
     const label = isDone ? "Reopen" : "Done";
     const done = element("button", { type: "button", class: "plain", "aria-label": `${label}: ${text.slice(0, 40)}` }, label);
@@ -92,11 +121,11 @@ export class Comments {
     return element(
       "li",
       { "data-testid": "comment" },
-      face(name, by),
+      author.standing === "unverified" ? element("span", { class: "face unknown", "aria-hidden": "true" }, "?") : face(author.name, author.key),
       element(
         "div",
         {},
-        element("p", { class: "by" }, element("strong", {}, name), " ", element("time", { datetime: date.toISOString() }, WHEN.format(date)), isDone === true && element("span", { class: "resolved" }, "Resolved")),
+        element("p", { class: "by" }, byline(author), " ", element("time", { datetime: date.toISOString() }, WHEN.format(date)), isDone === true && element("span", { class: "resolved" }, "Resolved")),
         quote !== undefined && element("blockquote", {}, quote),
         element("p", {}, text),
       ),

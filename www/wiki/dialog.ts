@@ -12,10 +12,33 @@ export function openDialog(name: string, title: string, ...children: Child[]): H
   );
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("click", (event) => event.target === dialog && dialog.close());
-  dialog.addEventListener("close", () => dialog.remove());
+  dialog.addEventListener("close", () => {
+    dialog.remove();
+    // The button that opened this dialog may have been redrawn meanwhile.
+    const below = [...document.querySelectorAll("dialog")].at(-1);
+    if (below && !below.contains(document.activeElement)) below.querySelector("button")?.focus();
+  });
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
+}
+
+/** Calls `draw` after each `change` of `source`. A change under a question waits until the question has closed. */
+export function follow(dialog: HTMLDialogElement, source: EventTarget, draw: () => void): void {
+  const open = new AbortController();
+  const drawUncovered = () => document.querySelector("dialog.question[open]") ?? draw();
+  source.addEventListener("change", drawUncovered, { signal: open.signal });
+  document.addEventListener("close", drawUncovered, { signal: open.signal, capture: true });
+  dialog.addEventListener("close", () => open.abort());
+}
+
+/** Replaces a list's content if it differs. The focus stays at the same place among its buttons. */
+export function redraw(list: HTMLElement, ...children: Child[]): void {
+  const next = element("div", {}, ...children);
+  if (next.innerHTML === list.innerHTML) return;
+  const focused = [...list.querySelectorAll("button")].indexOf(document.activeElement as HTMLButtonElement);
+  list.replaceChildren(...next.childNodes);
+  if (focused >= 0) (list.querySelectorAll("button")[focused] ?? list.closest("dialog")?.querySelector("button"))?.focus();
 }
 
 /** A button that is busy while what it began goes on, and says what went wrong. */

@@ -9,11 +9,13 @@ import type { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { element } from "../shared/dom.js";
 import { Confirmations } from "./confirmed.js";
-import { ImageFiles } from "./content/images.js";
+import { imageView } from "./content/image-view.js";
+import { fileInput } from "./content/insert-files.js";
 import { KEY_HELP, NavigationKeys } from "./content/keys.js";
 import { followLink } from "./content/links.js";
 import { MarkdownPaste } from "./content/paste.js";
 import { CONTENT } from "./content/schema.js";
+import type { FileStore } from "./files/file-store.js";
 import { TEXT } from "./names.js";
 import { tinted } from "./people.js";
 
@@ -27,6 +29,7 @@ export interface Presence {
 export interface EditorParts {
   where: HTMLElement;
   doc: Y.Doc;
+  files: FileStore;
   awareness: Awareness;
   lane: string;
   /** Whose cursors are not shown: those of this member's other tabs. */
@@ -60,7 +63,7 @@ function continueBelow(view: EditorView, { clientY }: MouseEvent): boolean {
 }
 
 export function openEditor(parts: EditorParts): Editor {
-  const { where, doc } = parts;
+  const { where, doc, files } = parts;
   return new Editor({
     element: where,
     // Styles are those of the page: its policy allows no others.
@@ -70,13 +73,14 @@ export function openEditor(parts: EditorParts): Editor {
     editorProps: {
       attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "aria-description": KEY_HELP, "data-testid": "editor" },
       handleClick: (view, _position, event) => continueBelow(view, event),
-      handleDOMEvents: { click: (_view, event) => followLink(event) },
+      handleDOMEvents: { click: (_view, event) => followLink(event, files) },
     },
     extensions: [
       ...CONTENT,
-      NavigationKeys,
-      MarkdownPaste,
-      ImageFiles,
+      NavigationKeys.configure({ files }),
+      MarkdownPaste.configure({ files }),
+      ...fileInput(files),
+      imageView(files),
       Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),
       Collaboration.configure({ document: doc, field: TEXT }),
       cursors(parts),

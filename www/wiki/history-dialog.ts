@@ -1,22 +1,34 @@
 /** Lists a page's versions, previews one, and restores it. */
 import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
-import { element } from "../shared/dom.js";
+import { type Child, element } from "../shared/dom.js";
+import { type Authors, type Byline, byline } from "./authors.js";
+import { loadImages } from "./content/image-view.js";
+import { followLink } from "./content/links.js";
 import { openDialog, submitForm } from "./dialog.js";
+import type { FileStore } from "./files/file-store.js";
 import type { History, Version } from "./history.js";
 
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
-const label = ({ atMs, authors }: Version): string =>
-  atMs === null ? "Earlier text" : `${TIME.format(atMs)} · ${authors.join(", ")}`;
+function label({ atMs }: Version, editors: Byline[]): string {
+  const names = editors.map(({ name, standing, note }) => (standing === "verified" ? name : `${name} (${note})`));
+  return [atMs === null ? "Earlier text" : TIME.format(atMs), names.join(", ")].filter(Boolean).join(" · ");
+}
 
-export function openHistory(history: History, editor: Editor): void {
+const credit = (label: string, people: Byline[]): Child =>
+  people.length > 0 &&
+  element("p", {}, label, ...people.flatMap((person, index) => [index > 0 ? ", " : " ", byline(person)]));
+
+export function openHistory(history: History, editor: Editor, authors: Authors, files: FileStore): void {
   const { versions } = history;
   if (versions.length === 0) {
     openDialog("history", "Page history", element("p", {}, "No earlier versions yet. They are saved as people edit."));
     return;
   }
-  const options = versions.map((version, index) => new Option(`${versions.length - index}. ${label(version)}`));
+  const options = versions.map(
+    (version, index) => new Option(`${versions.length - index}. ${label(version, history.editors(version, authors))}`),
+  );
   const select = element("select", { "data-testid": "versions" }, ...options);
   const preview = element("section", {
     class: "ProseMirror preview",
@@ -24,10 +36,19 @@ export function openHistory(history: History, editor: Editor): void {
     "aria-label": "Text of this version",
     "data-testid": "version-preview",
   });
+  const credits = element("div", { class: "credits", "data-testid": "version-authors" });
+  const open = new AbortController();
   const selected = () => history.content(versions[select.selectedIndex] as Version);
   const draw = (): void => {
     const { content } = editor.schema.nodeFromJSON(selected());
     preview.replaceChildren(DOMSerializer.fromSchema(editor.schema).serializeFragment(content));
+    loadImages(preview, files, open.signal);
+    const version = versions[select.selectedIndex] as Version;
+    const lines = [
+      credit("Edited by", history.editors(version, authors)),
+      credit("Copy stored by", history.recorders(version, authors)),
+    ];
+    credits.replaceChildren(element("div", {}, ...lines));
   };
   const restore = (): void => {
     if (!editor.isEditable) throw new Error("This page is read-only.");
@@ -36,11 +57,13 @@ export function openHistory(history: History, editor: Editor): void {
     dialog.close();
   };
   select.addEventListener("change", draw);
+  preview.addEventListener("click", (event) => followLink(event, files));
   draw();
   const dialog = openDialog(
     "history",
     "Page history",
     element("p", {}, "Restoring a version keeps the current text in the history."),
-    submitForm("Restore this version", restore, element("label", {}, "Version", select), preview),
+    submitForm("Restore this version", restore, element("label", {}, "Version", select), credits, preview),
   );
+  dialog.addEventListener("close", () => open.abort());
 }

@@ -1,10 +1,13 @@
 /** The wiki: draws what is known at once, then what is proven. */
+import { persistStorage } from "remuda";
 import { byTestId, element, say } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
 import { showHeading } from "./content/links.js";
+import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
+import { prefetchImages } from "./files/prefetch.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history.js";
 import { openHistory } from "./history-dialog.js";
@@ -14,17 +17,18 @@ import { messageOf, showError, showNote } from "./note.js";
 import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
-import { addressOf, parameters, parseAddress } from "./route.js";
+import { addressOf, linkTo, parameters, parseAddress } from "./route.js";
 import { Search } from "./search.js";
-import { hasStatus } from "./service.js";
+import { hasStatus, Service } from "./service.js";
 import { openShare } from "./share.js";
+import { signInChoices, takeSignInAnswer } from "./sign-in.js";
 import { drawTools } from "./tools.js";
 import { Tree } from "./tree.js";
 import { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
-const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.zip,image/*";
+const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.zip,.pdf,image/*";
 const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may be missing until their author opens it again.";
 
 const transfer = () => import("./transfer/commands.js");
@@ -38,43 +42,53 @@ class Wiki {
 
   constructor(private readonly workspace: Workspace) {
     this.#assurance = new Assurance(workspace);
-    this.#tree = new Tree(workspace.catalog);
+    this.#tree = new Tree(workspace.catalog, () => workspace.membership.mayWrite);
     this.#view = new PageView(workspace, this.#assurance);
     this.#search = new Search(workspace);
-    drawTools(() => this.#view.editor, workspace.catalog);
+    drawTools(() => this.#view.editor, workspace);
   }
 
   async run(): Promise<void> {
-    const { catalog, tree, membership, remuda } = this.workspace;
+    const { catalog, tree, membership, remuda, files } = this.workspace;
     const { dataset } = document.body;
     say(byTestId("wiki-name"), membership.info.title);
     this.#buttons();
-    addEventListener("hashchange", () => (invited() ? location.reload() : this.#go()));
+    addEventListener("hashchange", () => this.#go());
     // The page that the address names may arrive after the wiki has opened.
     const retry = () => queueMicrotask(() => this.#view.page ?? this.#go());
     catalog.watch(retry);
     tree.on("sync", retry);
-    membership.addEventListener("change", () => void this.#drawMembers());
-    tree.awareness.on("change", ({ added }: { added: number[] }) => added.length > 0 && void this.#drawMembers());
+    membership.addEventListener("change", () => {
+      this.#drawMembers();
+      retry();
+    });
+    // The Members dialog reports why the list is unavailable.
+    const loadMembers = () => void Promise.allSettled([membership.directory.load()]);
+    tree.awareness.on("change", ({ added }: { added: number[] }) => added.length > 0 && loadMembers());
     this.#search.addEventListener("change", () => (dataset["searchable"] = String(this.#search.size)));
     this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
+    this.#drawMembers();
     this.#go();
     dataset["state"] = "readable";
     performance.mark("wiki-readable");
 
     this.#assurance.follow(await remuda);
-    this.workspace.whenMoved().then(() => location.reload(), showError);
+    files.follow(await remuda);
+    this.workspace.whenOutdated().then(() => location.reload(), showError);
     await tree.whenLoaded;
     this.workspace.importLegacyRecords().catch(showError);
     dataset["state"] = "connected";
-    void this.#drawMembers();
+    loadMembers();
+    if (membership.info.kind === "team") void persistStorage().then((answer) => (dataset["storage"] = answer));
+    tree.whenSynced.then(() => (membership.mayWrite ? files.replaceLost() : undefined)).catch((error: unknown) => console.warn("The files were not checked.", error));
     await this.#search.readAll(catalog.all.map(({ lane }) => lane));
+    prefetchImages(files, membership.remembered).catch(showError);
     dataset["offline"] = (await keepOffline()) ? "ready" : "unsupported";
   }
 
   /** Opens the page that the address names, or the first page if it names none. */
   #go(): void {
-    const { catalog, tree } = this.workspace;
+    const { catalog, tree, membership } = this.workspace;
     const wanted = parseAddress(location.hash);
     const page = wanted === null ? catalog.first : catalog.find(wanted.prefix);
     byTestId<HTMLButtonElement>("share").disabled = !page;
@@ -86,7 +100,7 @@ class Wiki {
     this.#view.close();
     if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
     else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
-    else showBlank("No pages yet", action("Create the first page", {}, () => this.#add(null)));
+    else showBlank("No pages yet", membership.mayWrite && action("Create the first page", {}, () => this.#add(null)));
   }
 
   #open(lane: string): void {
@@ -109,6 +123,7 @@ class Wiki {
     const find = () => openFinder(this.#search, this.workspace.catalog, this.#recent.flatMap((lane) => this.workspace.catalog.page(lane) ?? []));
     on("find", find);
     on("members", () => void openMembers(this.workspace.membership));
+    on("protect", () => openDevices(this.workspace.membership, this.workspace.membership.me));
     on("archive", () => this.#openArchive());
     on("add-page", () => void this.#add(null).catch(showError));
     on("share", () => this.#view.page && openShare(this.workspace, this.#view.page));
@@ -135,7 +150,7 @@ class Wiki {
       if (!byTestId("menu").contains(target as Node) && !byTestId("more").contains(target as Node)) this.#menu(false);
     });
     if (navigator.platform.startsWith("Mac")) say(byTestId("find-key"), "⌘ K");
-    for (const id of ["add-page", "more"]) byTestId<HTMLButtonElement>(id).disabled = false;
+    byTestId<HTMLButtonElement>("more").disabled = false;
   }
 
   async #add(parent: Page | null): Promise<void> {
@@ -157,8 +172,8 @@ class Wiki {
     menu.hidden = !isOpen;
     byTestId("more").setAttribute("aria-expanded", String(isOpen));
     if (!isOpen) return;
-    const { page, editor } = this.#view;
-    const { catalog, membership } = this.workspace;
+    const { page, editor, authors } = this.#view;
+    const { catalog, membership, files } = this.workspace;
     const item = (label: string, id: string, run: () => void) => {
       const button = element("button", { type: "button", role: "menuitem", "data-testid": id }, label);
       button.addEventListener("click", () => {
@@ -168,7 +183,7 @@ class Wiki {
       return button;
     };
     menu.replaceChildren();
-    if (page && !membership.isRemoved) {
+    if (page && membership.mayWrite) {
       menu.append(
         item("New page below this one", "add-below", () => void this.#add(page).catch(showError)),
         item("Rename", "rename", () => byTestId<HTMLTextAreaElement>("title").select()),
@@ -176,16 +191,16 @@ class Wiki {
         item(page.isArchived ? "Restore from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
       );
     }
-    if (page && editor) {
+    if (page && editor && authors) {
       menu.append(
-        item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor)),
+        item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor, authors, files)),
         item("Export as Markdown", "export", () => void transfer().then(({ exportPage }) => exportPage(this.workspace, page)).catch(showError)),
         item("Print…", "print", () => print()),
       );
     }
     const choose = (accept: string) => () => chooseFiles(accept, (files) => void this.#import(files).catch(showError));
     if (menu.childElementCount > 0) menu.append(element("hr"));
-    if (!membership.isRemoved) menu.append(item("Import files or a zip…", "import", choose(IMPORTED)), item("Import a folder…", "import-folder", choose("folder")));
+    if (membership.mayWrite) menu.append(item("Import files or a zip…", "import", choose(IMPORTED)), item("Import a folder…", "import-folder", choose("folder")));
     menu.append(item("Export the whole wiki", "export-all", () => void transfer().then(({ exportAll }) => exportAll(this.workspace)).catch(showError)));
     menu.querySelector("button")?.focus();
     menu.onkeydown = (event) => {
@@ -233,27 +248,41 @@ class Wiki {
     if (isOpen) byTestId("close-side").focus();
   }
 
-  async #drawMembers(): Promise<void> {
-    const { service, me, isRemoved } = this.workspace.membership;
-    byTestId<HTMLButtonElement>("add-page").disabled = isRemoved;
-    // The Members dialog reports why the list is unavailable.
-    const members = await service.members().catch(() => [me]);
-    const present = members.filter(({ removedAtMs }) => removedAtMs === null);
+  #drawMembers(): void {
+    const { directory, me, isRemoved, mayWrite } = this.workspace.membership;
+    byTestId<HTMLButtonElement>("add-page").disabled = !mayWrite;
+    byTestId("protect").hidden = isRemoved || me.hasRecoveryCode !== false || Boolean(me.account);
+    const present = directory.members.filter(({ removedAtMs }) => removedAtMs === null);
     byTestId("faces").replaceChildren(...present.slice(0, FACES).map(({ name, holderKey }) => face(name, holderKey)));
   }
 }
 
-const invited = (): string | null => new URLSearchParams(location.hash.slice(1)).get("invite");
+const inHash = (name: "invite" | "device"): string | null => new URLSearchParams(location.hash.slice(1)).get(name);
 
 function failed(thrown: unknown): void {
   document.body.dataset["state"] = "failed";
   showBlank("This wiki cannot be opened", messageOf(thrown), action("Try again", {}, async () => location.reload()));
 }
 
+/** Shows a team server's refusal, with the ways to get in. */
+async function refused(thrown: unknown): Promise<void> {
+  if (!hasStatus(thrown, 401, 403, 409, 502)) throw thrown;
+  const wiki = parameters(new URL(location.href), true);
+  const info = await new Service(wiki.node).info().catch(() => null);
+  if (info?.kind !== "team") throw thrown;
+  document.body.dataset["state"] = "refused";
+  say(byTestId("wiki-name"), info.title);
+  const back = action("Back to the wiki", { class: "plain" }, async () => location.assign(linkTo("")));
+  showBlank(`Sign in to ${info.title}`, messageOf(thrown), Membership.exists(wiki) && back);
+  byTestId("blank").append(signInChoices(wiki, info.signIn));
+}
+
 async function main(): Promise<void> {
+  addEventListener("hashchange", () => (inHash("invite") || inHash("device")) && location.reload());
+  const answer = takeSignInAnswer();
   const address = new URL(location.href);
-  const code = invited();
-  const visitor = { name: address.searchParams.get("name"), ...(code && { invite: { code, askName } }) };
+  const [code, device] = [inHash("invite"), inHash("device")];
+  const visitor = { name: address.searchParams.get("name"), ...(code && { invite: { code, askName } }), ...(device && { code: device }), ...(answer && { answer }) };
   const open = (hasWiki: boolean) => Membership.open(parameters(address, hasWiki), visitor);
   const membership = await open(true).catch((thrown: unknown) => {
     if (address.searchParams.has("node") || !hasStatus(thrown, 0, 404)) throw thrown;
@@ -263,9 +292,9 @@ async function main(): Promise<void> {
   });
   // People share what is in the address bar.
   address.searchParams.delete("name");
-  address.hash = code ? "" : location.hash;
+  address.hash = code || device ? "" : location.hash;
   history.replaceState(null, "", address);
   await new Wiki(await Workspace.open(membership)).run();
 }
 
-main().catch(failed);
+main().catch(refused).catch(failed);

@@ -1,13 +1,12 @@
 /** The dialogs for joining, inviting and removing members. */
 import { element } from "../shared/dom.js";
-import { action, confirmAction, copyField, openDialog, submitForm } from "./dialog.js";
+import { openDevices } from "./devices.js";
+import { action, confirmAction, copyField, follow, openDialog, redraw, submitForm } from "./dialog.js";
 import type { Membership } from "./membership.js";
 import { messageOf } from "./note.js";
-import { face } from "./people.js";
+import { DAY, face, roleSelect } from "./people.js";
 import { linkTo } from "./route.js";
-import type { Member } from "./service.js";
-
-const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
+import type { Member, Role } from "./service.js";
 
 const nameInput = (value: string): HTMLInputElement =>
   element("input", { value, maxlength: "60", "data-testid": "my-name", autocomplete: "name" });
@@ -40,77 +39,95 @@ export async function openMembers(membership: Membership): Promise<void> {
     { class: "people", "data-testid": "member-list" },
     element("li", { class: "fine" }, "Loading…"),
   );
-  const former = element("div");
+  const removed = element("ul", { class: "people" });
+  const former = element("div", { hidden: "" }, element("h3", {}, "Removed"), removed);
   const name = nameInput(membership.me.name);
-  const draw = async (): Promise<void> => {
-    try {
-      const members = await membership.service.members();
-      const rows = (isCurrent: boolean): HTMLElement[] =>
-        members
-          .filter((member) => (member.removedAtMs === null) === isCurrent)
-          .map((member) => row(membership, member));
-      current.replaceChildren(...rows(true));
-      former.replaceChildren(element("h3", {}, "Removed"), element("ul", { class: "people" }, ...rows(false)));
-      former.hidden = members.length === current.childElementCount;
-    } catch (error) {
-      current.replaceChildren(element("li", { class: "fine" }, messageOf(error)));
-    }
+  const draw = (): void => {
+    const rows = (isCurrent: boolean): HTMLElement[] =>
+      membership.directory.members
+        .filter((member) => (member.removedAtMs === null) === isCurrent)
+        .map((member) => row(membership, member));
+    redraw(current, ...rows(true));
+    redraw(removed, ...rows(false));
+    former.hidden = removed.childElementCount === 0;
   };
   const rename = action("Save", { class: "plain", "data-testid": "rename-me" }, () => membership.rename(nameIn(name)));
   const dialog = openDialog(
     "members",
     "Members",
-    element("p", {}, "Every member can read and edit every page."),
+    element(
+      "p",
+      {},
+      membership.info.kind === "demo"
+        ? "Every member can read and edit every page."
+        : "Every member can read every page. Readers cannot edit or comment.",
+    ),
     current,
     former,
     element("div", { class: "rename" }, element("label", {}, "Your name", name), rename),
     ...(membership.me.isOwner ? invites(membership) : []),
   );
-  membership.addEventListener("change", draw);
-  dialog.addEventListener("close", () => membership.removeEventListener("change", draw));
-  await draw();
+  follow(dialog, membership, draw);
+  await membership.directory.load().then(draw, (error: unknown) => {
+    current.replaceChildren(element("li", { class: "fine" }, messageOf(error)));
+  });
 }
 
 function invites({ service }: Membership): HTMLElement[] {
   const result = element("div", { role: "status" });
+  const role = roleSelect(["editor", "reader"], "editor", "invite-role");
   const create = action("Create invite link", { "data-testid": "invite" }, async () => {
-    result.replaceChildren(copyField("Invite link", "invite-link", linkTo(`#invite=${await service.invite()}`)));
+    const code = await service.invite(role.value as Role);
+    result.replaceChildren(copyField("Invite link", "invite-link", linkTo(`#invite=${code}`)));
   });
   const cancel = action("Cancel unused links", { class: "plain", "data-testid": "cancel-invites" }, async () => {
     await service.cancelInvites();
-    result.replaceChildren("Unused invite links no longer work.");
+    result.replaceChildren("Unused invite and device links no longer work.");
   });
   return [
     element("h3", {}, "Invite someone"),
-    element("p", {}, "A link admits one browser and expires after seven days."),
+    element("p", {}, "A link admits one person and expires after seven days."),
+    element("div", { class: "fields" }, element("label", {}, "Role", role)),
     element("p", { class: "buttons" }, create, cancel),
     result,
   ];
 }
 
+function removalWarning({ info }: Membership, { account }: Member, name: string): string {
+  const mayReturn = info.signIn?.admitsNew && !account;
+  return [
+    `${name} loses access on every device. They keep the pages that are there, but cannot edit them or read later changes.`,
+    mayReturn &&
+      `They have linked no account, so also disable theirs at ${info.signIn?.host}. It could join as a new member.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
 function row(membership: Membership, member: Member): HTMLLIElement {
-  const { name, holderKey, addedAtMs, removedAtMs, isOwner } = member;
-  const isMe = holderKey === membership.me.holderKey;
+  const { holderKey, addedAtMs, removedAtMs, role, devices } = member;
+  const [name, isMe] = [membership.directory.nameOf(member), holderKey === membership.me.holderKey];
   const period = removedAtMs === null ? `since ${DAY.format(addedAtMs)}` : `until ${DAY.format(removedAtMs)}`;
   const remove = async (): Promise<void> =>
-    confirmAction(
-      `Remove ${name}?`,
-      `${name} keeps the pages already on their device, but cannot edit them or read later changes.`,
-      "Remove",
-      () => membership.setAdmitted(member, false),
+    confirmAction(`Remove ${name}?`, removalWarning(membership, member, name), "Remove", () =>
+      membership.change((service) => service.remove(holderKey)),
     );
   const change =
     removedAtMs === null
       ? action("Remove", { class: "plain", "aria-label": `Remove ${name}`, "data-testid": "remove-member" }, remove)
       : action("Let back in", { class: "plain", "aria-label": `Let ${name} back in` }, () =>
-          membership.setAdmitted(member, true),
+          membership.change((service) => service.readmit(member)),
         );
-  const details = [isMe && "you", isOwner && "owner", period].filter(Boolean).join(", ");
+  const [label, purpose] = isMe ? ["Your devices", "Your devices"] : ["Manage", `Manage ${name}`];
+  const attributes = { class: "plain", "aria-label": purpose, "data-testid": isMe ? "my-devices" : "manage-member" };
+  const manage = action(label, attributes, async () => openDevices(membership, member));
+  const details = [isMe && "you", role !== "editor" && role, period].filter(Boolean).join(", ");
   return element(
     "li",
     { "data-testid": "member", "data-holder": holderKey },
     face(name, holderKey),
     element("div", {}, element("strong", {}, name), element("small", {}, details)),
+    devices !== undefined && removedAtMs === null && manage,
     !isMe && membership.mayManageMembers && change,
   );
 }

@@ -6,7 +6,13 @@ interface Memory {
   wiki: Info;
   /** This browser's credential at a team server. */
   token: string;
-  joined: { member: Member };
+  /** `device` is missing in a browser that joined release 0.2.0. */
+  joined: { member: Member; device?: string };
+  members: Member[];
+  /** The server's signed list of removals, for the case that it is restored from a backup. */
+  receipt: string;
+  /** The start of the id of each image that was fetched for offline use. */
+  images: string[];
   start: Start;
   snapshotKeys: string[];
   /** Written by release c33c22d. Present until the records of that release have been imported. */

@@ -3,15 +3,18 @@ import { lanesOf } from "remuda/yjs";
 import * as Y from "yjs";
 import { randomHex } from "./bytes.js";
 import type { Page } from "./catalog.js";
+import { filesIn } from "./files/address.js";
+import { History } from "./history.js";
 import { Membership } from "./membership.js";
 import { addressOf, linkTo } from "./route.js";
+import { contentOf } from "./text.js";
 import { Workspace } from "./workspace.js";
 
 const TIMEOUT_MS = 60_000;
 
 export const STEPS = [
   "Open the other wiki",
-  "Copy and verify the text, comments and history",
+  "Copy and verify the text, files, comments and history",
   "Add the page to the other wiki",
   "Make this page read-only and link to the copy",
 ] as const;
@@ -38,6 +41,12 @@ export async function moveOut(
     while (!source.synced || !target.tree.synced) await from.wait(50, { signal });
     await source.whenDurable({ signal });
     at(1);
+    const history = new History(source.doc);
+    const texts = [contentOf(source.doc), ...history.versions.map((version) => history.content(version))];
+    target.files.follow(to);
+    for (const { id, name } of filesIn({ content: texts }))
+      await target.files.add(await workspace.files.read(id), name);
+    while (target.files.pendingDurable > 0) await to.wait(50, { signal });
     const room = randomHex();
     const { document: lane } = await lanesOf(to, room);
     const address = linkTo(addressOf({ lane }), node);

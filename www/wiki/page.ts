@@ -2,6 +2,7 @@
 import type { Editor } from "@tiptap/core";
 import { byTestId, type Child, element } from "../shared/dom.js";
 import type { Assurance } from "./assurance.js";
+import { Authors } from "./authors.js";
 import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments.js";
 import { openEditor, type Presence } from "./editor.js";
@@ -14,7 +15,7 @@ import type { Workspace } from "./workspace.js";
 
 /** Shows a message in place of a page. */
 export function showBlank(heading: string, ...paragraphs: Child[]): void {
-  const message = [element("h1", {}, heading), ...paragraphs.map((text) => element("p", {}, text))];
+  const message = [element("h1", {}, heading), ...paragraphs.filter(Boolean).map((text) => element("p", {}, text))];
   const blank = byTestId("blank");
   if (blank.textContent !== message.map((part) => part.textContent).join("")) blank.replaceChildren(...message);
   blank.hidden = false;
@@ -22,7 +23,7 @@ export function showBlank(heading: string, ...paragraphs: Child[]): void {
 }
 
 export class PageView {
-  #open: { lane: string; editor: Editor; comments: Comments } | null = null;
+  #open: { lane: string; editor: Editor; comments: Comments; authors: Authors } | null = null;
   readonly #title = byTestId<HTMLTextAreaElement>("title");
 
   constructor(
@@ -45,11 +46,16 @@ export class PageView {
     workspace.membership.addEventListener("change", () => {
       this.#announce();
       this.#draw();
+      this.#open?.comments.refresh();
     });
   }
 
   get editor(): Editor | null {
     return this.#open?.editor ?? null;
+  }
+
+  get authors(): Authors | null {
+    return this.#open?.authors ?? null;
   }
 
   get page(): Page | null {
@@ -58,17 +64,25 @@ export class PageView {
 
   open(lane: string): void {
     this.close();
-    const { membership, tree } = this.workspace;
+    const { membership, tree, files } = this.workspace;
     const provider = this.workspace.page(lane);
     const [doc, where, article] = [provider.doc, byTestId("text"), byTestId("article")];
     byTestId("blank").hidden = true;
     article.hidden = false;
     where.replaceChildren();
-    const editor = openEditor({ where, doc, lane, awareness: tree.awareness, holderKey: membership.me.holderKey });
+    const editor = openEditor({
+      where,
+      doc,
+      files,
+      lane,
+      awareness: tree.awareness,
+      holderKey: membership.me.holderKey,
+    });
     editor.on("transaction", () => drawPressed(editor));
     drawPressed(editor);
     new History(doc).record(editor, () => membership.me.name);
-    this.#open = { lane, editor, comments: new Comments(doc, editor, () => membership.me) };
+    const authors = new Authors(provider, membership.directory);
+    this.#open = { lane, editor, authors, comments: new Comments(provider, editor, authors, () => membership.me) };
     this.assurance.show({ provider, editor });
     this.#draw();
     this.#announce();
@@ -102,7 +116,7 @@ export class PageView {
       .map((above) => element("li", {}, element("a", { href: addressOf(above) }, above.title)));
     byTestId("crumbs").replaceChildren(...path, element("li", { "aria-current": "page" }, page.title));
 
-    const isReadOnly = page.isArchived || page.movedTo !== null || membership.isRemoved;
+    const isReadOnly = page.isArchived || page.movedTo !== null || !membership.mayWrite;
     if (editor.isEditable === isReadOnly) editor.setEditable(!isReadOnly, false);
     this.#title.disabled = isReadOnly;
     byTestId("article").classList.toggle("read-only", isReadOnly);
@@ -110,7 +124,7 @@ export class PageView {
       showNote(
         "page",
         page.isArchived &&
-          `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived. Use the page menu to restore this page.`,
+          `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived.${membership.mayWrite ? " Use the page menu to restore this page." : ""}`,
       );
     } else {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");

@@ -1,5 +1,6 @@
 /** Names, colours and initials of people. */
 import { element } from "../shared/dom.js";
+import type { Role } from "./service.js";
 
 /** Each is readable under white text, in both schemes. */
 const TINTS = ["#2c6a50", "#8a4b0f", "#5b4a9e", "#0f6674", "#9a3358", "#4b6516", "#a03a2c", "#3a5a9b"];
@@ -32,3 +33,10 @@ export function tinted<E extends HTMLElement>(made: E, tint: string): E {
 
 export const face = (name: string, holderKey: string): HTMLElement =>
   tinted(element("span", { class: "face", title: name, "aria-hidden": "true" }, initials(name)), tintOf(holderKey));
+
+export const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
+
+const ROLES: Record<Role, string> = { owner: "Owner: manages members", editor: "Editor: reads and writes", reader: "Reader: only reads" };
+
+export const roleSelect = (roles: Role[], chosen: Role, id: string): HTMLSelectElement =>
+  element("select", { "data-testid": id }, ...roles.map((role) => new Option(ROLES[role], role, false, role === chosen)));

@@ -2,11 +2,17 @@
 import type { RemudaError } from "remuda";
 import type { RemudaProvider } from "remuda/yjs";
 
+type Failure = Pick<RemudaError, "code" | "meaning">;
+
 export interface Facts {
-  all: readonly Pick<RemudaProvider, "saveError" | "stored" | "pendingDurable">[];
+  /** The documents, and the files. */
+  all: readonly (Pick<RemudaProvider, "stored" | "pendingDurable"> & { saveError: Failure | null })[];
   shown: readonly Pick<RemudaProvider, "historyError" | "synced" | "assurance">[];
   connection: "open" | "connecting" | "offline";
   isRemoved: boolean;
+  /** Why the wiki refuses this browser, if it has said so. */
+  refusal?: string | null;
+  isReader?: boolean;
   /** Why the client has stopped, if it has. */
   halted: string | null;
   /** Whether edits have waited a long time without any being confirmed. */
@@ -21,18 +27,23 @@ export interface SaveState {
 
 /** The package's own messages address programmers. */
 const CAUSES: Record<string, string> = {
+  "client/file-denied": "the provider refused a file, because you may not edit this wiki.",
+  "client/file-quota": "the wiki has no room for a file. Discard it, or ask an owner for more space.",
+  "client/file-unreachable": "a file could not be uploaded. The wiki keeps trying.",
   "client/history-missing": "the provider no longer has them. They return when a member who has them comes online.",
   "encryption/no-key": "this device has not received the current key yet.",
   "provider/lane-closed": "the page was closed at the provider.",
   "provider/lane-limit-exceeded": "the provider allows no more pages. Ask the wiki's owner to raise its lane limit.",
+  "provider/verb-denied": "you may only read this wiki. Your edits are sent if an owner makes you an editor.",
   "store/quota": "this device is out of storage. Free some space.",
 };
 
-const cause = ({ code, meaning }: RemudaError): string => CAUSES[code] ?? `${meaning} (${code})`;
+const cause = ({ code, meaning }: Failure): string => CAUSES[code] ?? `${meaning} (${code})`;
 
 const state = (tone: SaveState["tone"], label: string, detail: string): SaveState => ({ tone, label, detail });
 
-export function saveState({ all, shown, connection, isRemoved, halted, isStalled }: Facts): SaveState {
+export function saveState(facts: Facts): SaveState {
+  const { all, shown, connection, isRemoved, refusal, isReader, halted, isStalled } = facts;
   const isStored = all.every(({ stored }) => stored);
   const isPending = !isStored || all.some(({ pendingDurable }) => pendingDurable > 0);
   const unsent = isStored
@@ -44,7 +55,7 @@ export function saveState({ all, shown, connection, isRemoved, halted, isStalled
   if (isRemoved)
     return stopped(
       "No access",
-      "You are no longer a member of this wiki. You can still read and export the pages on this device.",
+      `${refusal ?? "You are no longer a member of this wiki."} You can still read and export the pages on this device.`,
     );
   if (halted) return stopped("Stopped", `Reload the page to reconnect. Cause: ${halted}`);
   const saveError = all.find(({ saveError }) => saveError)?.saveError;
@@ -53,6 +64,7 @@ export function saveState({ all, shown, connection, isRemoved, halted, isStalled
   if (!isStored) return state("wait", "Saving", "Your edits are being saved on this device.");
   if (connection !== "open") {
     const label = isPending ? "Offline, saved here" : connection === "offline" ? "Offline" : "Connecting";
+    if (isReader && !isPending) return state("quiet", label, "You are reading the copy on this device.");
     return state(
       "quiet",
       label,
@@ -65,6 +77,8 @@ export function saveState({ all, shown, connection, isRemoved, halted, isStalled
   if (shown.some(({ synced, assurance }) => !synced || assurance === "none")) {
     return state("wait", "Checking", "The latest edits are being verified.");
   }
+  if (isReader)
+    return state("good", "Read only", "This browser checked the page’s edits against the provider’s signatures.");
   return state(
     "good",
     "Saved",

@@ -6,18 +6,57 @@ export interface Info {
   title: string;
   /** The demo's ready-made lanes: the tree, the cursors, then pages. Empty for a team wiki. */
   lanes: string[];
+  /** Present if the wiki has sign-in through OpenID Connect. */
+  signIn?: SignInInfo;
 }
 
+export interface SignInInfo {
+  host: string;
+  /** Whether some accounts join without an invite. */
+  admitsNew: boolean;
+}
+
+export type Role = "owner" | "editor" | "reader";
+
+/** How a device was admitted. */
+export type Origin = "invite" | "link" | "owner" | "recovery" | "account";
+
+export interface Device {
+  id: string;
+  label: string;
+  origin: Origin;
+  addedAtMs: number;
+  seenAtMs: number;
+}
+
+/** A person. The demo has none of the optional fields. */
 export interface Member {
+  /** The person's id, which is the key of their first device. */
   holderKey: string;
   name: string;
   hpkeKey: string;
   addedAtMs: number;
   removedAtMs: number | null;
   isOwner?: boolean;
+  role?: Role;
+  /** The stream's user for each device that the person has ever had. */
+  users?: string[];
+  /** This and the next two fields are sent only to the person and to owners. */
+  devices?: Device[];
+  account?: string | null;
+  hasRecoveryCode?: boolean;
 }
 
-export type Profile = Pick<Member, "name" | "holderKey" | "hpkeKey">;
+export type Keys = Pick<Member, "holderKey" | "hpkeKey">;
+
+/** What the service knows about the calling browser. The demo sends only `member`. */
+export interface Session {
+  member: Member;
+  device?: string;
+  members?: Member[];
+  receipt?: string;
+  info?: Info;
+}
 
 /** `status` is 0 when the service did not answer. */
 export class ServiceError extends Error {
@@ -46,9 +85,9 @@ export class Service {
     return (await this.#request("GET", "wiki")).json();
   }
 
-  /** Joins, or changes a member's own name. */
-  async join(profile: Profile, invite: string | null = null): Promise<Member> {
-    return (await (await this.#request("POST", "join", { ...profile, invite })).json()).member;
+  /** Joins with an invite, a device link or a recovery code. Without one, it changes a member's own name. */
+  async join(profile: Keys & { name: string }, invite: string | null = null): Promise<Session> {
+    return (await this.#request("POST", "join", { ...profile, invite })).json();
   }
 
   async members(): Promise<Member[]> {
@@ -66,8 +105,40 @@ export class Service {
 
   // Team wiki only.
 
-  async invite(): Promise<string> {
-    return (await (await this.#request("POST", "invites")).json()).invite;
+  async session(receipt: string | null): Promise<Session> {
+    return (await this.#request("POST", "session", { receipt })).json();
+  }
+
+  async beginSignIn(keys: Keys): Promise<{ url: string; state: string }> {
+    return (await this.#request("POST", "oidc/begin", keys)).json();
+  }
+
+  async finishSignIn(keys: Keys, query: string): Promise<Session> {
+    return (await this.#request("POST", "oidc/finish", { ...keys, query })).json();
+  }
+
+  async invite(role: Role): Promise<string> {
+    return (await (await this.#request("POST", "invites", { role })).json()).invite;
+  }
+
+  async deviceLink(member: string): Promise<string> {
+    return (await (await this.#request("POST", `members/${member}/device-link`)).json()).code;
+  }
+
+  async newRecoveryCode(): Promise<string> {
+    return (await (await this.#request("POST", "recovery-code")).json()).code;
+  }
+
+  async revokeDevice(id: string): Promise<void> {
+    await this.#request("DELETE", `devices/${id}`);
+  }
+
+  async setRole(member: string, role: Role): Promise<void> {
+    await this.#request("PUT", `members/${member}/role`, { role });
+  }
+
+  async unlinkAccount(member: string): Promise<void> {
+    await this.#request("DELETE", `members/${member}/account`);
   }
 
   /** The trust root for an audit, as the wiki server knows it. */

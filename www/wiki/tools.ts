@@ -1,10 +1,12 @@
 /** The toolbar above the text: one stop for Tab, arrows within it. */
 import type { Editor } from "@tiptap/core";
 import { byTestId, element, graphic } from "../shared/dom.js";
-import type { Catalog } from "./catalog.js";
-import { insertImages } from "./content/images.js";
+import { insertFiles } from "./content/insert-files.js";
 import { openLinkDialog } from "./content/links.js";
 import { chooseFiles } from "./dialog.js";
+import type { Workspace } from "./workspace.js";
+
+type Parts = Pick<Workspace, "catalog" | "files">;
 
 interface Tool {
   name: string;
@@ -12,7 +14,7 @@ interface Tool {
   face: string;
   keys?: string;
   isOn?: (editor: Editor) => boolean;
-  run(editor: Editor, catalog: Catalog): void;
+  run(editor: Editor, parts: Parts): void;
 }
 
 const TOOLS: readonly (Tool | null)[] = [
@@ -27,8 +29,9 @@ const TOOLS: readonly (Tool | null)[] = [
   { name: "Quote", face: "M3 3v10M6.5 5H14M6.5 8H14M6.5 11h5", isOn: (editor) => editor.isActive("blockquote"), run: (editor) => editor.chain().focus().toggleBlockquote().run() },
   { name: "Code block", face: "M2 3h12v10H2zM5 6l2 2-2 2M9 10h2", isOn: (editor) => editor.isActive("codeBlock"), run: (editor) => editor.chain().focus().toggleCodeBlock().run() },
   null,
-  { name: "Link", face: "M6 10l4-4M7 4.5l1-1a3.1 3.1 0 014.5 4.5l-1 1M9 11.5l-1 1A3.1 3.1 0 013.5 8l1-1", isOn: (editor) => editor.isActive("link"), run: openLinkDialog },
-  { name: "Image", face: "M2 3h12v10H2zM2 11l4-4 5 6M11 6h.01", run: (editor) => chooseFiles("image/*", (files) => void insertImages(editor, files)) },
+  { name: "Link", face: "M6 10l4-4M7 4.5l1-1a3.1 3.1 0 014.5 4.5l-1 1M9 11.5l-1 1A3.1 3.1 0 013.5 8l1-1", isOn: (editor) => editor.isActive("link"), run: (editor, { catalog }) => openLinkDialog(editor, catalog) },
+  { name: "Image", face: "M2 3h12v10H2zM2 11l4-4 5 6M11 6h.01", run: (editor, { files }) => chooseFiles("image/*", (chosen) => void insertFiles(editor, files, chosen, "image")) },
+  { name: "Attach a file", face: "M13 7.5l-5 5a3.2 3.2 0 01-4.5-4.5l5-5a2.1 2.1 0 013 3l-5 5a1 1 0 01-1.5-1.5L9.5 5", run: (editor, { files }) => chooseFiles("", (chosen) => void insertFiles(editor, files, chosen, "attachment")) },
   { name: "Table", face: "M2 3h12v10H2zM2 7h12M6 3v10M10 3v10", run: (editor) => editor.chain().focus().insertTable().run() },
   null,
   { name: "Undo", face: "M5 3L2 6l3 3M2 6h7.5a4 4 0 010 8H6", keys: "Control+Z", run: (editor) => editor.chain().focus().undo().run() },
@@ -81,7 +84,7 @@ function tableMenu(editor: () => Editor | null): HTMLSelectElement {
 const bar = () => byTestId("tools");
 
 /** Draws the buttons once, before there is an editor: nothing moves when it comes. */
-export function drawTools(editor: () => Editor | null, catalog: Catalog): void {
+export function drawTools(editor: () => Editor | null, parts: Parts): void {
   const made = TOOLS.map((tool) => {
     if (!tool) return element("span", { class: "gap", "aria-hidden": "true" });
     const { name, face, keys, isOn, run } = tool;
@@ -91,7 +94,7 @@ export function drawTools(editor: () => Editor | null, catalog: Catalog): void {
     button.addEventListener("mousedown", (event) => event.preventDefault());
     button.addEventListener("click", () => {
       const open = editor();
-      if (open) run(open, catalog);
+      if (open) run(open, parts);
     });
     return button;
   });

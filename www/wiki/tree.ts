@@ -14,7 +14,10 @@ export class Tree {
   #focus: string | null = null;
   #isDue = false;
 
-  constructor(private readonly catalog: Catalog) {
+  constructor(
+    private readonly catalog: Catalog,
+    private readonly mayMove: () => boolean,
+  ) {
     this.#root.addEventListener("click", (event) => this.#click(event));
     this.#root.addEventListener("keydown", (event) => this.#key(event));
     this.#root.addEventListener("focusin", ({ target }) => this.#reach((target as HTMLElement).dataset["lane"] ?? null));
@@ -103,7 +106,7 @@ export class Tree {
       if (!isBefore) this.#toggle(page.lane, true);
       dragged = undefined;
     };
-    this.#root.addEventListener("dragstart", (event) => (dragged = linkAt(event)?.dataset["lane"]));
+    this.#root.addEventListener("dragstart", (event) => (dragged = this.mayMove() ? linkAt(event)?.dataset["lane"] : undefined));
     this.#root.addEventListener("dragend", () => (dragged = undefined));
     this.#root.addEventListener("dragleave", (event) => linkAt(event)?.removeAttribute("data-drop"));
     this.#root.addEventListener("dragover", over);

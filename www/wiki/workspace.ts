@@ -4,6 +4,7 @@ import { lanesOf, type RemudaProvider, type Room, UpdateReader } from "remuda/yj
 import * as Y from "yjs";
 import { randomHex } from "./bytes.js";
 import { Catalog } from "./catalog.js";
+import { FileStore } from "./files/file-store.js";
 import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
@@ -18,6 +19,7 @@ export class Workspace {
   /** Syncs the tree. Its awareness carries the cursors of all pages. */
   readonly tree: RemudaProvider;
   readonly catalog: Catalog;
+  readonly files: FileStore;
   readonly #legacyHead: LegacyHead | null;
 
   private constructor(
@@ -29,6 +31,7 @@ export class Workspace {
     const [document, awareness] = membership.info.lanes;
     this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, true);
     this.catalog = new Catalog(this.tree.doc);
+    this.files = new FileStore(this.remuda, this.tree, membership.outbox);
     const start = membership.remembered.get("start");
     this.#legacyHead = start && "signed" in start ? start : null;
     this.library.addEventListener("edit", (event) => {
@@ -119,15 +122,20 @@ export class Workspace {
     });
   }
 
-  /** Resolves when the server has named another stream, and every edit is stored for the next start to bring along. */
-  async whenMoved(): Promise<void> {
+  /** Resolves when the page must start again, and every edit is stored for that start to bring along. */
+  async whenOutdated(): Promise<void> {
     const remuda = await this.remuda;
-    while (remuda.status.halted?.code !== "client/stream-changed")
-      await new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
+    await new Promise<unknown>((resolve) => {
+      const look = (): unknown => remuda.status.halted?.code === "client/stream-changed" && resolve(null);
+      remuda.addEventListener("status", look);
+      this.membership.addEventListener("readmitted", resolve);
+      look();
+    });
     await Promise.all(this.library.providers.map((provider) => provider.whenStored()));
   }
 
   async close(): Promise<void> {
+    this.files.close();
     this.library.close();
     await (await this.remuda).close();
   }

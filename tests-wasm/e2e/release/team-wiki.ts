@@ -1,5 +1,5 @@
 /** The `team-wiki` fixture: the folders of the wiki server and of its provider, and the owner's browser. */
-import { cpSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { type Page, test } from "@playwright/test";
 import { DEMO_PAGES } from "../support/pages.js";
@@ -14,13 +14,13 @@ export const PLANS = ["Before the removal.", "Written by Ben.", "After the remov
 export type TeamWikiExpected = Awaited<ReturnType<typeof captureTeamWiki>>;
 
 /** The server serves the folder `dist` beside its own, so a copy of it runs beside the prepared pages. */
-export function startWikiServer(deployment: Deployment) {
+export function startWikiServer(deployment: Deployment, ...more: string[]) {
   const { providerUrl, port, origin, pages } = deployment;
   const www = test.info().outputPath("www");
   cpSync(join(ROOT, "www/server"), join(www, "server"), { recursive: true });
-  symlinkSync(pages, join(www, "dist"));
+  if (!existsSync(join(www, "dist"))) symlinkSync(pages, join(www, "dist"));
   const flags = ["--provider", providerUrl, "--data", "wiki", "--port", `${port}`, "--url", origin];
-  return deployment.start([process.execPath, join(www, "server/main.mjs"), ...flags], /The wiki is at/);
+  return deployment.start([process.execPath, join(www, "server/main.mjs"), ...flags, ...more], /The wiki is at/);
 }
 
 export async function joinWiki(page: Page, name: string, link: string): Promise<Member> {

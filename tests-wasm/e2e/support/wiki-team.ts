@@ -14,10 +14,14 @@ interface TeamWiki {
   startProvider(): Promise<unknown>;
   startServer(): Promise<unknown>;
   /** Runs the server's command with more flags, to its end. */
-  run(...flags: string[]): Promise<{ code: number | string; stdout: string }>;
+  run(...flags: string[]): Promise<{ code: number | string; stdout: string; stderr: string }>;
   stopServer(): Promise<unknown>;
   recover(...flags: string[]): Promise<{ code: number | string; stdout: string }>;
+  /** Starts the server again with more flags, and returns its output. */
+  restartServer(flags: string[], env?: object): Promise<string>;
   join(name: string, link: string): Promise<Member>;
+  /** Opens a link in a new browser, and waits for the wiki. */
+  open(link: string): Promise<Member>;
 }
 
 export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWiki }>({
@@ -27,7 +31,7 @@ export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWik
     const host = await programs.host(["--origin", url]);
     const flags = ["--provider", host.url, "--data", "wiki", "--port", port];
     const command = [process.execPath, join(ROOT, "www/server/main.mjs"), ...flags];
-    const server = await programs.start(command, /The wiki is at/);
+    let server = await programs.start(command, /The wiki is at/);
     await use({
       url,
       ownerLink: /\S+#invite=\S+/.exec(server.output)?.[0] ?? "",
@@ -38,6 +42,16 @@ export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWik
       stopServer: () => server.end(),
       run: (...more) => programs.run([...command, ...more]),
       recover: (...more) => programs.run([...command, "--recover", ...more]),
+      async restartServer(more, env) {
+        await server.end();
+        server = await programs.start([...command, ...more], /The wiki is at/, env);
+        return server.output;
+      },
+      async open(link) {
+        const member = await visit(link);
+        await member.connected();
+        return member;
+      },
       async join(name, link) {
         const member = await visit(link);
         await member.part("my-name").fill(name);

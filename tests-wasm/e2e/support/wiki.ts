@@ -78,8 +78,41 @@ export class Member {
     await chooser.setFiles(files);
   }
 
-  async invite(): Promise<string> {
+  async comment(text: string): Promise<void> {
+    await this.part("comment-text").fill(text);
+    await this.part("comment-add").click();
+  }
+
+  /** Opens the dialog of a member, or by default one's own. */
+  async manage(name?: string): Promise<void> {
     await this.part("members").click();
+    await (name ? this.page.getByLabel(`Manage ${name}`) : this.part("my-devices")).click();
+  }
+
+  async closeDialogs(): Promise<void> {
+    const dialogs = this.page.locator("dialog");
+    for (let open = await dialogs.count(); open > 0; open--) {
+      await this.page.keyboard.press("Escape");
+      await expect(dialogs).toHaveCount(open - 1);
+    }
+  }
+
+  async deviceLink(name?: string): Promise<string> {
+    await this.manage(name);
+    await this.part("link-device").click();
+    const link = await this.part("device-link").inputValue();
+    await this.closeDialogs();
+    return link;
+  }
+
+  /** This browser's credential at a team server. */
+  token(): Promise<string> {
+    return this.page.evaluate(() => JSON.parse(Object.entries(localStorage).find(([key]) => key.endsWith(" token"))?.[1] ?? ""));
+  }
+
+  async invite(role = "editor"): Promise<string> {
+    await this.part("members").click();
+    await this.part("invite-role").selectOption(role);
     await this.part("invite").click();
     const link = await this.part("invite-link").inputValue();
     await this.page.keyboard.press("Escape");

@@ -1,6 +1,8 @@
 /** The folders of each release's programs open whole with today's code, and work continues from them. */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { FULL } from "../../support/machine.mjs";
 import { commandReport } from "../release/commands.js";
 import { type Deploy, type Deployment, test } from "../release/deployment.js";
 import { type DevExpected, startDev, visitor } from "../release/dev.js";
@@ -187,7 +189,7 @@ for (const release of laterReleases()) {
     const { page, origin } = deployment;
     const { expected } = readManifest<TeamWikiExpected>(folder("team-wiki"));
     await deployment.host();
-    await startWikiServer(deployment);
+    const server = await startWikiServer(deployment);
     const ada = new Member(page.context(), page);
     await page.goto(`${origin}/wiki.html`);
     await ada.connected();
@@ -202,6 +204,22 @@ for (const release of laterReleases()) {
     await ada.sees("New.");
     await joan.open("Minutes");
     await joan.sees("Ben’s page.");
+    if (!FULL) return;
+
+    await joan.comment("Unsigned.");
+    await joan.verified();
+    await server.end();
+    await startWikiServer(deployment, "--verify-authors");
+    await joan.page.reload();
+    await joan.comment("Signed.");
+    await joan.verified();
+    const phone = await deployment.otherBrowser();
+    await page.reload();
+    await phone.goto(await ada.deviceLink());
+    const second = new Member(phone.context(), phone);
+    await expect(second.editor.locator("p")).toHaveText([...PLANS, "New."]);
+    await second.open("Minutes");
+    await expect(phone.locator(".byline")).toHaveText(["Joan not verified", "Joan verified"]);
   });
 
   test(`${release}: every command and flag still exists`, async ({ programs }) => {

@@ -90,7 +90,7 @@ test("formatted text survives paste, export, import and a reload", async ({ team
     expect(readFileSync(await download.path(), "utf8").replace(/\n{3,}/g, "\n\n")).toBe(MARKDOWN);
   });
 
-  await test.step("a large image is scaled down and stored in the page", async () => {
+  await test.step("an image keeps its size, and a file that is none is refused", async () => {
     const png = await page.screenshot({ path: `${SCREENS}/wiki-formatted.png` });
     await ada.addPage("Photo");
     await ada.choose(page.getByRole("button", { name: "Image" }), [
@@ -98,7 +98,7 @@ test("formatted text survives paste, export, import and a reload", async ({ team
       file("harbour.png", Buffer.concat([png, Buffer.alloc(400_000)]), "image/png"),
     ]);
     await expect(ada.part("note")).toContainText("broken.png cannot be shown");
-    await expect(editor.getByAltText("harbour")).toHaveAttribute("src", /^data:image\/webp/);
+    await expect(editor.getByAltText("harbour")).toHaveAttribute("data-file", /harbour.png$/);
     await ada.verified();
     await page.reload();
     await expect(editor.getByAltText("harbour")).toHaveJSProperty("naturalWidth", 1280);

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import AxeBuilder from "@axe-core/playwright";
 import { FULL } from "../../support/machine.mjs";
 import { freePort, PRODUCTION } from "../support/programs.js";
+import type { Provider } from "../support/provider.js";
+import { FaultyProxy } from "../support/proxy.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import { WIKI } from "../support/wiki.js";
@@ -108,6 +110,29 @@ test("one command starts a wiki and its provider, and a member audits it from th
   await expect(auditor.getByTestId("trust-state")).toHaveText("key, stream, chain");
   await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "verified", { timeout: 60_000 });
   expect(auditor.url()).toMatch(/audit.html$/);
+});
+
+test("with --provider-url, text and files go through the provider's proxy", async ({ programs, visit }) => {
+  test.skip(!FULL, "runs with --full");
+  const [proxy, port] = [new FaultyProxy(), String(await freePort())];
+  proxy.providers.push({ url: `http://127.0.0.1:${port}` } as Provider);
+  programs.cleanups.push(() => proxy.close());
+  const url = await proxy.listen();
+  const flags = ["--port", String(await freePort()), "--provider-port", port, "--provider-url", url];
+  const command = [process.execPath, join(ROOT, "www/server/main.mjs"), "--data", "team", ...flags];
+  const server = await programs.start([...command, "--provider-program", PRODUCTION], /The wiki is at/);
+  const ada = await visit(/\S+#invite=\S+/.exec(server.output)?.[0] ?? "");
+  await ada.part("my-name").fill("Ada");
+  await ada.page.keyboard.press("Enter");
+  await ada.addPage("Plans", "Through the proxy.");
+  const upload = ada.context.waitForEvent("request", (request) => request.url().includes("/files/put/"));
+  const file = { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("Text") };
+  await ada.choose(ada.page.getByRole("button", { name: "Attach a file" }), file);
+  expect(new URL((await upload).url()).origin).toBe(url);
+  await ada.verified();
+  expect(await programs.run([...command, "--export", "a.zip"])).toMatchObject({ code: 0, stderr: "" });
+  proxy.close();
+  await expect(ada.part("badge-text")).toHaveText("Connecting");
 });
 
 test("every demo page passes axe in both themes", async ({ page, provide }) => {

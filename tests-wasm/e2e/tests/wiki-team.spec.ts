@@ -17,11 +17,10 @@ test("only invited people get in, and a removed member gets nothing new", async 
     const stranger = await visit(team.url);
     await expect(stranger.part("blank")).toContainText("This wiki is private");
     await stranger.page.goto(link.replace("#", "?name=Eve#"));
-    await expect(stranger.part("blank")).toContainText("This invite link was used");
-    const token = await ben.page.evaluate(() => Object.entries(localStorage).find(([key]) => key.endsWith(" token")));
+    await expect(stranger.part("blank")).toContainText("it was used");
     const status = async (method: string, path: string, token: string) =>
       (await fetch(`${team.url}/app/${path}`, { method, headers: { authorization: `Bearer ${token}` } })).status;
-    const member = JSON.parse(token?.[1] ?? "");
+    const member = await ben.token();
     expect(await status("GET", "members", member)).toBe(200);
     expect([await status("GET", "members", "none"), await status("POST", "access", "none")]).toEqual([403, 403]);
     for (const [method, path] of [
@@ -29,6 +28,9 @@ test("only invited people get in, and a removed member gets nothing new", async 
       ["DELETE", "invites"],
       ["PUT", "members/0"],
       ["DELETE", "members/0"],
+      ["PUT", "members/0/role"],
+      ["DELETE", "members/0/account"],
+      ["POST", "members/0/device-link"],
     ]) {
       expect(await status(method, path, member), `${method} ${path}`).toBe(403);
     }
@@ -118,7 +120,11 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   const ada = await team.join("Ada", team.ownerLink);
   await ada.addPage("Handbook", "Before the backup.");
   await ada.verified();
+  await ada.comment("Signed.");
+  await ada.verified();
   await (await team.join("Eve", await ada.invite())).context.close();
+  await (await team.join("Ben", await ada.invite())).context.close();
+  await (await team.open(await ada.deviceLink())).context.close();
   await team.stop();
   const shell = async (script: string) => expect((await programs.run(["sh", "-ec", script])).code).toBe(0);
   await shell("mkdir backup && cp -r data wiki backup");
@@ -130,11 +136,13 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   await shell("rm -r data wiki && mv backup/* .");
 
   await team.startProvider();
-  expect(await team.recover()).toMatchObject({ code: 1, stdout: expect.stringMatching(/member .*"Eve"/) });
+  const listed = await team.recover();
+  expect(listed).toMatchObject({ code: 1, stdout: expect.stringMatching(/member .*"Eve"/) });
+  const [, phone] = listed.stdout.match(/(?<=device {2})\w+/g) ?? [];
   expect(await team.recover("--remove", "Eva", "--yes")).toMatchObject({ code: 1 });
-  expect(await team.recover("--remove", "Eve", "--yes")).toMatchObject({
+  expect(await team.recover("--remove", "Eve", "--revoke", phone, "--role", "Ben=reader", "--yes")).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/removed .*"Eve"/),
+    stdout: expect.stringMatching(/"Ada"\n {2}device .*\nremoved .*"Eve"\nreader .*"Ben"/),
   });
   await team.startServer();
   // The open tab reloads by itself.
@@ -144,4 +152,5 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   await ada.verified();
   const cy = await team.join("Cy", await ada.invite());
   await expect(cy.editor.locator("p")).toHaveText(["Before the backup.", "After the backup.", "After the restore."]);
+  await expect(cy.page.locator(".byline")).toHaveText("Ada verified");
 });

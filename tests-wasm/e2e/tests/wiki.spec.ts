@@ -229,12 +229,15 @@ test("a page moves to a stream of its own, and its old lane is closed", async ({
   const [provider, room] = [await provide(WIKI), await provide(WIKI)];
   const ada = await join(provider, "Ada", { room: room.url });
   await ada.open("Expenses");
+  await ada.write("Receipt: ");
+  await ada.paste({ "text/html": `<img alt="Receipt" src="data:image/svg+xml;base64,${btoa('<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>')}">` });
   await ada.part("share").click();
   await ada.part("move").click();
   await ada.part("moved").click({ timeout: 30_000 });
   await ada.connected();
   await expect(ada.part("title")).toHaveValue("Expenses");
   await expect(ada.editor).toContainText("Spend the company’s money");
+  await expect(ada.editor.getByAltText("Receipt")).toHaveJSProperty("naturalWidth", 7);
   await expect(ada.part("tree").getByRole("treeitem")).toHaveCount(1);
 
   const grace = await join(provider, "Grace");

@@ -18,7 +18,7 @@ export function percentDecoded(address: string): string {
 }
 
 export interface AddressChanges {
-  link(href: string): string;
+  link(href: string): string | Promise<string>;
   image(src: string): Promise<string>;
 }
 
@@ -27,20 +27,20 @@ export async function changeAddresses(node: JSONContent, changes: AddressChanges
   for (const part of descendants(node)) {
     const { attrs, marks } = part;
     // Neighbouring text nodes can share their marks.
-    if (marks) part.marks = marks.map((mark) => (mark.attrs?.href ? withLink(mark, changes) : mark));
-    if (attrs?.href) attrs.href = changes.link(String(attrs.href));
+    if (marks) part.marks = await Promise.all(marks.map((mark) => (mark.attrs?.href ? withLink(mark, changes) : mark)));
+    if (attrs?.href) attrs.href = await changes.link(String(attrs.href));
     if (attrs?.src) attrs.src = await changes.image(String(attrs.src));
   }
 }
 
 type Mark = NonNullable<JSONContent["marks"]>[number];
 
-const withLink = ({ type, attrs }: Mark, { link }: AddressChanges): Mark => ({
+const withLink = async ({ type, attrs }: Mark, { link }: AddressChanges): Promise<Mark> => ({
   type,
-  attrs: { ...attrs, href: link(String(attrs?.href)) },
+  attrs: { ...attrs, href: await link(String(attrs?.href)) },
 });
 
-function* descendants(node: JSONContent): Generator<JSONContent> {
+export function* descendants(node: JSONContent): Generator<JSONContent> {
   yield node;
   for (const child of node.content ?? []) yield* descendants(child);
 }

@@ -2,17 +2,18 @@
 import { Extension } from "@tiptap/core";
 import { Plugin } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
+import type { FileStore } from "../files/file-store.js";
 import { openLink } from "./links.js";
 
 export const KEY_HELP = "Press Escape, then Tab, to leave the text. Alt+Enter follows a link.";
 
-export const NavigationKeys = Extension.create({
+export const NavigationKeys = Extension.create<{ files: FileStore }>({
   name: "navigationKeys",
   addKeyboardShortcuts() {
     return {
       "Alt-Enter": ({ editor }) => {
         const href: unknown = editor.getAttributes("link").href ?? editor.getAttributes("image").href;
-        if (typeof href === "string") openLink(href, editor.view.dom);
+        if (typeof href === "string") openLink(href, editor.view.dom, this.options.files);
         return typeof href === "string";
       },
     };

@@ -4,6 +4,9 @@ import GithubSlugger from "github-slugger";
 import { element } from "../../shared/dom.js";
 import type { Catalog } from "../catalog.js";
 import { openDialog, submitForm } from "../dialog.js";
+import { parseFileAddress } from "../files/address.js";
+import { download } from "../files/dialogs.js";
+import type { FileStore } from "../files/file-store.js";
 import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
 import { isRelative, percentDecoded } from "./addresses.js";
@@ -17,10 +20,12 @@ export function showHeading(text: HTMLElement, anchor: string): void {
   headings.find(({ textContent }) => slugger.slug(textContent) === wanted)?.scrollIntoView();
 }
 
-/** Opens a wiki page in this tab, and anything else in a new one. `text` holds the link. */
-export function openLink(href: string, text: HTMLElement, isNewTab = false): void {
+/** Opens a wiki page in this tab, downloads a file, and opens anything else in a new tab. `text` holds the link. */
+export function openLink(href: string, text: HTMLElement, files: FileStore, isNewTab = false): void {
+  const file = parseFileAddress(href);
   const url = URL.canParse(href, location.href) ? new URL(href, location.href) : null;
-  if (/^#(?!\/)/.test(href)) showHeading(text, href);
+  if (file) download(files, file).catch(showError);
+  else if (/^#(?!\/)/.test(href)) showHeading(text, href);
   else if (isRelative(href) && !(url && isThisWiki(url)))
     showError(`This link leads to ${href}, which is not a page of this wiki.`);
   else if (!url || !PROTOCOLS.includes(url.protocol)) showError("Only web, email and telephone links can be opened.");
@@ -29,7 +34,7 @@ export function openLink(href: string, text: HTMLElement, isNewTab = false): voi
 }
 
 /** Opens a clicked link. Alt-click only places the cursor. */
-export function followLink(event: MouseEvent): void {
+export function followLink(event: MouseEvent, files: FileStore): void {
   const link = (event.target as Element).closest("a");
   if (!link) return;
   event.preventDefault();
@@ -37,11 +42,11 @@ export function followLink(event: MouseEvent): void {
   const isSelecting = selection && !selection.isCollapsed && link.contains(selection.anchorNode);
   const href = link.getAttribute("href");
   if (href && !event.altKey && !isSelecting)
-    openLink(href, event.currentTarget as HTMLElement, event.ctrlKey || event.metaKey);
+    openLink(href, event.currentTarget as HTMLElement, files, event.ctrlKey || event.metaKey);
 }
 
 function toAddress(text: string): string {
-  if (text.startsWith("#/")) return text;
+  if (text.startsWith("#/") || parseFileAddress(text)) return text;
   if (/^[^\s@:/]+@[^\s@/]+$/.test(text)) return `mailto:${text}`;
   const address = /^[\w-]+(\.[\w-]+)+([:/?#]|$)/.test(text) ? `https://${text}` : text;
   if (URL.canParse(address) && PROTOCOLS.includes(new URL(address).protocol)) return address;

@@ -1,15 +1,18 @@
 import { Extension } from "@tiptap/core";
 import { Plugin } from "@tiptap/pm/state";
+import type { FileStore } from "../files/file-store.js";
 import { readMarkdown } from "../markdown/read.js";
+import { storeInlineImages } from "./insert-files.js";
 
 const BLOCK_SYNTAX = /^ {0,3}(#{1,6} \S|[-*+] \S|\d{1,3}[.)] \S|> \S|```|\|? ?:?-{3,}:? ?\|)/m;
-const INLINE_SYNTAX = /(^|\s)(\*\*\S[^*\n]{0,200}\*\*|`[^`\n]{1,200}`|!?\[[^\]\n]{0,200}\]\((https?:|mailto:|#\/))/;
+const INLINE_SYNTAX =
+  /(^|\s)(\*\*\S[^*\n]{0,200}\*\*|`[^`\n]{1,200}`|!?\[[^\]\n]{0,200}\]\((https?:|mailto:|data:image\/|#\/))/;
 
 /** Converts pasted Markdown. Pasting with Shift held, or into code, keeps the text as it is. */
-export const MarkdownPaste = Extension.create({
+export const MarkdownPaste = Extension.create<{ files: FileStore }>({
   name: "markdownPaste",
   addProseMirrorPlugins() {
-    const { editor } = this;
+    const { editor, options } = this;
     let isShiftHeld = false;
     const trackShift = (_: unknown, event: KeyboardEvent): void => {
       isShiftHeld = event.shiftKey && event.key !== "Insert";
@@ -20,6 +23,7 @@ export const MarkdownPaste = Extension.create({
       const text = clipboardData.getData("text/plain");
       if (!BLOCK_SYNTAX.test(text) && !INLINE_SYNTAX.test(text)) return false;
       const { blocks } = readMarkdown(text, { keepsLines: true });
+      storeInlineImages(blocks, options.files);
       const inline = blocks.length === 1 && blocks[0]?.type === "paragraph" ? blocks[0].content : undefined;
       return editor.commands.insertContent(inline ?? blocks);
     };

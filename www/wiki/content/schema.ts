@@ -5,6 +5,7 @@ import { Image } from "@tiptap/extension-image";
 import { TaskItem, TaskList } from "@tiptap/extension-list";
 import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
+import { parseFileAddress } from "../files/address.js";
 import { isUnsafe } from "./addresses.js";
 
 /** Yjs stores marks only on text, so an image holds its link in attributes. */
@@ -15,8 +16,15 @@ const LinkedImage = Image.extend({
       rendered: false,
       parseHTML: (image: HTMLElement) => image.closest("a")?.getAttribute(name) ?? null,
     });
-    return { ...this.parent?.(), href: ofLink("href"), linkTitle: ofLink("title") };
+    // The browser cannot load the address of a file.
+    const src = {
+      default: null,
+      parseHTML: (image: HTMLElement) => image.getAttribute("data-file") ?? image.getAttribute("src"),
+      renderHTML: ({ src }: Record<string, unknown>) => (parseFileAddress(src) ? { "data-file": src } : { src }),
+    };
+    return { ...this.parent?.(), src, href: ofLink("href"), linkTitle: ofLink("title") };
   },
+  parseHTML: () => [{ tag: "img[src]" }, { tag: "img[data-file]" }],
   renderHTML({ node: { attrs }, HTMLAttributes }) {
     const image = ["img", { ...HTMLAttributes, referrerpolicy: "no-referrer" }] as const;
     const isLink = typeof attrs.href === "string" && !isUnsafe(attrs.href);

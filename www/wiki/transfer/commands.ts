@@ -3,14 +3,18 @@ import { save } from "../../audit/save.js";
 import { counted } from "../../audit/words.js";
 import { element, grouped } from "../../shared/dom.js";
 import type { Page } from "../catalog.js";
-import { imageSource } from "../content/images.js";
+import { changeAddresses } from "../content/addresses.js";
 import { action } from "../dialog.js";
+import { filesIn, parseFileAddress } from "../files/address.js";
+import { toDataUrl } from "../files/data-url.js";
+import { whyUnreadable } from "../files/dialogs.js";
 import { writeMarkdown } from "../markdown/write.js";
 import { messageOf, showNote } from "../note.js";
+import { contentOf } from "../text.js";
 import type { Workspace } from "../workspace.js";
 import { catchUp } from "./catch-up.js";
 import { encodingQuestion, openReport } from "./dialogs.js";
-import { contentOf, exportWiki } from "./export.js";
+import { type Export, exportWiki } from "./export.js";
 import { importWiki } from "./import.js";
 import { fileName } from "./paths.js";
 import { Report } from "./report.js";
@@ -44,7 +48,7 @@ export async function importFiles(workspace: Workspace, files: File[], open: (la
   addEventListener("beforeunload", (event) => event.preventDefault(), { signal: running.signal });
   showNote("import", "Opening the files…");
   try {
-    const options = { report, imageSource, askEncoding: encodingQuestion(), onProgress: progress("import") };
+    const options = { report, askEncoding: encodingQuestion(), onProgress: progress("import") };
     const count = await importWiki(workspace, files, { ...options, onFirstPage: open });
     sentences.push(count > 0 ? `Imported ${counted(count, "page")}.` : "No page was imported.");
   } catch (error) {
@@ -77,16 +81,40 @@ export async function exportAll(workspace: Workspace): Promise<void> {
       behind = (await catchUp(library.providers, patienceMs)).length;
     }
     const [{ title }, show, count] = [membership.info, progress("export"), counted(catalog.size, "page")];
-    const zip = await exportWiki(workspace, title, (done, all) => show("Exporting", done, all));
+    const { zip, missing } = await exportWiki(workspace, title, (done, all) => show("Exporting", done, all));
     save(`${fileName(title)} ${new Date().toISOString().slice(0, 10)}.zip`, zip);
     const caveat = " This device is not up to date, so text may be missing. Export again when the badge says Saved.";
-    showResult("export", `Exported ${count}.${behind > 0 ? caveat : ""}`);
+    showResult("export", `Exported ${count}.${behind > 0 ? caveat : ""}${missingFiles(missing)}`);
   } catch (error) {
     showResult("export", `Nothing was exported. ${messageOf(error)}`);
   }
 }
 
-export function exportPage(workspace: Workspace, { lane, title }: Page): void {
-  const markdown = writeMarkdown(title, contentOf(workspace.read(lane)));
-  save(`${fileName(title)}.md`, new Blob([markdown], { type: "text/markdown" }));
+function missingFiles(missing: Export["missing"]): string {
+  const [first] = missing;
+  return first
+    ? ` The zip lacks ${counted(missing.length, "file")}, such as ${first.label}. ${whyUnreadable(first.error)}`
+    : "";
+}
+
+/** Saves one Markdown file that holds its images. A page with attachments, or with an unreadable image, gives a zip. */
+export async function exportPage(workspace: Workspace, page: Page): Promise<void> {
+  const { files } = workspace;
+  const [{ lane, title }, content] = [page, contentOf(workspace.read(page.lane))];
+  const image = async (src: string): Promise<string> => {
+    const file = parseFileAddress(src);
+    return file
+      ? files.read(file.id).then(
+          (blob) => toDataUrl(blob, file.name),
+          () => src,
+        )
+      : src;
+  };
+  await changeAddresses(content, { link: (href) => href, image });
+  if (filesIn(content).length === 0)
+    return save(`${fileName(title)}.md`, new Blob([writeMarkdown(title, content)], { type: "text/markdown" }));
+  const catalog = { outline: () => [{ ...page, parent: null }] };
+  const { zip, missing } = await exportWiki({ catalog, files, read: () => workspace.read(lane) }, title);
+  save(`${fileName(title)}.zip`, zip);
+  if (missing.length > 0) showResult("export", `Exported the page.${missingFiles(missing)}`);
 }

@@ -58,18 +58,25 @@ const newDraft = (path: string): Draft => ({
   isExported: false,
 });
 
-/** Returns each page before its children. `manifests` are the paths of the exports' `wiki.json` files. */
+interface Exports {
+  /** The paths of the exports' `wiki.json` files. */
+  manifests: string[];
+  /** The name of each exported image and attachment, by its folded path. */
+  fileNames: Map<string, string>;
+}
+
+/** Returns each page before its children. */
 export async function readDrafts(
   files: readonly SourceFile[],
   reading: Reading,
-): Promise<{ drafts: Draft[]; manifests: string[] }> {
+): Promise<Exports & { drafts: Draft[] }> {
   const visible = files.filter(({ path }) => !HIDDEN.test(path));
-  const texts = visible.filter(({ path }) => MARKDOWN.test(path));
+  const { manifests, fileNames, exported } = await readManifests(visible, reading.report);
+  const texts = visible.filter(({ path }) => MARKDOWN.test(path) && !fileNames.has(folded(path)));
   if (texts.length > MAX_PAGES)
     throw new Error(`These are ${texts.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
   if (texts.reduce((sum, { size }) => sum + (size > MAX_FILE_BYTES ? 0 : size), 0) > MAX_TEXT_BYTES)
     throw new Error("These files hold more than 200 MB of text. Import fewer.");
-  const { manifests, exported } = await readManifests(visible, reading.report);
   const drafts: Draft[] = [];
   const turn = new Turn(TURN_MS);
   for (let from = 0; from < texts.length; from += READ_AHEAD) {
@@ -90,7 +97,7 @@ export async function readDrafts(
     }
   }
   for (const { path } of exported.values()) reading.report.fail(path, `${MANIFEST} lists it, but the file is missing`);
-  return { drafts: arrange(drafts, new Set(["", ...manifests.map(folderOf)])), manifests };
+  return { drafts: arrange(drafts, new Set(["", ...manifests.map(folderOf)])), manifests, fileNames };
 }
 
 async function readBounded(file: SourceFile): Promise<Uint8Array> {
@@ -101,20 +108,25 @@ async function readBounded(file: SourceFile): Promise<Uint8Array> {
 async function readManifests(
   files: SourceFile[],
   report: Report,
-): Promise<{ manifests: string[]; exported: Map<string, Exported> }> {
+): Promise<Exports & { exported: Map<string, Exported> }> {
   const [manifests, exported] = [[] as string[], new Map<string, Exported>()];
-  for (const { path, size, read } of files.filter(({ path }) => nameOf(path) === MANIFEST)) {
+  const fileNames = new Map<string, string>();
+  // An attachment can have the name of a manifest, and lies below the real one.
+  const found = files.filter(({ path }) => nameOf(path) === MANIFEST).sort((a, b) => a.path.length - b.path.length);
+  for (const { path, size, read } of found) {
+    if (fileNames.has(folded(path))) continue;
     try {
       if (size > MAX_TEXT_BYTES) throw new Error("It is larger than 200 MB");
       const manifest = parseManifest(new TextDecoder().decode(await read()));
       if (manifest) manifests.push(path);
+      for (const file of manifest?.files ?? []) fileNames.set(folded(join(folderOf(path), file.path)), file.name);
       for (const [rank, page] of manifest?.pages.entries() ?? [])
         exported.set(folded(join(folderOf(path), page.path)), { ...page, rank });
     } catch (error) {
       report.fail(path, error, "The pages come without their comments, order and archive state.");
     }
   }
-  return { manifests, exported };
+  return { manifests, fileNames, exported };
 }
 
 async function decode(path: string, bytes: Uint8Array, { askEncoding, report }: Reading): Promise<string> {

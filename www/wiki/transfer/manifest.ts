@@ -1,6 +1,6 @@
 /** `wiki.json` in an export: everything about the pages that Markdown cannot hold. */
 import type { JSONContent } from "@tiptap/core";
-import { hex } from "../bytes.js";
+import { sha256 } from "../bytes.js";
 import type { Comment } from "../comments.js";
 
 export const MANIFEST = "wiki.json";
@@ -24,10 +24,9 @@ export interface Manifest {
   title: string;
   /** In the order of the tree. */
   pages: ManifestPage[];
+  /** The images and attachments, with the names that they have in the wiki. None of them is a page. */
+  files?: { path: string; name: string }[];
 }
-
-export const sha256 = async (bytes: Uint8Array<ArrayBuffer>): Promise<string> =>
-  hex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));
 
 /** Git and editors may change line ends, which is not an edit. */
 export const markdownHash = (markdown: string): Promise<string> =>
@@ -52,5 +51,8 @@ export function parseManifest(text: string): Manifest | null {
   if (manifest.format !== FORMAT) return null;
   if (manifest.version !== 1) throw new Error(`It has version ${manifest.version}, and this wiki reads version 1`);
   if (!Array.isArray(manifest.pages) || !manifest.pages.every(isPage)) throw new Error("Its list of pages is damaged");
+  const { files = [] } = manifest;
+  if (!Array.isArray(files) || !files.every((file) => isText(file?.path, file?.name)))
+    throw new Error("Its list of files is damaged");
   return manifest;
 }

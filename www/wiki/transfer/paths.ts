@@ -37,3 +37,9 @@ export function fileName(title: string): string {
   const name = plain.slice(0, read).replace(/^[\s.]+|[\s.]+$/g, "") || "Untitled";
   return RESERVED.test(name) ? `_${name}` : name;
 }
+
+/** As `fileName`, but a long name keeps its extension. */
+export function safeFileName(name: string): string {
+  const [, stem = name, extension = ""] = /^(.+)(\.\w{1,16})$/s.exec(name) ?? [];
+  return fileName(stem) + extension;
+}

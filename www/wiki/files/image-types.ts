@@ -1,4 +1,7 @@
-/** The image formats that an import stores in pages and an export writes as files. */
+/** The image formats that a page shows. */
+
+/** A larger image is an attachment. */
+export const MAX_IMAGE_BYTES = 30 << 20;
 
 const TYPES = new Map(
   Object.entries({

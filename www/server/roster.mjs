@@ -1,0 +1,113 @@
+/** The stored list of people, devices and links. Tokens and codes are stored only as hashes. */
+import { createHash } from "node:crypto";
+
+/**
+ * @typedef {import("../wiki/service.js").Role} Role
+ *
+ * @typedef {object} Account A person's identity at an OpenID Connect provider.
+ * @property {string} issuer
+ * @property {string} subject
+ * @property {string | null} email Null unless the issuer has verified it.
+ *
+ * @typedef {object} Person
+ * @property {string} id The id of the person's first device.
+ * @property {string} name
+ * @property {Role} role
+ * @property {number} addedAtMs
+ * @property {number | null} removedAtMs
+ * @property {number} changedAtMs The last change of `role` or `removedAtMs`, or zero.
+ * @property {Account} [account]
+ * @property {{ hash: string, madeBy: string }} [recovery] The recovery code, and the device that made it.
+ *
+ * @typedef {object} Device One browser. Each is a user of the stream, so it can be revoked alone.
+ * @property {string} id Its first holder key.
+ * @property {string} person
+ * @property {string} tokenHash
+ * @property {string} hpkeKey
+ * @property {string} label
+ * @property {import("../wiki/service.js").Origin} origin
+ * @property {number} addedAtMs
+ * @property {number} signedInAtMs
+ * @property {number} seenAtMs
+ * @property {number | null} revokedAtMs
+ *
+ * @typedef {object} Link An invite has a `role`. A device link has a `person`.
+ * @property {number} expiresAtMs
+ * @property {Role} [role]
+ * @property {string} [person]
+ * @property {string} [madeBy] A device. The server's command has none.
+ * @property {number} [signedInAtMs] Of the maker's session, which a person's own link must not extend.
+ *
+ * @typedef {object} Pending What the stream does not enforce yet.
+ * @property {number} revision
+ * @property {string[]} admit Devices to add.
+ * @property {boolean} voidsGrants
+ * @property {number} generation The lowest key generation that the stream may stay at.
+ *
+ * @typedef {object} Roster
+ * @property {2} version
+ * @property {Person[]} people
+ * @property {Device[]} devices Revoked ones stay, because their edits name them.
+ * @property {Record<string, Link>} links
+ * @property {Pending} [pending]
+ * @property {{ streamId: string, generation: number }} [key] The stream's data key after the last enforced change.
+ */
+
+const KEY = "team";
+
+/** @type {(secret: string) => string} */
+export const hash = (secret) => createHash("sha256").update(secret).digest("hex");
+
+/** @type {(state: import("./state.mjs").State) => Roster} */
+export function readRoster(state) {
+  const stored = JSON.parse(state.get(KEY) ?? "null") ?? { version: 2, people: [], devices: [], links: {} };
+  if (stored.version === 1) return fromVersion1(stored);
+  if (stored.version === 2) return stored;
+  throw new Error(`team.json has version ${stored.version}. Run the release of the wiki that wrote it.`);
+}
+
+/**
+ * Stores nothing if `change` throws. It is synchronous, so two requests cannot use one link.
+ * @type {<T>(state: import("./state.mjs").State, change: (roster: Roster) => T) => T}
+ */
+export function updateRoster(state, change) {
+  const roster = readRoster(state);
+  const before = JSON.stringify(roster);
+  const result = change(roster);
+  if (JSON.stringify(roster) !== before) state.set(KEY, JSON.stringify(roster));
+  return result;
+}
+
+/** @type {(roster: Roster) => Pending} Notes that the stream must follow a change, and returns the note. */
+export function markPending(roster) {
+  roster.pending ??= { revision: 0, admit: [], voidsGrants: false, generation: 0 };
+  roster.pending.revision++;
+  return roster.pending;
+}
+
+/** @type {(roster: Roster, device: Device) => Person} */
+export const personOf = ({ people }, device) => /** @type {Person} */ (people.find(({ id }) => id === device.person));
+
+/** @type {(roster: Roster, device: Device) => boolean} */
+export const hasAccess = (roster, device) =>
+  device.revokedAtMs === null && personOf(roster, device).removedAtMs === null;
+
+/**
+ * In release 0.2.0 a member was one browser. Each becomes a person with that device.
+ * @param {{ members: Record<string, import("../wiki/service.js").Member>, invites: Record<string, { expiresAtMs: number, isOwner: boolean }> }} old
+ * @returns {Roster}
+ */
+function fromVersion1({ members, invites }) {
+  /** @type {Roster} */
+  const roster = { version: 2, people: [], devices: [], links: {} };
+  for (const [tokenHash, member] of Object.entries(members)) {
+    const { holderKey: id, name, hpkeKey, addedAtMs, removedAtMs, isOwner } = member;
+    const role = isOwner ? "owner" : "editor";
+    const times = { addedAtMs, signedInAtMs: addedAtMs, seenAtMs: addedAtMs, revokedAtMs: null };
+    roster.people.push({ id, name, role, addedAtMs, removedAtMs, changedAtMs: removedAtMs ?? 0 });
+    roster.devices.push({ id, person: id, tokenHash, hpkeKey, label: "Browser", origin: "invite", ...times });
+  }
+  for (const [key, { expiresAtMs, isOwner }] of Object.entries(invites))
+    roster.links[key] = { expiresAtMs, role: isOwner ? "owner" : "editor" };
+  return roster;
+}

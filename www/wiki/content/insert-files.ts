@@ -1,0 +1,87 @@
+/** Adds chosen, pasted and dropped files to a page, as images or as links. */
+import { type Editor, Extension, type Extensions, type JSONContent } from "@tiptap/core";
+import { FileHandler } from "@tiptap/extension-file-handler";
+import { Slice } from "@tiptap/pm/model";
+import { Plugin } from "@tiptap/pm/state";
+import { fromDataUrl, toDataUrl } from "../files/data-url.js";
+import type { FileStore } from "../files/file-store.js";
+import { imageExtension, imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
+import { showError } from "../note.js";
+import { descendants } from "./addresses.js";
+
+/** With `either`, a file becomes an image if the browser can show it. */
+type Kind = "image" | "attachment" | "either";
+
+async function canShow(file: File, name: string): Promise<boolean> {
+  if (!imageType(name) || file.size > MAX_IMAGE_BYTES) return false;
+  const image = Object.assign(new Image(), { src: await toDataUrl(file, name) });
+  return (await Promise.allSettled([image.decode()]))[0].status === "fulfilled";
+}
+
+async function contentFor(store: FileStore, file: File, kind: Kind): Promise<JSONContent[]> {
+  const extension = !imageType(file.name) && imageExtension(file.type);
+  const name = `${file.name || "file"}${extension ? `.${extension}` : ""}`;
+  if (kind !== "attachment" && (await canShow(file, name)))
+    return [{ type: "image", attrs: { src: await store.add(file, name), alt: name.replace(/\.\w+$/, "") } }];
+  if (kind === "image")
+    throw new Error(
+      `${name} cannot be shown as an image. Use PNG, JPEG, GIF, WebP or SVG of up to 30 MB, or attach it.`,
+    );
+  const link = { type: "link", attrs: { href: await store.add(file, name) } };
+  return [
+    { type: "text", text: name, marks: [link] },
+    { type: "text", text: " " },
+  ];
+}
+
+/** Inserts each file at the cursor. A file that fails is reported and does not stop the others. */
+export async function insertFiles(editor: Editor, store: FileStore, files: readonly File[], kind: Kind): Promise<void> {
+  const failures: string[] = [];
+  for (const file of files) {
+    try {
+      const content = await contentFor(store, file, kind);
+      if (editor.isDestroyed) throw new Error(`${file.name} was not added because you left the page. Add it again.`);
+      if (!editor.isEditable) throw new Error(`${file.name} was not added because this page is read-only.`);
+      editor.chain().focus().insertContent(content).run();
+    } catch (error) {
+      failures.push(
+        error instanceof DOMException
+          ? `${file.name} cannot be read. Add a file, not a folder.`
+          : (error as Error).message,
+      );
+      showError(failures.join(" "));
+    }
+  }
+}
+
+/** Turns the images that pasted content carries as data into files, in place. */
+export function storeInlineImages(content: JSONContent[], store: FileStore): void {
+  for (const node of descendants({ content })) {
+    const image = node.type === "image" && fromDataUrl(String(node.attrs?.src));
+    if (image) node.attrs = { ...node.attrs, src: store.addNow(image.bytes, `image.${image.extension}`) };
+  }
+}
+
+export function fileInput(store: FileStore): Extensions {
+  const handler = FileHandler.configure({
+    // Office programs copy a picture of the selection along with its HTML. The HTML is the content.
+    onPaste: (editor, files, html) => void insertFiles(editor, store, html ? [] : files, "either"),
+    onDrop: (editor, files, position) => {
+      editor.commands.setTextSelection(position);
+      void insertFiles(editor, store, files, "either");
+    },
+  });
+  const inlineImages = Extension.create({
+    name: "inlineImages",
+    addProseMirrorPlugins() {
+      const transformPasted = (slice: Slice): Slice => {
+        const json = slice.toJSON();
+        if (!json) return slice;
+        storeInlineImages(json.content, store);
+        return Slice.fromJSON(this.editor.schema, json);
+      };
+      return [new Plugin({ props: { transformPasted } })];
+    },
+  });
+  return [handler, inlineImages];
+}
