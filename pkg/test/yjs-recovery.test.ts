@@ -144,6 +144,15 @@ describe("a stall", () => {
     expect(errors).toEqual(["client/access-unreachable"]);
   });
 
+  test("after an offline start is no `saveError`", async () => {
+    const pass = fastClock();
+    const { provider, text } = await open();
+    text.insert(0, "a");
+    provider.remuda?.report(RemudaError.client("client/access-unreachable"));
+    await pass(6_000);
+    expect([provider.error?.code, provider.saveError]).toEqual(["client/access-unreachable", null]);
+  });
+
   test("without a network is no `saveError`, and ends with the outage", async () => {
     const pass = fastClock();
     vi.stubGlobal("fetch", () => Promise.reject(new TypeError("offline")));

@@ -169,7 +169,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
   get saveError(): RemudaError | null {
     const { journal, sender, pending, failure } = this.#document;
-    const stall = this.#stall.error?.code.startsWith("transport/") ? null : this.#stall.error;
+    // A client that started offline fails first at its access endpoint.
+    const stall = /^transport\/|access-unreachable/.test(this.#stall.error?.code ?? "") ? null : this.#stall.error;
     const own = journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
     return own ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
   }
