@@ -60,7 +60,7 @@ export async function openMembers(membership: Membership): Promise<void> {
       {},
       membership.info.kind === "demo"
         ? "Every member can read and edit every page."
-        : "Every member can read every page. Readers cannot edit or comment.",
+        : "Every member can read every page. Readers cannot edit or comment. Owners manage the members.",
     ),
     current,
     former,

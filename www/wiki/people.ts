@@ -36,7 +36,7 @@ export const face = (name: string, holderKey: string): HTMLElement =>
 
 export const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
 
-const ROLES: Record<Role, string> = { owner: "Owner: manages members", editor: "Editor: reads and writes", reader: "Reader: only reads" };
+const ROLES: Record<Role, string> = { owner: "Owner", editor: "Editor", reader: "Reader" };
 
 export const roleSelect = (roles: Role[], chosen: Role, id: string): HTMLSelectElement =>
   element("select", { "data-testid": id }, ...roles.map((role) => new Option(ROLES[role], role, false, role === chosen)));

@@ -8,7 +8,7 @@ import type { Provider } from "./provider.js";
 /** A member's client in this process, which keeps nothing. */
 export async function joinWithoutBrowser({ url }: Provider): Promise<Remuda> {
   const { privateKey, publicKey } = await generateHolderKey();
-  const member = await new Service(url).join({ name: "Everybody else", holderKey: hex(publicKey), hpkeKey: randomHex() });
+  const { member } = await new Service(url).join({ name: "Everybody else", holderKey: hex(publicKey), hpkeKey: randomHex() });
   const answer = await fetch(`${url}/app/access`, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(member) });
   const { context, streamId, grant, dataKeys } = await answer.json();
   return connect({

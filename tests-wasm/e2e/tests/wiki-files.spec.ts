@@ -184,6 +184,18 @@ test("an image of an unopened page is shown offline, and an export names the fil
   await expect(ben.part("note")).toContainText(
     "The zip lacks 1 file, such as plan.pdf in Second.md. This device has no copy",
   );
+
+  await test.step("a file that the device cannot store is not called saved, and is uploaded from memory", async () => {
+    await ben.page.evaluate(() => {
+      Cache.prototype.put = () => Promise.reject(new DOMException("Full", "QuotaExceededError"));
+    });
+    await ben.write("More ");
+    await bring(ben, "paste", "late.svg", svg(77));
+    await expect(ben.part("note")).toContainText(/will be lost if you close this tab.*out of storage/);
+    await team.start();
+    await shows(ada, "late", 77);
+    await ben.verified();
+  });
 });
 
 test("the demo wiki stores images as files too", async ({ join, provide }) => {

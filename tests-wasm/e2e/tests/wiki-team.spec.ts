@@ -120,6 +120,11 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   const ada = await team.join("Ada", team.ownerLink);
   await ada.addPage("Handbook", "Before the backup.");
   await ada.verified();
+  const addImage = async (width: number): Promise<void> => {
+    const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="9"/>`;
+    await ada.paste({ "text/html": `<img alt="${width}" src="data:image/svg+xml;base64,${btoa(svg)}">` });
+  };
+  await addImage(11);
   await ada.comment("Signed.");
   await ada.verified();
   await (await team.join("Eve", await ada.invite())).context.close();
@@ -131,6 +136,7 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   await team.start();
   await ada.remove("Eve");
   await ada.write("After the backup.");
+  await addImage(12);
   await ada.verified();
   await team.stop();
   await shell("rm -r data wiki && mv backup/* .");
@@ -149,8 +155,11 @@ test("after a restore from before a removal, the recovered wiki has the newest t
   await ada.page.waitForEvent("load", { timeout: 60_000 });
   await ada.connected();
   await ada.write("After the restore.");
+  await addImage(13);
   await ada.verified();
   const cy = await team.join("Cy", await ada.invite());
   await expect(cy.editor.locator("p")).toHaveText(["Before the backup.", "After the backup.", "After the restore."]);
   await expect(cy.page.locator(".byline")).toHaveText("Ada verified");
+  for (const width of [11, 12, 13])
+    await expect(cy.editor.getByAltText(`${width}`)).toHaveJSProperty("naturalWidth", width);
 });

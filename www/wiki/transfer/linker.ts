@@ -2,7 +2,7 @@
 import { changeAddresses, isRelative } from "../content/addresses.js";
 import { fromDataUrl } from "../files/data-url.js";
 import { type FileStore, MAX_FILE_BYTES } from "../files/file-store.js";
-import { imageType } from "../files/image-types.js";
+import { imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
 import { type Draft, HIDDEN } from "./drafts.js";
 import { folded, nameOf, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
@@ -68,6 +68,7 @@ export class Linker {
     try {
       if (!file || !imageType(file.path))
         throw new Error("It is not among the imported files, or is not in a format for the web.");
+      if (file.size > MAX_IMAGE_BYTES) throw new Error("It is larger than 30 MB.");
       return await this.#store(file);
     } catch (error) {
       this.parts.report.note(path, `The image ${src} is missing. ${(error as Error).message}`);
