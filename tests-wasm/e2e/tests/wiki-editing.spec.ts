@@ -1,5 +1,6 @@
 /** Writing in the wiki: formatting, paste, Markdown files, history, search and the tree. */
 import { readFileSync } from "node:fs";
+import { FULL } from "../../support/machine.mjs";
 import { expect, SCREENS } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
@@ -106,6 +107,7 @@ test("formatted text survives paste, export, import and a reload", async ({ team
 });
 
 test("pages are linked, found, moved and restored", async ({ team }) => {
+  test.skip(!FULL, "runs with --full");
   const ada = await team.join("Ada", team.ownerLink);
   const { editor, page } = ada;
   const item = (name: string) => ada.part("tree").getByRole("treeitem", { name });

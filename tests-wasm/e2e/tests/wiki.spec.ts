@@ -179,6 +179,7 @@ test("a newcomer finds everything behind the provider's floor, with nobody there
 });
 
 test("pages are made, named, found, commented on and archived, and a newcomer finds it so", async ({ join, provide }) => {
+  test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
   const ada = await join(provider, "Ada");
   await expect(ada.page.locator("body"), "every page can be searched").toHaveAttribute("data-searchable", "463");
