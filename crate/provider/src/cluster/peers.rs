@@ -168,8 +168,8 @@ mod tests {
         let [ours, theirs] = [1, 2].map(|byte| PeerKey::of(&Identity::from_seed(Bytes32([byte; 32]))).unwrap());
         assert_eq!(shake_hands(&ours, &ours).await, (true, true));
         // This one accepts our key, and presents its own.
-        let stranger = PeerKey { public: ours.public.clone(), ..theirs };
-        assert!(!shake_hands(&ours, &stranger).await.0);
-        assert!(!shake_hands(&stranger, &ours).await.1);
+        let outsider = PeerKey { public: ours.public.clone(), ..theirs };
+        assert!(!shake_hands(&ours, &outsider).await.0);
+        assert!(!shake_hands(&outsider, &ours).await.1);
     }
 }
