@@ -2,7 +2,7 @@
 //!
 //! Reads stop at these heads. A topic without news therefore costs no storage call.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use prost::Message;
@@ -27,7 +27,8 @@ impl Head {
 
 #[derive(Debug, Default)]
 struct Inbox {
-    topics: Mutex<HashSet<Topic>>,
+    /// Each topic with news, and the id of its first.
+    topics: Mutex<HashMap<Topic, u64>>,
     filled: Notify,
 }
 
@@ -60,7 +61,7 @@ impl Heads {
         heads.insert(topic, Head::new(meta));
         drop(heads);
         for inbox in lock(&self.inboxes).get(&topic).into_iter().flatten() {
-            lock(&inbox.topics).insert(topic);
+            lock(&inbox.topics).entry(topic).or_insert(id_of(meta));
             inbox.filled.notify_one();
         }
     }
@@ -95,8 +96,11 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub fn take(&self) -> HashSet<Topic> {
-        std::mem::take(&mut lock(&self.inbox.topics))
+    /// The topic that has waited longest comes first.
+    pub fn take(&self) -> Vec<Topic> {
+        let mut topics: Vec<_> = std::mem::take(&mut *lock(&self.inbox.topics)).into_iter().collect();
+        topics.sort_unstable_by_key(|(_, id)| *id);
+        topics.into_iter().map(|(topic, _)| topic).collect()
     }
 
     /// Ends when [`Self::take`] may have more.
