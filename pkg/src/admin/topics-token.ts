@@ -1,4 +1,5 @@
 /** Bearer tokens for the topics service of `remuda-provider`. */
+import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { signJwt } from "./jwt.js";
@@ -10,7 +11,7 @@ const MAX_LIFETIME_MS = 366 * 86_400_000;
 const MAX_USER_BYTES = 256;
 
 /** Options of `issueTopicsToken`. */
-export interface TopicsTokenOptions {
+export interface TopicsTokenOptions extends Abortable {
   /** The provider's `REMUDA_TOPICS_SECRET`. Never send it to a browser. */
   secret: string;
   /** The account whose rate limits apply, at most 256 bytes. All devices of a user share them. */
@@ -36,5 +37,5 @@ export async function issueTopicsToken(options: TopicsTokenOptions): Promise<str
   if (typeof lifetimeMs !== "number" || !(lifetimeMs >= MIN_LIFETIME_MS && lifetimeMs <= MAX_LIFETIME_MS))
     throw RemudaError.from(invalid("lifetimeMs", `a number from ${MIN_LIFETIME_MS} to ${MAX_LIFETIME_MS}`, lifetimeMs));
   const exp = Math.ceil((Date.now() + lifetimeMs) / 1_000);
-  return signJwt({ sub: user, aud: AUDIENCE, exp }, encoder.encode(secret.trim()));
+  return abortable(options, () => signJwt({ sub: user, aud: AUDIENCE, exp }, encoder.encode(secret.trim())));
 }
