@@ -39,6 +39,7 @@ import { AppendTicket } from "./ticket.js";
 import { VoidAppends } from "./void.js";
 import type { StreamMethods } from "./methods.js";
 import { invalid, toBytes, toCount, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
+import { TypedEventTarget } from "../common/typed-event-target.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
 import { Setup } from "./setup.js";
@@ -117,7 +118,7 @@ const STORAGE: Record<string, Status["storage"]> = { "store/blocked": "blocked",
  * `CustomEvent` with its value as `detail`. Of several tabs on one
  * database one is the `owner` of the connection; all of them see the same items and the same events.
  */
-export class Remuda extends EventTarget implements AsyncDisposable {
+export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDisposable {
   #status: Status = UNKNOWN;
   /** @internal The same in all clients that may see each other's data. */
   readonly identity: string;
@@ -617,24 +618,6 @@ export class Remuda extends EventTarget implements AsyncDisposable {
   /** `await using remuda = await connect(…)` closes it. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  override addEventListener<Name extends keyof RemudaEvents>(
-    type: Name,
-    listener: (event: RemudaEvents[Name]) => void,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: ((event: never) => void) | EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void {
-    super.addEventListener(type, listener as EventListenerOrEventListenerObject | null, options);
   }
 
   /** What is stored of a subscription. */

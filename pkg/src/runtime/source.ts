@@ -4,6 +4,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { toUrl } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { TypedEventTarget } from "../common/typed-event-target.js";
 import type { Numbered } from "./items.js";
 import { ItemIterator } from "./items.js";
 import type { Methods } from "./rpc.js";
@@ -48,7 +49,7 @@ export interface SourceEvents<Status> {
  * items.
  */
 export class Source<Status extends CommonStatus, Events extends SourceEvents<Status>>
-  extends EventTarget
+  extends TypedEventTarget<Events>
   implements AsyncDisposable
 {
   /** @internal */
@@ -160,24 +161,6 @@ export class Source<Status extends CommonStatus, Events extends SourceEvents<Sta
   /** Closes it at the end of its scope: `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  override addEventListener<Name extends keyof Events>(
-    type: Name,
-    listener: (event: Events[Name]) => void,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: ((event: never) => void) | EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void {
-    super.addEventListener(type, listener as EventListenerOrEventListenerObject | null, options);
   }
 
   #happened(event: SourceEvent): void {

@@ -2,6 +2,7 @@
 import type { Abortable } from "../../common/abort.js";
 import { toLimit, toOptions, toPayload, toText, toU64 } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
+import { TypedEventTarget } from "../../common/typed-event-target.js";
 import type { ReadableIterator } from "../../runtime/readable.js";
 import type { Supervisor } from "../../runtime/supervisor.js";
 import { MappedReader } from "../reader.js";
@@ -26,7 +27,7 @@ const MAX_IDENTITY_BYTES = 16_384;
 const MAX_INSTALLATIONS = 1_000;
 
 /** One installation and its groups. Made by `openMls`. Sends and membership changes resolve once they are stored in the queue. */
-export class MlsClient extends EventTarget implements AsyncDisposable {
+export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDisposable {
   /** The connection below: `status`, events, `sync`, `catchUp`, `rejections` and `prune`. */
   readonly topics: Topics;
   readonly #worker: Supervisor<MlsMethods>;
@@ -41,21 +42,6 @@ export class MlsClient extends EventTarget implements AsyncDisposable {
         this.dispatchEvent(new CustomEvent(type, { detail: (event as CustomEvent).detail.info }));
       });
     }
-  }
-
-  /** Listens for `joined` or `group`. Events from before the listener was added are not repeated. */
-  override addEventListener<Name extends keyof MlsEvents>(
-    type: Name,
-    listener: (event: MlsEvents[Name]) => void,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(type: string, listener: unknown, options?: boolean | AddEventListenerOptions): void {
-    super.addEventListener(type, listener as EventListenerOrEventListenerObject | null, options);
   }
 
   /** This installation. */

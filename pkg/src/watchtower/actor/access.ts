@@ -3,6 +3,7 @@ import { abortable } from "../../common/abort.js";
 import { invalid, toOptions, toU64 } from "../../common/arguments.js";
 import type { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
+import { TypedEventTarget } from "../../common/typed-event-target.js";
 import type { MemberKey } from "../../keys/agreement.js";
 import type { Feed } from "../feed.js";
 import type { FeedActor } from "./actor.js";
@@ -28,7 +29,7 @@ export interface AccessEvents {
  * One account's access to a paid feed: purchases and key delivery. Get one from `FeedActor.access`.
  * Only `buy` pays. Methods can also throw the errors that every call of a `FeedActor` has.
  */
-export class FeedAccess extends EventTarget {
+export class FeedAccess extends TypedEventTarget<AccessEvents> {
   readonly #actor: FeedActor;
   readonly #account: string;
   readonly #delivery: Delivery;
@@ -104,21 +105,6 @@ export class FeedAccess extends EventTarget {
       pause: (ms, signal) => this.#pause(ms, signal),
     };
     new Unlocker(feed, source).start(options.signal);
-  }
-
-  /** Listens to one of the {@link AccessEvents}. */
-  override addEventListener<Name extends keyof AccessEvents>(
-    type: Name,
-    listener: (event: AccessEvents[Name]) => void,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(
-    type: string,
-    listener: EventListenerOrEventListenerObject | null,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(type: string, listener: unknown, options?: boolean | AddEventListenerOptions): void {
-    super.addEventListener(type, listener as EventListener, options);
   }
 
   #emit<Name extends keyof AccessEvents>(type: Name, detail: AccessEvents[Name]["detail"]): void {

@@ -1,0 +1,17 @@
+/** An `EventTarget` whose listeners get the event type that `Events` has under their name. */
+export interface TypedEventTarget<Events> extends EventTarget {
+  /** Adds a listener. Events from before this call are not repeated. */
+  addEventListener<Name extends keyof Events>(
+    type: Name,
+    listener: (event: Events[Name]) => void,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+  addEventListener(
+    type: string,
+    listener: EventListenerOrEventListenerObject | null,
+    options?: boolean | AddEventListenerOptions,
+  ): void;
+}
+
+/** At run time it is `EventTarget` itself. */
+export const TypedEventTarget = EventTarget as new <Events>() => TypedEventTarget<Events>;
