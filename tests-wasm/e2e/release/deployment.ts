@@ -109,9 +109,14 @@ export class Deployment {
     return this.programs.start(command, ready, this.#env);
   }
 
-  /** Starts `host` on the folder `provider`. */
-  host(): Promise<Program> {
-    const flags = ["--data", "provider", "--listen", new URL(this.providerUrl).host, "--origin", this.origin];
+  /** Starts `host` on the folder `provider`. With a PostgreSQL URL, it first imports the folder there. */
+  async host(database?: string): Promise<Program> {
+    const storage = database ? ["--database", database, "--key-file", "provider.key"] : ["--data", "provider"];
+    if (database) {
+      const { code, stderr } = await this.programs.run([PROVIDER, "host", ...storage, "--import", "provider"]);
+      expect(code, stderr).toBe(0);
+    }
+    const flags = [...storage, "--listen", new URL(this.providerUrl).host, "--origin", this.origin];
     return this.start([PROVIDER, "host", ...flags, ...this.clockFlags]);
   }
 

@@ -21,6 +21,7 @@ import {
 } from "../release/host.js";
 import { joinWiki, PLANS, startWikiServer, type TeamWikiExpected } from "../release/team-wiki.js";
 import { DEMO_PAGES, PAGES } from "../support/pages.js";
+import { Postgres } from "../support/postgres.js";
 import { expect, PROVIDER } from "../support/programs.js";
 import { Member } from "../support/wiki.js";
 
@@ -41,9 +42,10 @@ async function expectWatchToResume(deployment: Deployment, name: string, saved, 
 for (const release of laterReleases()) {
   const folder = (name: string) => join(FIXTURES, release, name);
 
-  async function restoreHost(deploy: Deploy, laterMs = 0) {
+  async function restoreHost(deploy: Deploy, laterMs = 0, isImported = false) {
     const deployment = await deploy({ pages: PAGES, from: folder("host"), laterMs, hasHost: true });
-    const [host] = await Promise.all([deployment.host(), startAccessServer(deployment)]);
+    const database = isImported ? (await Postgres.start(deployment.programs)).url : undefined;
+    const [host] = await Promise.all([deployment.host(database), startAccessServer(deployment)]);
     const crash = () => host.end("SIGKILL").then(() => host.start());
     const { expected } = readManifest<HostExpected>(folder("host"));
     const access = await deployment.access();
@@ -97,6 +99,18 @@ for (const release of laterReleases()) {
       expect(await access.text(team("reader-file"), "archived")).toBe(`${DOCUMENTS.archived} New.`);
       expect(await access.text(team("reader-file"), "draft")).toBe("Sent. Unsent. New.");
     });
+  });
+
+  test(`${release}: host's folder moves into PostgreSQL, and its clients continue`, async ({ deploy }) => {
+    test.skip(!FULL, "runs with --full");
+    const { expected, access, expectJobs } = await restoreHost(deploy, 0, true);
+    expect(await access.read(team("alice"), ["chat"], "while Alice was away")).toMatchObject(expected.chat);
+    for (const [name, text] of Object.entries(DOCUMENTS))
+      expect(await access.text(team("reader"), name), name).toBe(text);
+    expect(await access.read(jobs("reader"), "all", "retried")).toMatchObject(expected.records.items);
+    expect(await access.flush(jobs("alice"))).toMatchObject(expected.retried);
+    await access.append(jobs("alice"), "work", "new");
+    await expectJobs("waiting 1", "new 1");
   });
 
   test(`${release}: host keeps a standard stream and its groups`, async ({ deploy }) => {
