@@ -79,12 +79,12 @@ const NOBODYS_FAULT: &str = "protocol/challenge-expired";
 
 /// One random schedule; gives everything that was told, how often a tab crashed, a provider restarted and a tab froze, how many
 /// appends there were, and how many of them are repeated.
-fn schedule(seed: u64, transports: Transports) -> (Vec<(u64, Event)>, [u32; 5]) {
+fn schedule(seed: u64, transports: Transports, states_time: bool) -> (Vec<(u64, Event)>, [u32; 5]) {
     let mut settings = settings();
     settings.poll_ms = 5_000;
     settings.session_ms = 60_000;
     simulate(settings, seed, async |world| {
-        world.transports = transports;
+        (world.transports, world.states_time) = (transports, states_time);
         world.ahead_ms =
             if world.random.chance(500) { 0 } else { world.random.below(6 * 3_600_000).cast_signed() - 3 * HOUR_MS };
         let specs = [three_lanes(world), SubscriptionSpec::FullStream];
@@ -171,12 +171,22 @@ fn has_checkpoint_of_this_lineage(world: &World, client: usize) -> bool {
 
 #[test]
 fn on_any_schedule_nothing_is_lost_and_no_record_comes_twice() {
-    let total = run_all("fast", share(55), |seed| {
-        let (events, counts) = schedule(seed, transports_of(seed));
+    check_schedules("fast", share(55), false);
+}
+
+/// A client that knows the provider's time sends an unanswered append again sooner.
+#[test]
+fn on_any_schedule_a_stated_time_repeats_no_more_appends() {
+    check_schedules("fast, with a stated time", share(10), true);
+}
+
+fn check_schedules(name: &'static str, count: u64, states_time: bool) {
+    let total = run_all(name, count, |seed| {
+        let (events, counts) = schedule(seed, transports_of(seed), states_time);
         assert!(events.len() > 50, "seed {seed}");
         counts
     });
-    println!("fast: crashes, restarts, freezes, appends, appends made again: {total:?}");
+    println!("{name}: crashes, restarts, freezes, appends, appends made again: {total:?}");
     let [counts @ .., appends, repeated] = total;
     assert!(counts.iter().all(|count| *count > 10), "crashes, restarts, freezes: {total:?}");
     assert!(repeated * 500 <= appends.max(500), "one in 500 at most, where a connection is dead for long: {total:?}");
@@ -185,7 +195,7 @@ fn on_any_schedule_nothing_is_lost_and_no_record_comes_twice() {
 #[test]
 fn the_same_seed_is_the_same_story() {
     for seed in 1_000..1_002 {
-        let story = || schedule(seed, transports_of(seed));
+        let story = || schedule(seed, transports_of(seed), false);
         let ((events, counts), (again, counts_again)) = (story(), story());
         let differ = events.iter().zip(&again).find(|(event, again)| event != again);
         assert_eq!((differ, counts), (None, counts_again), "seed {seed}");

@@ -17,7 +17,7 @@ use ed25519_dalek::{Signer, SigningKey};
 use remuda_broker::clock::Clock;
 use remuda_client::{
     ChainReadError, CommandId, CommandOutcome, Engine, EngineConfig, Event, Keyring, Output, RangeAsker, RangeFault,
-    StalePolicy, SubscriptionSpec, VoidPolicy,
+    StalePolicy, SubscriptionSpec, TimeReading, VoidPolicy,
 };
 use remuda_dev_provider::settings::Settings;
 use remuda_position::memory::MemoryStore;
@@ -50,7 +50,7 @@ pub enum Input {
     Socket { socket: SocketId, event: SocketEvent },
     Signed { slot: Slot, digest: Bytes32 },
     Grant(Option<Box<StreamGrant>>),
-    Chain { view: Option<FinalizedView>, answer: Result<Vec<u8>, ChainReadError> },
+    Chain { view: Option<FinalizedView>, answer: Result<Vec<u8>, ChainReadError>, time: Option<TimeReading> },
     Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
     Load(PositionKey),
     Apply(Box<Admission>),
@@ -113,6 +113,8 @@ pub struct World {
     pub fail_renewals: u32,
     /// Has the signer hold another key than the one that grants are for.
     pub another_signer: bool,
+    /// Whether chain reads come with the provider's time, as those of `remuda-provider` do.
+    pub states_time: bool,
     /// Has new grants be for another key than the one that signs.
     pub another_holder: bool,
     /// Changes the body of an answer.
@@ -176,6 +178,7 @@ impl World {
             renewals: 0,
             fail_renewals: 0,
             another_signer: false,
+            states_time: false,
             another_holder: false,
             bend: None,
             began,
@@ -457,7 +460,10 @@ impl World {
                 let signature = Signature(signer.sign(&digest.0).to_bytes());
                 engine.handle_signature(slot, &digest, signature, now_ms);
             }
-            Input::Chain { view, answer } => {
+            Input::Chain { view, answer, time } => {
+                if let Some(reading) = time {
+                    engine.handle_time_reading(reading, now_ms);
+                }
                 let answer = answer.as_deref().map_err(|error| *error);
                 engine.handle_chain_read(view.as_ref(), answer, now_ms);
             }
@@ -577,7 +583,10 @@ impl World {
                         self.provider.read_chain(&self.clients[client].engine.stream_id(), view.as_ref())
                     };
                     let wait = self.latency() + Duration::from_millis(self.weather.slow_read_ms);
-                    self.later_exactly(client, wait, Input::Chain { view, answer });
+                    let reading =
+                        TimeReading { provider_ms: now_ms, asked_at_ms: self.clients[client].device_ms(now_ms) };
+                    let time = (self.states_time && answer.is_ok()).then_some(reading);
+                    self.later_exactly(client, wait, Input::Chain { view, answer, time });
                 }
                 Output::ReadRange { asker, request } => {
                     let answer = if self.random.chance(self.weather.lose_read) {
