@@ -132,8 +132,6 @@ pub(crate) struct Outbox {
     attempts: u32,
     /// Sessions so far, of either kind.
     sessions: u64,
-    /// When the last of them opened.
-    opened_at_ms: u64,
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
     held: bool,
     last_batch_ms: u64,
@@ -164,7 +162,6 @@ impl Outbox {
             not_before_ms: 0,
             attempts: 0,
             sessions: 0,
-            opened_at_ms: 0,
             held: false,
             last_batch_ms: 0,
             checkpoint: None,
@@ -484,7 +481,7 @@ impl Outbox {
 
     pub(crate) fn submitted(&mut self, number: u64) {
         if let Some(entry) = self.entries.get_mut(&number) {
-            (entry.is_in_flight, entry.lost_session_ms) = (true, u64::MAX);
+            entry.is_in_flight = true;
         }
     }
 
@@ -504,8 +501,8 @@ impl Outbox {
     }
 
     /// A session is open.
-    pub(crate) const fn session_opened(&mut self, now_ms: u64) {
-        (self.sessions, self.opened_at_ms) = (self.sessions.saturating_add(1), now_ms);
+    pub(crate) const fn session_opened(&mut self) {
+        self.sessions = self.sessions.saturating_add(1);
         self.resume();
     }
 
@@ -544,9 +541,8 @@ impl Outbox {
 
     /// It was sent, and nobody knows what came of it: it is sent again, unchanged.
     pub(crate) fn unanswered(&mut self, number: u64, now_ms: u64) {
-        let opened_at_ms = self.opened_at_ms;
         if let Some(entry) = self.landed(number) {
-            (entry.waits_since_ms, entry.lost_session_ms) = (Some(now_ms), opened_at_ms);
+            entry.waits_since_ms = Some(now_ms);
         }
     }
 
@@ -620,18 +616,15 @@ impl Outbox {
     }
 
     /// The lineage `broker_epoch` has ended, and everything durable of it was seen: what it acknowledged beyond that is
-    /// void. Gives how many. Sessions from before `ended_after_ms` ended with it, so their unanswered appends are lost too.
+    /// void. Gives how many.
     pub(crate) fn lineage_ended(
         &mut self,
-        (broker_epoch, ended_after_ms): (u64, u64),
+        broker_epoch: u64,
         policy: VoidPolicy,
         is_verified: impl Fn(&Bytes32) -> bool,
     ) -> usize {
         let mut returned = 0;
         for entry in self.entries.values_mut() {
-            if entry.lost_session_ms < ended_after_ms && is_verified(&entry.request.lane_id) {
-                entry.waits_since_ms = None;
-            }
             let OutboxState::Provisional(id) = entry.state else { continue };
             if id.broker_epoch <= broker_epoch && is_verified(&entry.request.lane_id) {
                 entry.state = match policy {

@@ -203,8 +203,7 @@ impl Engine {
                 self.emit_signed([**transition]);
                 let (kind, to_epoch) = (transition.kind, transition.replacement_broker_epoch);
                 let from_epoch = transition.previous_lineage.map(|lineage| lineage.broker_epoch);
-                let returned = from_epoch
-                    .map_or(0, |epoch| self.return_void_appends(key, epoch, transition.created_at_ms, now_ms));
+                let returned = from_epoch.map_or(0, |epoch| self.return_void_appends(key, epoch));
                 let summary = TransitionSummary { kind, from_epoch, to_epoch, returned };
                 self.admit(key, adopted, Told::Transition(summary))?;
                 self.adopt_reached(key);

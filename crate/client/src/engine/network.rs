@@ -352,14 +352,14 @@ impl Engine {
             // Subscriptions live in the other session. A provider that restarted may be met by either first.
             SessionOutput::Opened { clock, .. } if slot == Slot::Command => {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
-                self.outbox.session_opened(now_ms);
+                self.outbox.session_opened();
             }
             SessionOutput::Opened { clock, .. } => {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.in_session = true;
                 self.outbox.is_long_poll = slot != Slot::Socket;
                 self.sessions = self.sessions.saturating_add(1);
-                self.outbox.session_opened(now_ms);
+                self.outbox.session_opened();
                 self.set_connection(Connection::Open { transport: slot.transport() });
                 self.open_due(now_ms);
                 self.send_all_decisions(now_ms);

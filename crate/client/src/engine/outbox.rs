@@ -26,9 +26,6 @@ use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
 use crate::work::Waiting;
 
-/// More than the error of the provider's time as this client knows it.
-const CLOCK_ERROR_MS: u64 = 2_500;
-
 impl Engine {
     /// The database has more to append: it is read, and sent as soon as it can be.
     pub fn handle_enqueued(&mut self) {
@@ -343,19 +340,9 @@ impl Engine {
 
     /// A lineage has ended for this subscription: what it acknowledged of ours beyond what is durable is void (§12.1). Gives
     /// how many.
-    pub(super) fn return_void_appends(
-        &mut self,
-        key: PositionKey,
-        broker_epoch: u64,
-        ended_at_ms: u64,
-        now_ms: u64,
-    ) -> usize {
+    pub(super) fn return_void_appends(&mut self, key: PositionKey, broker_epoch: u64) -> usize {
         let Some(subscription) = self.subscriptions.get(&key) else { return 0 };
-        // Only Remuda's provider states its time, and its sessions end with their epoch. A date in the future means a wrong clock.
-        let after_ms = self.clock.our_ms(ended_at_ms).saturating_sub(CLOCK_ERROR_MS);
-        let after_ms = if self.readings.has_any() && after_ms <= now_ms { after_ms } else { 0 };
-        self.outbox
-            .lineage_ended((broker_epoch, after_ms), self.config.void_appends, |lane_id| follows(subscription, lane_id))
+        self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
     }
 }
 

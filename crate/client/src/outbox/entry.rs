@@ -41,8 +41,6 @@ pub(super) struct Entry {
     pub(super) waits_since_ms: Option<u64>,
     /// The session that it was acknowledged in; 0 for one of another life.
     pub(super) session: u64,
-    /// If its answer was lost: the session that carried it had opened by this time.
-    pub(super) lost_session_ms: u64,
     pub(super) false_answers: u32,
     pub(super) postponements: u32,
     /// Its encryption generation is over, and it waits for another seal.
@@ -74,7 +72,6 @@ impl Entry {
             is_in_flight: false,
             waits_since_ms,
             session: 0,
-            lost_session_ms: u64::MAX,
             false_answers: 0,
             postponements: 0,
             is_stale: false,

@@ -35,7 +35,7 @@ fn outbox(entries: Vec<OutboxEntry>) -> Outbox {
     assert!(!outbox.is_known());
     assert!(!outbox.take(Vec::new()));
     assert!(outbox.is_known());
-    outbox.session_opened(500);
+    outbox.session_opened();
     outbox
 }
 
@@ -117,24 +117,6 @@ fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
 }
 
 #[test]
-fn an_unanswered_append_is_sent_at_once_if_its_session_ended_with_an_epoch() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(9_000), seen_until_ms: 0, verified_to: Some(START) })
-    };
-    let mut outbox = outbox(vec![entry(1, 0, OutboxState::Queued)]);
-    outbox.session_opened(2_000);
-    assert_eq!(send(&mut outbox, live, 3_000), [1]);
-    outbox.unanswered(1, 8_000);
-    outbox.session_opened(9_000);
-    outbox.lineage_ended((0, 1_000), VoidPolicy::Resend, |_| true);
-    assert_eq!(send(&mut outbox, live, 9_000), [0; 0], "its session is of the later epoch");
-    outbox.lineage_ended((1, 6_000), VoidPolicy::Resend, |_| false);
-    assert_eq!(send(&mut outbox, live, 9_000), [0; 0], "its lane was not verified");
-    outbox.lineage_ended((1, 6_000), VoidPolicy::Resend, |_| true);
-    assert_eq!(send(&mut outbox, live, 9_000), [1]);
-}
-
-#[test]
 fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
     let live = |_: &Bytes32| {
         Some(Reconciliation { batch_ms: 100, live_since_ms: Some(1_000), seen_until_ms: 0, verified_to: Some(START) })
@@ -146,8 +128,8 @@ fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
         (vec![], None),
         "however long it takes"
     );
-    assert_eq!(outbox.lineage_ended((0, 0), VoidPolicy::Resend, |_| true), 0, "of another lineage");
-    assert_eq!(outbox.lineage_ended((1, 0), VoidPolicy::Resend, |_| true), 1);
+    assert_eq!(outbox.lineage_ended(0, VoidPolicy::Resend, |_| true), 0, "of another lineage");
+    assert_eq!(outbox.lineage_ended(1, VoidPolicy::Resend, |_| true), 1);
     assert_eq!(send(&mut outbox, live, 1_000), [1]);
 }
 
