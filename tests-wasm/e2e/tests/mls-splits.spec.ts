@@ -61,6 +61,28 @@ test("a member who missed a commit is told, holds its messages, and is repaired 
   await expect.poll(async () => (await bob.status()).isCaughtUp).toBe(true);
 });
 
+test("a member who missed the last commit of a quiet group learns which messages nobody could read", async ({
+  startGroup,
+  connect,
+}) => {
+  const [group, alice, bob] = await startGroup("alice", "bob");
+  await bob.sleep();
+  await alice.confirm("updateKeys", group);
+  const lost = messagesOf(connect, group).at(-1).row;
+  connect.lose((row) => row === lost);
+  await bob.wake();
+  const { number } = await bob.call("send", group, "unreadable");
+  const unread = { first: number, last: number };
+  await expect.poll(() => bob.call("groupInfo", group)).toMatchObject({ state: "out-of-step", unread });
+  await expect(bob.call("confirmed", group, number)).rejects.toThrow("processor/out-of-step");
+
+  await alice.confirm("addMembers", group, [bob.installation]);
+  await expect.poll(() => bob.call("groupInfo", group)).toMatchObject({ state: "active", unread });
+  await expect(bob.call("confirmed", group, number)).rejects.toThrow("processor/out-of-step");
+  await bob.confirm("send", group, "again");
+  await expect.poll(() => alice.texts()).toEqual(["again"]);
+});
+
 test("forged envelopes, welcome pointers and key packages block nothing", async ({ startGroup, connect }) => {
   test.skip(!FULL, "runs with --full");
   const [group, alice, bob] = await startGroup("alice", "bob");

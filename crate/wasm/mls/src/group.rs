@@ -38,8 +38,8 @@ pub struct Outgoing {
 /// What an incoming message was.
 #[wasm_bindgen(getter_with_clone)]
 pub struct Received {
-    /// `application`, `proposal` or `commit` if it was applied. Otherwise `malformed`, `epoch` (an earlier one), `later-epoch`,
-    /// `undecryptable`, `too-far-ahead`, `invalid-commit`, `invalid` or `expired`.
+    /// `application`, `proposal` or `commit` if it was applied. Otherwise `malformed`, `epoch` (an earlier one), `earlier-message`
+    /// (an application message of an earlier epoch), `later-epoch`, `undecryptable`, `too-far-ahead`, `invalid-commit`, `invalid` or `expired`.
     pub kind: String,
     /// The authenticated sender, if it was applied.
     pub sender: Option<Member>,
@@ -197,8 +197,12 @@ impl Group {
             return refused("malformed");
         };
         if message.epoch() != self.group.epoch() {
-            let is_later = message.epoch() > self.group.epoch() && message.group_id() == self.group.group_id();
-            return refused(if is_later { "later-epoch" } else { "epoch" });
+            return refused(match message.content_type() {
+                _ if message.group_id() != self.group.group_id() => "epoch",
+                _ if message.epoch() > self.group.epoch() => "later-epoch",
+                ContentType::Application => "earlier-message",
+                _ => "epoch",
+            });
         }
         if message.is_external() {
             return refused("invalid");

@@ -22,6 +22,9 @@ export interface Problem {
   commits?: string[];
 }
 
+/** The numbers of the first and the last send. */
+export type SendRange = [first: string, last: string];
+
 /** Every u64 is a decimal string. */
 export interface Notes {
   /** The secret that a signed group's id and signatures derive from, in hex. */
@@ -45,6 +48,12 @@ export interface Notes {
   leaving?: string[];
   /** Whether a member needs a commit of ours: an answer to its probe, or a new sender ratchet. */
   owesCommit?: boolean;
+  /** Whether a message of an earlier epoch is the last sign of life. Its sender may not know of this epoch. */
+  hasLaggard?: boolean;
+  /** Our messages since another member was last readable. */
+  unanswered?: SendRange | undefined;
+  /** Those that were unanswered when an isolated state was replaced. */
+  unread?: SendRange | undefined;
   problem?: Problem | undefined;
   /** The numbers of our commits that were applied to a state that was later replaced. */
   lostCommits?: string[];
@@ -70,6 +79,11 @@ export function membersOf(group: Group): StoredMember[] {
   return group.members().map(fromWasm);
 }
 
+/** The latest messages that were applied here, and that the members may have been unable to read. */
+export function unreadSends({ problem, unanswered, unread }: Notes): SendRange | undefined {
+  return (problem?.isIsolated && unanswered) || unread;
+}
+
 /** The notes that outlive a membership. */
 export function lastingNotes(notes: Notes, epoch: bigint | string): Notes {
   const { used, unlistedEpoch, joins = 0, lostCommits = [], problem } = notes;
@@ -77,6 +91,7 @@ export function lastingNotes(notes: Notes, epoch: bigint | string): Notes {
     used: used ?? [],
     unlistedEpoch: used ? unlistedEpoch : String(epoch),
     joins,
+    unread: unreadSends(notes),
     lostCommits: [...lostCommits, ...(problem?.commits ?? [])].slice(-MAX_REMEMBERED),
   };
 }
@@ -91,8 +106,10 @@ export function endedState(state: Uint8Array, isForgotten: boolean): Uint8Array 
 }
 
 export function describeGroup(topic: Topic, state: Uint8Array): GroupInfo {
-  const quiet = { group: topic, isMember: false, problem: null, unheard: [], leaving: [] };
-  const [{ ended }] = readNotes(state);
+  const [notes] = readNotes(state);
+  const [{ ended }, range] = [notes, unreadSends(notes)];
+  const unread = range ? { first: BigInt(range[0]), last: BigInt(range[1]) } : null;
+  const quiet = { group: topic, isMember: false, problem: null, unread, unheard: [], leaving: [] };
   if (ended) return { ...quiet, state: "left", epoch: BigInt(ended.epoch), members: ended.members.map(toMember) };
   return withGroup(state, (group, { problem, invited = [], leaving = [] }): GroupInfo => {
     const common = { ...quiet, epoch: group.epoch(), members: membersOf(group).map(toMember) };

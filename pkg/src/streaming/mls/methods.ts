@@ -9,7 +9,7 @@ import type { Tabs } from "../tabs.js";
 import type { Topic, UnsentEntry } from "../types.js";
 import { mlsError } from "./errors.js";
 import { generateRoot, topicOfRoot } from "./group-key.js";
-import { describeGroup, endedState, membersOf, type Notes, readNotes, withGroup } from "./group-state.js";
+import { describeGroup, endedState, membersOf, type Notes, readNotes, unreadSends, withGroup } from "./group-state.js";
 import { fetchInvitation } from "./invitee.js";
 import type { Keys } from "./keys.js";
 import { transcript } from "./processor.js";
@@ -81,7 +81,9 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
     // A commit that was applied in isolation counts only after a member has answered it.
     const answerByMs = performance.now() + sliceMs();
     const isAnswered = async (): Promise<boolean> => {
-      const { problem, lostCommits } = await notesOf(topic);
+      const notes = await notesOf(topic);
+      const [{ problem, lostCommits }, unread] = [notes, unreadSends(notes)];
+      if (unread && BigInt(unread[0]) <= number && number <= BigInt(unread[1])) throw outOfStep(problem?.cause);
       if (lostCommits?.includes(String(number))) throw outOfStep();
       if (!problem?.commits?.includes(String(number))) return true;
       if (!(performance.now() < answerByMs)) throw outOfStep(problem.cause);

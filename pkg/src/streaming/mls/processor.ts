@@ -12,7 +12,7 @@ import { type Keys, keyPackages } from "./keys.js";
 import { allows, type Change, isTrusted, topicOf } from "./policy.js";
 import { consume, decode, encode, fromWasm, idsOf, type MessageHeader, type StoredMember } from "./records.js";
 import type { Staged } from "./sender.js";
-import { commit, hear, PROBE, succeed, suspect } from "./splits.js";
+import { commit, hear, noteLaggard, PROBE, speak, succeed, suspect } from "./splits.js";
 import type { GroupProblem, MlsPolicy } from "./types.js";
 
 /** The `number` of each rejection in `Topics.rejections`. */
@@ -85,7 +85,9 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
     if (BigInt(staged.epoch) !== group.epoch()) return rejected("epoch");
     const [sender, sentAtMs, { sequenceId }] = [this.#keys.member, timeOf(row), row];
     if (staged.type === "message")
-      return applied(group, before, [{ content: encode<MessageHeader>({ sender, sentAtMs }, body) }]);
+      return applied(group, speak(before, staged.number), [
+        { content: encode<MessageHeader>({ sender, sentAtMs }, body) },
+      ]);
     this.#observer.changing(row.topic);
     if (staged.type === "leave") {
       const messages = staged.isDeclining ? [] : transcript({ sender, added: [], removed: [sender] }, sentAtMs);
@@ -113,8 +115,10 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
   #receive(group: Group, before: Notes, row: GroupRow): StrictOutcome {
     const members = membersOf(group);
     const refuse = (kind: string): StrictOutcome => {
-      const [reason, cause] = SIGNS[kind] ?? [kind as Reason];
-      const notes = cause ? suspect(before, cause, row.sequenceId, this.#others(members)) : before;
+      const isLagging = kind === "earlier-message";
+      const [reason, cause] = SIGNS[kind] ?? [isLagging ? "epoch" : (kind as Reason)];
+      const suspected = cause ? suspect(before, cause, row.sequenceId, this.#others(members)) : before;
+      const notes = isLagging ? noteLaggard(suspected) : suspected;
       if (notes === before) return rejected(reason);
       this.#observer.changing(row.topic);
       // `group` may have applied the refused commit.
@@ -210,7 +214,8 @@ export function transcript(change: Change, sentAtMs: number): NewMessage[] {
 }
 
 function applied(group: Group, notes: Notes, messages: NewMessage[]): Extract<StrictOutcome, { outcome: "applied" }> {
-  const state = saveState(group, notes);
+  // A member in an earlier epoch notices this envelope.
+  const state = saveState(group, { ...notes, hasLaggard: false });
   return { outcome: "applied", state, epoch: group.epoch(), messages, removesUs: !group.isActive() };
 }
 

@@ -39,7 +39,7 @@ const MAX_INVITATION_AGE_MS = 7 * 86_400_000;
 export interface Staged {
   type: "message" | "commit" | "leave";
   epoch: string;
-  /** The send's number, for a commit that invites nobody. */
+  /** The send's number, for a message or a commit that invites nobody. */
   number?: string;
   removed?: StoredMember[];
   /** The key package reference of each invitee. */
@@ -88,7 +88,7 @@ export class Sender {
       }
       if (intent.type === "upkeep") {
         const [removed, isCommitLost = false] = [this.removableLeavers(group, notes), intent.isCommitLost];
-        const isNeeded = removed.length > 0 || notes.owesCommit || isCommitLost;
+        const isNeeded = removed.length > 0 || notes.owesCommit || notes.hasLaggard || isCommitLost;
         return isNeeded ? this.#commit(group, notes, { add: [], removed }, { isCommitLost }) : null;
       }
       if (intent.type === "leave") {
@@ -99,7 +99,7 @@ export class Sender {
       }
       if (notes.problem?.isIsolated) return this.#commit(group, notes, { add: [], removed: [] }, { isInterim: true });
       const data = group.encrypt(this.#keys.signer, body);
-      const staged = encode<Staged>({ type: "message", epoch }, body);
+      const staged = encode<Staged>({ type: "message", epoch, number: String(number) }, body);
       return { data, state: saveState(group, notes), staged, shouldPush: true };
     });
   }

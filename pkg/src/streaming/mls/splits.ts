@@ -28,7 +28,17 @@ export function suspect(notes: Notes, cause: Problem["cause"], sequenceId: bigin
 export function hear(notes: Notes, sender: string): Notes {
   const { problem } = notes;
   const settled = problem?.witnesses.includes(sender) ? { ...problem, isIsolated: false, commits: [] } : problem;
-  return without({ ...notes, isOwnEpoch: false, problem: settled }, [sender]);
+  return without({ ...notes, isOwnEpoch: false, unanswered: undefined, problem: settled }, [sender]);
+}
+
+/** Records an own message. Earlier releases staged no `number`. */
+export function speak(notes: Notes, number: string | undefined): Notes {
+  return number ? { ...notes, unanswered: [notes.unanswered?.[0] ?? number, number] } : notes;
+}
+
+/** Records a message of an earlier epoch. Commits are left out, or the answers of several members would answer each other. */
+export function noteLaggard(notes: Notes): Notes {
+  return notes.hasLaggard ? notes : { ...notes, hasLaggard: true };
 }
 
 /** Records a commit. `added` and `removed` are installations. */

@@ -59,6 +59,8 @@ export interface GroupInfo {
   state: "active" | "out-of-step" | "removed" | "left";
   /** The sign of a split. It stays until every member has been heard, removed or invited again. */
   problem: GroupProblem | null;
+  /** The numbers of own messages from just before the latest split. Members may lack them. It stays after a repair. */
+  unread: { first: bigint; last: bigint } | null;
   /** Installations that have sent nothing readable since their invitation, or since `problem`. */
   unheard: string[];
   /** Installations that have left, and whose removal is not committed yet. */

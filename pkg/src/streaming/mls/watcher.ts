@@ -10,6 +10,9 @@ import type { Observer } from "./processor.js";
 import { type BackendRow, decode, encode, type Intent, idsOf, toMember } from "./records.js";
 import type { Sender } from "./sender.js";
 
+/** A sender who only lost a race with a commit sends again within this time. Members wait up to twice as long, so one answers. */
+const LAGGARD_MS = 1_500;
+
 /** Groups that may have changed, each with the id of a welcome that may have been installed. */
 export type GroupChanges = Map<Topic, string | null>;
 
@@ -27,6 +30,8 @@ export class GroupWatcher implements Observer {
   readonly #context: ServiceContext;
   readonly #send: (group: Topic, content: Uint8Array) => Promise<bigint>;
   readonly #emitted = new Map<Topic, Emitted>();
+  /** The groups whose laggard will be answered. */
+  readonly #lagging = new Set<Topic>();
   readonly #inOrder = inOrder((task: () => Promise<void>) => task());
   #changes: GroupChanges = new Map();
 
@@ -76,8 +81,8 @@ export class GroupWatcher implements Observer {
     this.#run(async () => {
       for (const topic of await this.#topics.groups()) {
         const state = await this.#topics.readState(topic);
-        const [{ problem, leaving, owesCommit }] = state ? readNotes(state) : [{} as Notes];
-        if (problem?.isIsolated || leaving?.length || owesCommit) await this.#inspect(topic, null);
+        const [{ problem, leaving, owesCommit, hasLaggard }] = state ? readNotes(state) : [{} as Notes];
+        if (problem?.isIsolated || leaving?.length || owesCommit || hasLaggard) await this.#inspect(topic, null);
       }
     });
   }
@@ -120,6 +125,21 @@ export class GroupWatcher implements Observer {
     const canRemove =
       leaving.length > 0 && withGroup(state, (group) => this.#sender.removableLeavers(group, notes).length > 0);
     if (notes.owesCommit || canRemove) await this.#queue(topic, { type: "upkeep" });
+    else if (notes.hasLaggard) this.#answerLaggard(topic);
+  }
+
+  /** A member who missed the last commit notices it only when it sees a later epoch. */
+  #answerLaggard(topic: Topic): void {
+    if (this.#lagging.has(topic)) return;
+    this.#lagging.add(topic);
+    const answer = async (): Promise<void> => {
+      this.#lagging.delete(topic);
+      if (!this.#context.isLeader) return;
+      const state = await this.#topics.readState(topic);
+      if (state && readNotes(state)[0].hasLaggard && describeGroup(topic, state).isMember)
+        await this.#queue(topic, { type: "upkeep" });
+    };
+    setTimeout(() => this.#run(answer), LAGGARD_MS * (1 + Math.random()));
   }
 
   /** Members who lack a lost commit notice it only when they see a later epoch, so one is published. */
