@@ -70,10 +70,18 @@ export class Database {
           transaction = connection.transaction(this.store, mode, { durability: "strict" });
           transaction.onabort = () => reject(transaction?.error ?? new Error("The transaction was aborted"));
           const result = work(transaction.objectStore(this.store));
-          transaction.oncomplete = () => {
+          const complete = (): void => {
+            const request = result as IDBRequest | undefined;
+            // Chromium completes a committed transaction before it has read a value of over 64 KiB from its file.
+            if (request?.readyState === "pending") {
+              request.onsuccess = complete;
+              request.onerror = () => reject(request.error);
+              return;
+            }
             this.#ticks = MIN_TICKS;
             resolve(result);
           };
+          transaction.oncomplete = complete;
           // Otherwise the commit needs another turn of this page. It may be unloading, or showing a dialog while other tabs wait.
           transaction.commit();
         };
