@@ -132,6 +132,8 @@ pub(crate) struct Outbox {
     attempts: u32,
     /// Sessions so far, of either kind.
     sessions: u64,
+    /// The broker epoch in which the latest session acknowledged an append.
+    session_epoch: Option<u64>,
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
     held: bool,
     last_batch_ms: u64,
@@ -162,6 +164,7 @@ impl Outbox {
             not_before_ms: 0,
             attempts: 0,
             sessions: 0,
+            session_epoch: None,
             held: false,
             last_batch_ms: 0,
             checkpoint: None,
@@ -481,7 +484,7 @@ impl Outbox {
 
     pub(crate) fn submitted(&mut self, number: u64) {
         if let Some(entry) = self.entries.get_mut(&number) {
-            entry.is_in_flight = true;
+            (entry.is_in_flight, entry.sent_in) = (true, Some((self.sessions, self.session_epoch)));
         }
     }
 
@@ -502,7 +505,7 @@ impl Outbox {
 
     /// A session is open.
     pub(crate) const fn session_opened(&mut self) {
-        self.sessions = self.sessions.saturating_add(1);
+        (self.sessions, self.session_epoch) = (self.sessions.saturating_add(1), None);
         self.resume();
     }
 
@@ -529,6 +532,10 @@ impl Outbox {
     pub(crate) fn accepted(&mut self, number: u64, state: OutboxState, now_ms: u64) {
         self.attempts = 0;
         let session = self.sessions;
+        let sent_in = self.entries.get(&number).and_then(|entry| entry.sent_in);
+        if let (OutboxState::Provisional(id), true) = (&state, sent_in.is_some_and(|(sent_in, _)| sent_in == session)) {
+            self.session_epoch = Some(id.broker_epoch);
+        }
         if let Some(entry) = self.landed(number) {
             (entry.state, entry.session, entry.waits_since_ms) = (state, session, Some(now_ms));
         }
@@ -611,6 +618,16 @@ impl Outbox {
                 entry.fail(&Failure::unverified_append());
             } else {
                 entry.fail(&displaced());
+            }
+        }
+    }
+
+    /// The sessions of `broker_epoch` have ended with it, and none of its batches had their unanswered appends.
+    /// Those are lost for certain, so they wait no longer.
+    pub(crate) fn sessions_ended(&mut self, broker_epoch: u64, is_verified: impl Fn(&Bytes32) -> bool) {
+        for entry in self.entries.values_mut().filter(|entry| entry.state == OutboxState::Sent && !entry.is_in_flight) {
+            if entry.sent_in.and_then(|(_, epoch)| epoch) == Some(broker_epoch) && is_verified(&entry.request.lane_id) {
+                entry.waits_since_ms = None;
             }
         }
     }

@@ -18,8 +18,6 @@ const [SEEDS, FAULTS] = [5, 10];
 /** Longer than the default lease of five seconds. */
 const OUTAGE_MS = 7_000;
 const RESUME_MS = 10_000;
-/** After it reconnects, a client looks this long for a fast append whose answer was lost, so that it sends no duplicate. */
-const RECONCILE_MS = 11_000;
 
 /** Each begins at once, and resolves when it has been repaired. */
 const NODE_FAULTS: Record<string, (node: Node) => Promise<unknown>> = {
@@ -109,7 +107,7 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
         else await database.crash().then(() => database.resume());
         await everyoneWrites();
         console.log(`seed ${seed}, ${name}: the longest writes in ms: ${JSON.stringify(longestMs)}`);
-        const isSlow = (kind: string) => longestMs[kind] > RESUME_MS + (kind === "fast" ? RECONCILE_MS : 0);
+        const isSlow = (kind: string) => longestMs[kind] > RESUME_MS;
         if (name in NODE_FAULTS && Object.keys(longestMs).some(isSlow)) slow.push([name, longestMs]);
       }
     } finally {

@@ -342,6 +342,10 @@ impl Engine {
     /// how many.
     pub(super) fn return_void_appends(&mut self, key: PositionKey, broker_epoch: u64) -> usize {
         let Some(subscription) = self.subscriptions.get(&key) else { return 0 };
+        // Only Remuda's provider states its time. CIP-39 does not promise that a session ends with its epoch, but that provider does.
+        if self.readings.has_any() {
+            self.outbox.sessions_ended(broker_epoch, |lane_id| follows(subscription, lane_id));
+        }
         self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
     }
 }

@@ -41,6 +41,8 @@ pub(super) struct Entry {
     pub(super) waits_since_ms: Option<u64>,
     /// The session that it was acknowledged in; 0 for one of another life.
     pub(super) session: u64,
+    /// The session that last carried it, and that session's broker epoch if it was known.
+    pub(super) sent_in: Option<(u64, Option<u64>)>,
     pub(super) false_answers: u32,
     pub(super) postponements: u32,
     /// Its encryption generation is over, and it waits for another seal.
@@ -72,6 +74,7 @@ impl Entry {
             is_in_flight: false,
             waits_since_ms,
             session: 0,
+            sent_in: None,
             false_answers: 0,
             postponements: 0,
             is_stale: false,

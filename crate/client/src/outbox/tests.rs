@@ -117,6 +117,30 @@ fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
 }
 
 #[test]
+fn an_unanswered_append_waits_no_longer_once_the_epoch_of_its_session_has_ended() {
+    let live = |_: &Bytes32| {
+        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(9_000), seen_until_ms: 0, verified_to: Some(START) })
+    };
+    for is_acknowledged_in_its_session in [true, false] {
+        let mut outbox = outbox((1..=2).map(|number| entry(number, 0, OutboxState::Queued)).collect());
+        assert_eq!(send(&mut outbox, live, 1_000), [1]);
+        if !is_acknowledged_in_its_session {
+            outbox.session_opened();
+        }
+        outbox.accepted(1, OutboxState::Provisional(id(8)), 1_000);
+        assert_eq!(send(&mut outbox, live, 1_000), [2]);
+        outbox.fail(1, &expired());
+        outbox.unanswered(2, 8_000);
+        outbox.session_opened();
+        outbox.sessions_ended(0, |_| true);
+        outbox.sessions_ended(1, |_| false);
+        assert_eq!(send(&mut outbox, live, 9_000), [0; 0], "another epoch, and a lane that was not verified");
+        outbox.sessions_ended(1, |_| true);
+        assert_eq!(send(&mut outbox, live, 9_000) == [2], is_acknowledged_in_its_session);
+    }
+}
+
+#[test]
 fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
     let live = |_: &Bytes32| {
         Some(Reconciliation { batch_ms: 100, live_since_ms: Some(1_000), seen_until_ms: 0, verified_to: Some(START) })
