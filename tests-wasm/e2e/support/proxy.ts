@@ -13,6 +13,8 @@ export class FaultyProxy {
   /** When each such page was served. */
   readonly pagesAtMs: number[] = [];
   latencyMs = 0;
+  /** Turns compression off for new WebSockets, so that `holdAfter` can read their frames. */
+  readsFrames = false;
   #hold: { text: string; released: Promise<void> } | null = null;
   readonly #open = new Set<Duplex | ServerResponse>();
   readonly #silenced = new WeakSet<object>();
@@ -95,6 +97,7 @@ export class FaultyProxy {
     const { port, path, page } = this.#route(near);
     socket.on("error", () => socket.destroy());
     if (page) return socket.end(`HTTP/1.1 ${page.status} Portal\r\ncontent-length: 0\r\n\r\n`);
+    if (this.readsFrames) delete near.headers["sec-websocket-extensions"];
     const far = connect(port, "127.0.0.1").on("error", () => socket.destroy());
     far.write(
       [`GET ${path} HTTP/1.1`, ...Object.entries(near.headers).map((header) => header.join(": ")), "", ""].join("\r\n"),

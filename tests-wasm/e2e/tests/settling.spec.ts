@@ -18,6 +18,7 @@ test("a client that only writes gets durable tickets and stores no records", asy
 });
 
 test("a writer that reloads before its checkpoint finds the record, and does not repeat it", async ({ site }) => {
+  site.proxy.readsFrames = true;
   await site.stream();
   const page = await site.tab();
   await page.evaluate(async () => {
@@ -73,6 +74,7 @@ test("an offline append goes out under the active key, not the next one", async 
 });
 
 test("records without a checkpoint are reported as a stall, which the checkpoint ends", async ({ site }) => {
+  site.proxy.readsFrames = true;
   await site.stream();
   const page = await site.tab();
   await page.evaluate(async () => {
