@@ -15,7 +15,7 @@ async function bundle(path, postBanner = "") {
 }
 
 /** Returns a WebAssembly file as gzipped base64. A server's compression cannot find the repeats in plain base64. */
-const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9 }).toString("base64");
+const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9, memLevel: 9 }).toString("base64");
 
 /** @type {(file: string, parts: Record<string, string>) => void} */
 function embed(file, parts) {

@@ -25,6 +25,15 @@ pub(crate) enum Reason {
     Skipped,
 }
 
+/// The one read that a subscription may make before the first session is open.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Early {
+    #[default]
+    Untried,
+    Reading,
+    Over,
+}
+
 /// The head that a subscription has to reach.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Target {
@@ -53,6 +62,7 @@ pub(crate) enum RangeStep {
 #[derive(Debug, Default)]
 pub(crate) struct CatchUp {
     pub reason: Reason,
+    pub early: Early,
     /// Whether its frames come from pages. The provider's session does not know it then.
     pub is_reading: bool,
     /// Whether the next page must start with the genesis transition.
@@ -76,6 +86,9 @@ impl CatchUp {
     /// The subscription left its session or its range.
     pub fn detach(&mut self) {
         (self.is_reading, self.lacks_cursor, self.target, self.probe_at_ms) = (false, false, Target::Pending, None);
+        if self.early == Early::Reading {
+            self.early = Early::Over;
+        }
     }
 
     /// Counts a catch-up from `position`. False when there were too many.

@@ -43,6 +43,7 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
+use vecmap::VecMap;
 
 use self::beginning::Hydration;
 use self::grant::GrantRenewal;
@@ -195,9 +196,9 @@ pub struct Engine {
     chain_reread: Reread,
     subscriptions: BTreeMap<PositionKey, Subscription>,
     /// Open subscriptions of the session by their id there.
-    routes: BTreeMap<Bytes32, PositionKey>,
+    routes: VecMap<Bytes32, PositionKey>,
     /// `OpenSubscription` requests that are not answered yet, each with the id that it opens.
-    opening: BTreeMap<RequestHandle, (PositionKey, Bytes32)>,
+    opening: VecMap<RequestHandle, (PositionKey, Bytes32)>,
     work: VecDeque<Work>,
     /// Bytes of the bodies that `work` came in, since it was last empty.
     work_bytes: usize,
@@ -205,10 +206,10 @@ pub struct Engine {
     /// The views that are being read for `work`.
     reading: Vec<FinalizedView>,
     /// Where each position stood lately, also while nobody subscribes to it.
-    receipts: BTreeMap<PositionKey, DurableReceipts>,
+    receipts: VecMap<PositionKey, DurableReceipts>,
     /// By the position that is to begin with them.
-    hydrations: BTreeMap<PositionKey, Hydration>,
-    requests: BTreeMap<RequestHandle, PendingRequest>,
+    hydrations: VecMap<PositionKey, Hydration>,
+    requests: VecMap<RequestHandle, PendingRequest>,
     /// Requests that were never sent: told once it is known why.
     unsent: Vec<PendingRequest>,
     /// Commands that wait for the chain read before a session.
@@ -221,9 +222,9 @@ pub struct Engine {
     denials: rights::Denials,
     holder: Holder,
     recorder: Option<(PositionKey, Recorder)>,
-    tails: BTreeMap<TailKey, Tail>,
+    tails: VecMap<TailKey, Tail>,
     /// `OpenSubscription` requests of tails that are not answered yet.
-    opening_tails: BTreeMap<RequestHandle, (TailKey, Bytes32)>,
+    opening_tails: VecMap<RequestHandle, (TailKey, Bytes32)>,
     /// Sessions so far.
     sessions: u64,
     /// Another owner has taken the database over: this engine can keep nothing any more.
@@ -261,15 +262,15 @@ impl Engine {
             chain_attempts: 0,
             chain_reread: Reread::No,
             subscriptions: BTreeMap::new(),
-            routes: BTreeMap::new(),
-            opening: BTreeMap::new(),
+            routes: VecMap::new(),
+            opening: VecMap::new(),
             work: VecDeque::new(),
             work_bytes: 0,
             waiting: Waiting::Nothing,
             reading: Vec::new(),
-            receipts: BTreeMap::new(),
-            hydrations: BTreeMap::new(),
-            requests: BTreeMap::new(),
+            receipts: VecMap::new(),
+            hydrations: VecMap::new(),
+            requests: VecMap::new(),
             unsent: Vec::new(),
             before_start: Vec::new(),
             outbox: Outbox::new(outbox),
@@ -280,8 +281,8 @@ impl Engine {
             denials: rights::Denials::default(),
             holder: Holder::default(),
             recorder: None,
-            tails: BTreeMap::new(),
-            opening_tails: BTreeMap::new(),
+            tails: VecMap::new(),
+            opening_tails: VecMap::new(),
             sessions: 0,
             fenced: false,
             last_failure: None,
@@ -426,7 +427,7 @@ impl Engine {
             // Before the outbox is known a record of ours would pass unrecognised.
             // What is to begin with snapshots is opened behind them.
             Load::Done => {
-                self.in_session
+                (self.in_session || self.can_read_early(key, subscription))
                     && self.outbox.is_known()
                     && !self.hydrations.contains_key(key)
                     && self.is_group_followed(&subscription.spec)

@@ -7,7 +7,6 @@
 //! Only the chain ends a lease or a decision: an answer is checked, and says when nothing was done. Everything is told once
 //! it is durable, and once, over any number of sessions.
 
-use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
@@ -25,6 +24,7 @@ use remuda_wire::request::{
     SubscriptionSource,
 };
 use remuda_wire::Bytes32;
+use vecmap::VecMap;
 
 use crate::command::CommandId;
 use crate::demand::Demand;
@@ -174,7 +174,7 @@ pub(crate) struct Consumer {
     chain: Option<GroupChain>,
     /// Where the segments began that were to become durable since one did.
     offered: Vec<Option<Bytes32>>,
-    leases: BTreeMap<Bytes32, Lease>,
+    leases: VecMap<Bytes32, Lease>,
     /// Whether anybody consumes the group. Whoever reads its dead letters alone follows it too.
     pub(crate) is_wanted: bool,
     /// Whether the credit of its open subscription has to change.

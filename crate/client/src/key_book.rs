@@ -3,8 +3,6 @@
 //! A receipt's key is that of the stream record at its own `served_at` (§14). A view that was not read yet is asked for,
 //! never guessed: until then its receipt waits.
 
-use alloc::collections::BTreeMap;
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_position::RotationKeyAt;
@@ -16,6 +14,7 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{Bytes32, Canonical, Signature};
+use vecmap::VecMap;
 
 /// Views whose key is remembered: far more than wait at a time, and bounded whatever a provider claims.
 const MAX_VIEWS: usize = 256;
@@ -36,8 +35,8 @@ pub struct KeyBook {
     stream_id: Bytes32,
     latest: Option<ChainView>,
     first_key: Option<PublicKey>,
-    keys: BTreeMap<(u64, Bytes32), KeysAt>,
-    order: VecDeque<(u64, Bytes32)>,
+    /// Oldest read first.
+    keys: VecMap<(u64, Bytes32), KeysAt>,
     /// The last group of signatures that was checked together, and the valid ones among them.
     pub(crate) tried_ahead: Vec<Signature>,
     pub(crate) verified_ahead: Vec<ValidSignature>,
@@ -51,8 +50,7 @@ impl KeyBook {
             stream_id,
             latest: None,
             first_key: None,
-            keys: BTreeMap::new(),
-            order: VecDeque::new(),
+            keys: VecMap::new(),
             tried_ahead: Vec::new(),
             verified_ahead: Vec::new(),
         }
@@ -107,7 +105,6 @@ impl KeyBook {
     /// Has every view read again. What the first read said still holds.
     pub fn forget_views(&mut self) {
         self.keys.clear();
-        self.order.clear();
     }
 
     /// The node no longer serves this view (HTTP 410): v1 never changes a stream's key, so the one first verified holds
@@ -136,14 +133,9 @@ impl KeyBook {
     }
 
     fn remember(&mut self, view: &FinalizedView, keys: KeysAt) {
-        let name = name(view);
-        if self.keys.insert(name, keys).is_none() {
-            self.order.push_back(name);
-        }
-        if self.order.len() > MAX_VIEWS {
-            if let Some(oldest) = self.order.pop_front() {
-                self.keys.remove(&oldest);
-            }
+        self.keys.insert(name(view), keys);
+        if self.keys.len() > MAX_VIEWS {
+            self.keys.remove_index(0);
         }
     }
 }

@@ -149,7 +149,7 @@ impl Source {
             let endpoint = resolve("endpoint")?;
             endpoints = vec![endpoint.replacen("http", "ws", 1), endpoint];
         }
-        Addresses::new(nodes, endpoints, plain).map_err(|_| invalid("endpoint"))
+        Ok(Addresses::new(nodes, endpoints, plain).map_err(|_| invalid("endpoint"))?.reading_early(true))
     }
 }
 

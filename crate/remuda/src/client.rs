@@ -1,7 +1,6 @@
 //! One stream with its store, its keys and its network loop.
 
 use std::cell::{Cell, Ref, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use futures_channel::oneshot;
@@ -27,6 +26,7 @@ use remuda_wire::preimage::lane_id;
 use remuda_wire::range::RangePage;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Bytes32};
+use vecmap::VecMap;
 
 use crate::config::{Config, Credentials, Storage};
 use crate::group_commit::GroupCommit;
@@ -87,7 +87,7 @@ pub struct Client {
     stale_appends: StalePolicy,
     inputs: RefCell<Option<Inputs>>,
     /// `None` once the network loop has ended.
-    pending: RefCell<Option<BTreeMap<CommandId, oneshot::Sender<Outcome>>>>,
+    pending: RefCell<Option<VecMap<CommandId, oneshot::Sender<Outcome>>>>,
     next_command: Cell<u64>,
 }
 
@@ -120,7 +120,7 @@ impl Client {
             void_appends,
             stale_appends,
             inputs: RefCell::new(Some(inputs)),
-            pending: RefCell::new(Some(BTreeMap::new())),
+            pending: RefCell::new(Some(VecMap::new())),
             next_command: Cell::new(0),
         }))
     }

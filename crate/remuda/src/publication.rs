@@ -1,7 +1,6 @@
 //! Publishing a key batch (§9.3): composed and sealed here, signed by whoever holds the rotation key, sent until it is durable.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 
 use futures_channel::oneshot;
 use remuda_client::member_keys::{KeyBatchDraft, MemberKeys, UploadStep};
@@ -12,6 +11,7 @@ use remuda_web::driver::{Command, Commands};
 use remuda_wire::key::HpkePublicKey;
 use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::Remedy;
+use vecmap::VecMap;
 
 use crate::config::Signer;
 
@@ -35,7 +35,7 @@ const SESSION_POLL_MS: u64 = 20;
 /// The requests of uploads that are not settled.
 #[derive(Default)]
 pub struct Uploads {
-    pending: RefCell<BTreeMap<CommandId, oneshot::Sender<CommandOutcome>>>,
+    pending: RefCell<VecMap<CommandId, oneshot::Sender<CommandOutcome>>>,
     next: Cell<u64>,
     is_open: Cell<bool>,
     is_closed: Cell<bool>,

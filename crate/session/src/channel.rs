@@ -5,11 +5,12 @@
 //! Each poll names the next subscription in turn, first those whose outstanding credit fell below half of their target;
 //! when none did, it grants nothing and only polls.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::{Bytes32, Signature};
+use vecmap::VecMap;
 
 use crate::backoff::Backoff;
 use crate::config::SessionConfig;
@@ -68,7 +69,7 @@ pub struct LongPollChannel {
     command: LongPollSession,
     poll: LongPollSession,
     default_target: CreditTarget,
-    targets: BTreeMap<Bytes32, CreditPolicy>,
+    targets: VecMap<Bytes32, CreditPolicy>,
     backoff: Backoff,
     entropy: Entropy,
     /// The poll on its way, if one is.
@@ -98,7 +99,7 @@ impl LongPollChannel {
             command: LongPollSession::new(config.session.clone(), Slot::Command),
             poll: LongPollSession::new(config.session, Slot::Poll),
             default_target: config.credit,
-            targets: BTreeMap::new(),
+            targets: VecMap::new(),
             entropy: Entropy::new([0; 32]),
             polling: None,
             last_polled: Bytes32::ZERO,

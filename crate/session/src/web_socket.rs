@@ -17,12 +17,13 @@
 //! because a browser tells of no ping.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 
 use remuda_wire::frame::ServerFrame;
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::{Bytes32, Remedy, Signature};
+use vecmap::VecMap;
 
 use crate::config::SessionConfig;
 use crate::conversation::{Conversation, Pending};
@@ -82,7 +83,7 @@ enum State {
 pub struct WebSocketSession {
     config: SessionConfig,
     default_target: CreditTarget,
-    targets: BTreeMap<Bytes32, CreditPolicy>,
+    targets: VecMap<Bytes32, CreditPolicy>,
     entropy: Entropy,
     state: State,
     seen: SeenChallenges,
@@ -93,7 +94,7 @@ pub struct WebSocketSession {
     outputs: VecDeque<Output>,
     none: Subscriptions,
     /// Credit requests of our own that are on their way, by the subscription that they grant to.
-    granting: BTreeMap<RequestHandle, Bytes32>,
+    granting: VecMap<RequestHandle, Bytes32>,
     /// Whether no credit is to be granted.
     paused: bool,
     sockets: u64,
@@ -108,7 +109,7 @@ impl WebSocketSession {
             queue: RequestQueue::new(Slot::Socket, config.max_queued_requests),
             config,
             default_target: credit,
-            targets: BTreeMap::new(),
+            targets: VecMap::new(),
             entropy: Entropy::new([0; 32]),
             state: State::Closed,
             seen: SeenChallenges::default(),
@@ -116,7 +117,7 @@ impl WebSocketSession {
             refused_proofs: 0,
             outputs: VecDeque::new(),
             none: Subscriptions::default(),
-            granting: BTreeMap::new(),
+            granting: VecMap::new(),
             paused: false,
             sockets: 0,
             failures: 0,

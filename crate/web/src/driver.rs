@@ -6,7 +6,6 @@ mod connections;
 mod ranges;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::rc::Rc;
 
@@ -27,6 +26,7 @@ use remuda_wire::range::RangeQuery;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
+use vecmap::VecMap;
 use wasm_bindgen_futures::spawn_local;
 
 use self::connections::Failovers;
@@ -46,6 +46,7 @@ pub struct Addresses {
     endpoints: Vec<String>,
     plain: PlainLoopback,
     provider_key: Option<Bytes32>,
+    reads_early: bool,
 }
 
 impl Addresses {
@@ -62,13 +63,19 @@ impl Addresses {
                 long_poll => long_poll,
             }?;
         }
-        Ok(Self { nodes, endpoints, plain, provider_key: None })
+        Ok(Self { nodes, endpoints, plain, provider_key: None, reads_early: false })
     }
 
     /// Accepts only a stream whose record names this provider key.
     #[must_use]
     pub fn pinned(self, provider_key: Option<Bytes32>) -> Self {
         Self { provider_key, ..self }
+    }
+
+    /// With true, subscriptions read ranges while the first session opens. It suits nodes that are known to serve them.
+    #[must_use]
+    pub fn reading_early(self, reads_early: bool) -> Self {
+        Self { reads_early, ..self }
     }
 
     /// The transports that the caller named endpoints for; `None` without any.
@@ -223,9 +230,9 @@ pub struct Driver<S, H> {
     addresses: Addresses,
     commands: Commands,
     inputs: UnboundedReceiver<Input>,
-    exchanges: Rc<RefCell<BTreeMap<(Slot, PostId), AbortHandle>>>,
+    exchanges: Rc<RefCell<VecMap<(Slot, PostId), AbortHandle>>>,
     /// The connections that are open or being opened: one, nearly always.
-    sockets: BTreeMap<SocketId, Socket>,
+    sockets: VecMap<SocketId, Socket>,
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
@@ -252,7 +259,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             commands,
             inputs: inputs.0,
             exchanges: Rc::default(),
-            sockets: BTreeMap::new(),
+            sockets: VecMap::new(),
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
@@ -286,6 +293,9 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         engine.pin_provider_key(self.addresses.provider_key);
         if self.is_catalogued {
             engine.enable_range_reads();
+        }
+        if self.addresses.reads_early {
+            engine.enable_early_reads();
         }
         engine.handle_start(random_bytes().map_err(StartError::NoRandomness)?);
         spawn_local(clock_watch::watch(self.commands.clone()));

@@ -1,8 +1,9 @@
 //! What all connections of this thread share: silence detection after a network change, and `Retry-After`.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
+
+use vecmap::VecMap;
 
 use crate::clock::{date_ms, jitter, milliseconds, now_ms, Timer};
 use crate::dial::Endpoint;
@@ -14,7 +15,7 @@ const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
 
 thread_local! {
     static WATCHDOGS: RefCell<Vec<Weak<Watchdog>>> = RefCell::default();
-    static RETRY_AT_MS: RefCell<BTreeMap<String, u64>> = RefCell::default();
+    static RETRY_AT_MS: RefCell<VecMap<String, u64>> = RefCell::default();
 }
 
 /// Reports a network change. Every open request and socket must now receive something soon, or it times out.

@@ -1,5 +1,5 @@
-//! Minifies the names of a module's imports, in the module and in its glue. Each of wasm-bindgen's names ends with a hash,
-//! which gzip cannot compress. wasm-opt minifies imports only from `env`, or together with the exports.
+//! Minifies the names of a module's imports and closure exports, in the module and in its glue. Each has a hash,
+//! which gzip cannot compress. wasm-opt minifies imports only from `env`, or together with all exports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,6 +12,8 @@ use crate::stamp;
 
 const HEADER_BYTES: usize = 8;
 const IMPORT_SECTION: u8 = 2;
+const EXPORT_SECTION: u8 = 7;
+const CLOSURE_EXPORT: &str = "wasm_bindgen__convert__closures_";
 
 /// The new name of each old one.
 type Names = BTreeMap<String, String>;
@@ -22,20 +24,24 @@ pub fn minify(wasm: &Path, script: &Path) -> Result<()> {
     let names = new_names(&text);
     let module = rename_in_module(&stamp::read(wasm)?, &names)?;
     fs::write(wasm, module).with_context(|| format!("cannot write {}", wasm.display()))?;
-    stamp::write(script, &names.iter().fold(text, |text, (old, new)| text.replace(old, new)))
+    // The name of one closure can start another's, so the longer one goes first.
+    stamp::write(script, &names.iter().rfold(text, |text, (old, new)| text.replace(old, new)))
 }
 
-/// The new names share a hash of all old ones, so a module still refuses the glue of a build with other imports.
+/// Every 64th new name has a hash of all old ones, so a module still refuses the glue of a build with other imports.
 fn new_names(script: &str) -> Names {
     let has_hash = |word: &&str| {
         let hash = word.rsplit('_').next().unwrap_or_default();
-        word.starts_with("__wbg_") && hash.len() == 16 && hash.bytes().all(|it| it.is_ascii_hexdigit())
+        let is_import = word.starts_with("__wb") && hash.len() == 16 && hash.bytes().all(|it| it.is_ascii_hexdigit());
+        is_import || word.starts_with(CLOSURE_EXPORT)
     };
     let old: BTreeSet<_> = script.split(|it: char| !it.is_ascii_alphanumeric() && it != '_').filter(has_hash).collect();
     let mut hasher = DefaultHasher::new();
     old.hash(&mut hasher);
     let build = hasher.finish() >> 32;
-    old.into_iter().enumerate().map(|(index, old)| (old.to_owned(), format!("_{build:08x}{index:x}"))).collect()
+    let new =
+        |index: usize| if index.is_multiple_of(64) { format!("_{build:08x}{index:x}") } else { format!("_{index:x}") };
+    old.into_iter().enumerate().map(|(index, old)| (old.to_owned(), new(index))).collect()
 }
 
 fn rename_in_module(module: &[u8], names: &Names) -> Result<Vec<u8>> {
@@ -44,7 +50,7 @@ fn rename_in_module(module: &[u8], names: &Names) -> Result<Vec<u8>> {
     while let Some((&id, after)) = rest.split_first() {
         let (body, after) = read_sized(after).context("a section of the module is cut off")?;
         let mut body = body.to_vec();
-        for (old, new) in names.iter().filter(|_| id == IMPORT_SECTION) {
+        for (old, new) in names.iter().filter(|_| [IMPORT_SECTION, EXPORT_SECTION].contains(&id)) {
             let old = sized(old.as_bytes());
             // wasm-opt may have removed the import.
             if let Some(at) = body.windows(old.len()).position(|window| window == old) {
@@ -80,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_import_section_changes_and_builds_get_different_names() {
+    fn the_data_section_does_not_change_and_builds_get_different_names() {
         let old = "__wbg_get_556f1c9a5c587e8c";
         let names = new_names(&format!("__wbg_ptr; {old}: 1"));
         let module = |import: &str| {

@@ -35,7 +35,7 @@ export class AccessCache {
     const row = (await withVaultStore((store) => store.get(entry), this.#profile)) as Wrapped | undefined;
     if (!row) return null;
     const bytes = await unwrap(await transferKey(this.#profile), row, entry).catch(async (thrown: unknown) => {
-      await this.delete(slot);
+      await withVaultStore((store) => store.delete(entry), this.#profile);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
     return jsonObject(bytes) as AccessAnswer | null;
@@ -49,9 +49,5 @@ export class AccessCache {
       entry,
     );
     await withVaultStore((store) => store.put(entry, { version: 1, ...wrapped }), this.#profile);
-  }
-
-  delete(slot: Slot): Promise<void> {
-    return withVaultStore((store) => store.delete(this.#prefix + slot), this.#profile);
   }
 }

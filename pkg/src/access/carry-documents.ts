@@ -21,7 +21,8 @@ export class StoredDocuments {
   }
 
   async lanes(): Promise<string[]> {
-    return [...new Set((await this.#old.table.keys([this.#old.owner])).map(([, , lane]) => lane as string))];
+    const keys = await this.#old.table.keys([this.#old.owner]);
+    return [...new Set(keys.filter(([, kind]) => kind !== "name").map(([, , lane]) => lane as string))];
   }
 
   /** The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm. */

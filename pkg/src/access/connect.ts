@@ -23,10 +23,17 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   if (url.pathname === "/") url.pathname = "/access";
   const { database = "remuda", user: keyName = "default", profile } = options;
   const isDurable = options.storage !== "memory";
-  const [holder, memberKey] = await Promise.all(
+  const cacheOf = (user: string): AccessCache => new AccessCache(database, user, url, profile);
+  const [holder, memberKey, cached] = await Promise.all(
     isDurable
-      ? [holderKey(keyName, { profile }), api.memberKey(keyName, { profile })]
-      : [generateHolderKey(), api.generateMemberKey()],
+      ? [
+          holderKey(keyName, { profile }),
+          api.memberKey(keyName, { profile }),
+          lastUser(database, keyName, profile).then((user) =>
+            cacheOf(user).get(options.offline === "previous" ? "previous" : "current"),
+          ),
+        ]
+      : [generateHolderKey(), api.generateMemberKey(), null],
   );
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
@@ -55,15 +62,10 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
     }
   };
 
-  const lastCache = isDurable
-    ? new AccessCache(database, await lastUser(database, keyName, profile), url, profile)
-    : null;
   if (options.offline) {
-    const stored = await lastCache?.get(options.offline === "previous" ? "previous" : "current");
-    if (stored) return follow(await openOffline(stored), stored, null);
+    if (cached) return follow(await openOffline(cached), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
-  const cached = await lastCache?.get("current");
   const answer = await abortable(options, () =>
     request(cached ? CACHED_TIMEOUT_MS : TIMEOUT_MS)
       .then((now) => requireNoRollback(cached, now))
@@ -74,7 +76,7 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   );
 
   const user = options.user ?? answer.user ?? keyName;
-  const cache = isDurable ? new AccessCache(database, user, url, profile) : null;
+  const cache = isDurable ? cacheOf(user) : null;
   const renewal = new Renewal(answer, request, cache);
   let known = answer;
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
@@ -150,6 +152,7 @@ function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): 
     user: options.user ?? answer.user ?? "default",
     staleAppends: options.staleAppends ?? "reseal",
     laneNames: true,
+    readsEarly: true,
     allowLoopback,
     ...(endpoint && { endpoint: [endpoint.replace("http", "ws"), endpoint] }),
     ...(answer.dataKeys && { dataKeys: dataKeysOf(answer) }),

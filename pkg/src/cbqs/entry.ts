@@ -10,6 +10,7 @@ import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
 import { invalid, toId } from "../common/arguments.js";
+import { spareWorker } from "../runtime/spare-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { removeInWorker, signOut } from "./sign-out.js";
 import { Remuda } from "./remuda.js";
@@ -72,6 +73,7 @@ export interface ClientApi {
 /** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. */
 export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false): ClientApi {
   const shared = new SharedModule(wasm);
+  const [prepareWorker, takeWorker, discardWorker] = spareWorker(start as () => WorkerLike);
   const software = async () => {
     const client = await import("../../generated/client/remuda_client.js");
     await client.default({ module_or_path: await shared.load() });
@@ -81,14 +83,22 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     software().then(
       ({ Client }) => Client.removeUser(database, user),
       // A deploy may have removed the module's file. A failure of the WebAssembly itself recurs in the worker.
-      () => removeInWorker(start as () => WorkerLike, () => shared.load(), database, user),
+      () => removeInWorker(takeWorker, () => shared.load(), database, user),
     );
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
-      if (typeof target !== "string" && !(target instanceof URL)) return connect(target, start, shared, isNode);
+      if (typeof target !== "string" && !(target instanceof URL)) return connect(target, takeWorker, shared, isNode);
       if (!isNode) requireBrowser();
-      return connectThrough(api, target, options);
+      // Both downloads overlap with the access request. The real start meets any failure again, and reports it.
+      // The caller's own turn comes first, because it may still call `init`.
+      Promise.resolve()
+        .then(() => {
+          if (!isNode && !options.worker) prepareWorker();
+          return shared.load();
+        })
+        .catch(() => undefined);
+      return connectThrough(api, target, options).finally(discardWorker);
     },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
@@ -98,7 +108,12 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options.profile)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
-  const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => restartable(() => api.connect(target, options));
+  const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => {
+    let onCreated: (remuda: Remuda) => void;
+    // `remuda/yjs` reads the stored documents of this client before it has opened.
+    const created = new Promise<Remuda>((resolve) => (onCreated = resolve));
+    return Object.assign(restartable(() => api.connect(target, { ...options, onCreated } as AccessOptions)), { created });
+  };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };
 }
 
@@ -118,6 +133,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     return (options.worker ?? start)() as WorkerLike;
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
+  options.onCreated?.(remuda);
   try {
     await abortable(options, () => remuda.open());
   } catch (thrown) {

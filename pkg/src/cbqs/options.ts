@@ -20,6 +20,8 @@ export interface WorkerOptions {
   providerKey: string | null;
   /** Whether the page reads the chain. */
   readsChain: boolean;
+  /** See `ConnectOptions`. */
+  readsEarly?: boolean | undefined;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;

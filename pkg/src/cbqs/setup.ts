@@ -42,6 +42,7 @@ export class Setup {
       allowLoopback: given.allowLoopback ?? false,
       providerKey: given.providerKey === undefined ? null : toId(given.providerKey, "providerKey"),
       readsChain: Boolean(readChain),
+      readsEarly: given.readsEarly,
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,

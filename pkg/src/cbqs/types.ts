@@ -453,6 +453,10 @@ export interface ConnectOptions {
   class?: "fast" | "standard";
   /** Accepts names wherever a lane or group id is expected. `connect(url)` switches it on. */
   laneNames?: boolean;
+  /** @internal An access endpoint names Remuda's provider, so subscriptions read ranges while the first session opens. */
+  readsEarly?: boolean;
+  /** @internal Gets the client before it has opened. */
+  onCreated?(remuda: object): void;
   /** `CbqsSigningContextV1` in hex: which chain this is about. */
   context: string;
   streamId: string;

@@ -65,6 +65,8 @@ export class Document {
   #waiters: (() => void)[] = [];
   #isChangeQueued = false;
   #awaitsKey = false;
+  /** The ids of the state rows that the view got before `load`. */
+  #previewed: string[] = [];
 
   /** `view` is the application's document. */
   constructor(
@@ -94,6 +96,12 @@ export class Document {
     return [...this.replica.rows, ...this.edits.rows];
   }
 
+  /** Shows stored rows that `load` will take. */
+  readonly preview = (updates: Uint8Array[], ids: string[]): void => {
+    this.#previewed = ids;
+    this.#show(updates);
+  };
+
   async load(hub: Hub, lane: string, store: RowStore): Promise<void> {
     this.hub = hub;
     this.lane = lane;
@@ -105,7 +113,8 @@ export class Document {
     await this.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       for (const row of edits) this.edits.restore(row);
-      this.#show([...updates, ...edits.map(({ bytes }) => bytes)]);
+      const isShown = states.every(({ id }) => this.#previewed.includes(id));
+      this.#show([...(isShown ? [] : updates), ...edits.map(({ bytes }) => bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;

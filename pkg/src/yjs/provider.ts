@@ -13,6 +13,7 @@ import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
 import { Members } from "./members.js";
 import { onceObserved } from "./observed.js";
+import { Preview } from "./preview.js";
 import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
@@ -34,6 +35,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   wsconnecting = false;
   readonly #document: Document;
   readonly #safetyNet: SafetyNet | null;
+  readonly #preview: Preview;
   readonly #end = new AbortController();
   readonly #startup: Startup;
   readonly #stall: Stall;
@@ -80,6 +82,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
     this.#safetyNet =
       globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
+    this.#preview = new Preview(remuda, room);
+    // The load reads the same rows, and reports the same failure.
+    this.#held.signal.addEventListener("abort", () => void Promise.allSettled([this.#preview.run(document.preview)]));
     const { signal } = this.#end;
     const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
     this.#startup = new Startup(remuda, { signal, load, changed: () => this.#started() });
@@ -400,6 +405,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const nonces = [laneNonce(room, "document"), laneNonce(room, "awareness")] as const;
     const [lanes, documentNonce, awarenessNonce] = await Promise.all([lanesOf(remuda, room), ...nonces]);
     const hub = Hub.of(remuda);
+    this.#preview.end(hub.store);
     hub.provided.add(document);
     hub.snapshots ??= document.options.snapshots;
     document.edits.laneNonce = documentNonce;
@@ -410,6 +416,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#attach();
     await loading;
     await this.#safetyNet?.recover(hub.store);
+    // Without it the next start only shows the document later. A full database is reported with the next edit.
+    void Promise.allSettled([this.#preview.remember(hub.store, documentNonce, lanes.document)]);
   }
 
   /** An attempt to start has ended. */

@@ -104,6 +104,15 @@ export class RowStore {
     return [...new Set((await this.table.keys([this.owner, "edit"])).map((key) => key[2] as string))];
   }
 
+  /** The lane that `nameLane` stored for a room's nonce. */
+  async laneOf(nonce: string): Promise<string | undefined> {
+    return (await this.table.keys([this.owner, "name", nonce]))[0]?.[3] as string | undefined;
+  }
+
+  async nameLane(nonce: string, lane: string): Promise<void> {
+    if (!this.isSignedOut) await this.table.write([[[this.owner, "name", nonce, lane], { version: 1 }]]);
+  }
+
   /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */
   async #key(): Promise<CryptoKey | null> {
     if (!this.isEncrypted) return null;

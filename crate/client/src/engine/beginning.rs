@@ -7,7 +7,6 @@
 //! Either is the application's to choose, and neither moves a position backwards. What was hashed is what is given back.
 
 use alloc::boxed::Box;
-use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 
 use remuda_position::{AcceptedGap, PositionKey};
@@ -20,6 +19,7 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, Remedy};
+use vecmap::map::Entry;
 
 use super::{Engine, Output};
 use crate::command::CommandId;
@@ -113,9 +113,11 @@ impl Engine {
     /// The hydrations that wait for a read of this view end with why it failed: only their callers know whether to try again.
     pub(super) fn hydrations_unread(&mut self, view: &FinalizedView, failure: &Failure, now_ms: u64) {
         let waits = |hydration: &Hydration| hydration.has_asked && hydration.generation.served_at() == view;
-        let unread: Vec<_> = self.hydrations.extract_if(.., |_, hydration| waits(hydration)).collect();
-        for (key, hydration) in unread {
-            self.not_hydrated(key, hydration.id, failure.clone(), now_ms);
+        let unread: Vec<_> =
+            self.hydrations.iter().filter(|(_, it)| waits(it)).map(|(key, it)| (*key, it.id)).collect();
+        self.hydrations.retain(|_, hydration| !waits(hydration));
+        for (key, id) in unread {
+            self.not_hydrated(key, id, failure.clone(), now_ms);
         }
     }
 

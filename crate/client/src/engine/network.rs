@@ -228,6 +228,7 @@ impl Engine {
             self.send_request(request, now_ms);
         }
         self.handle_channel(now_ms);
+        self.open_due(now_ms);
     }
 
     /// Refuses the commands that waited for a session that is not about to open.
@@ -509,6 +510,8 @@ impl Engine {
         self.opening.clear();
         self.detach_tails(now_ms);
         for subscription in self.subscriptions.values_mut() {
+            // The head of an early read is too old for a later attempt to connect.
+            subscription.catch_up.joined = None;
             let had_begun = subscription.detach().is_some();
             if had_begun && subscription.state != SubscriptionState::Failed {
                 subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };

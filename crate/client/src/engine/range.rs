@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! far behind, refused cursor, or a start that CIP-39 lacks ─▶ pages ─▶ head ─▶ OpenSubscription at the position
+//! the first session is still opening ─▶ pages ─▶ the same
 //! live without a range ─▶ one probe for the head: caught up, far behind, or rolled back
 //! ```
 //! The frames of a page go through the same queue, verifier and commits as those of a session.
@@ -22,7 +23,8 @@ use remuda_wire::verdict::{ProtocolViolation, Refusal};
 use remuda_wire::{Bytes32, Canonical, List, Remedy, VersionOne};
 
 use super::{Engine, Output};
-use crate::catch_up::{RangeStep, Reason, Target};
+use crate::catch_up::{Early, RangeStep, Reason, Target};
+use crate::event::Connection;
 use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::verifier::Verifier;
@@ -38,6 +40,7 @@ const FAILURES_OF_MISSING_ROUTE: u32 = 4;
 #[derive(Debug, Default)]
 pub(super) struct RangeSupport {
     is_enabled: bool,
+    reads_early: bool,
     has_served: bool,
     /// The session in which the route was missing.
     missing_in: Option<u64>,
@@ -47,6 +50,11 @@ impl Engine {
     /// Lets the engine emit [`Output::ReadRange`]. Without it, only the CIP-39 transports are used.
     pub const fn enable_range_reads(&mut self) {
         self.ranges.is_enabled = true;
+    }
+
+    /// Lets subscriptions read ranges while the first session opens. It suits a provider that is known to serve them.
+    pub const fn enable_early_reads(&mut self) {
+        self.ranges.reads_early = true;
     }
 
     /// Reads one page for the application, and answers with [`Event::Range`]. The page is not verified.
@@ -100,8 +108,28 @@ impl Engine {
     fn has_ranges(&self, scope: &LaneScope) -> bool {
         self.ranges.is_enabled
             && scope.lanes().is_none_or(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)
-            && self.ranges.missing_in != Some(self.sessions)
+            && self.ranges.missing_in != Some(self.session_number())
             && self.config.grant.verbs.contains(Verb::Replay)
+    }
+
+    /// The session that is open. An early read belongs to the first one.
+    fn session_number(&self) -> u64 {
+        self.sessions.max(1)
+    }
+
+    /// Whether a subscription reads ranges while the first session opens. Its first records then come four round trips sooner.
+    pub(super) fn can_read_early(&self, key: &PositionKey, it: &Subscription) -> bool {
+        self.ranges.reads_early
+            && self.sessions == 0
+            && self.connection == Connection::Connecting
+            && !self.channel.is_closed()
+            && it.catch_up.early == Early::Untried
+            && it.spec.has_ranges()
+            && !it.is_internal()
+            && !it.is_transient
+            && self.recorder.as_ref().is_none_or(|(recorded, _)| recorded != key)
+            && self.has_ranges(&it.spec.scope())
+            && self.config.grant.lane_scope.covers(&it.spec.scope())
     }
 
     fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
@@ -136,6 +164,7 @@ impl Engine {
             _ if !has_ranges => None,
             Reason::Skipped => None,
             Reason::Speed | Reason::Position if !is_new || !spec.is_fast() => Some(resume(subscription)),
+            _ if !self.in_session && (!is_new || !spec.is_fast()) => Some(resume(subscription)),
             _ if boundary.is_unanchored() => Some(resume(subscription)),
             // No cursor precedes an epoch's first batch, and the append may be in it.
             _ if is_new && subscription.is_internal() => unconfirmed()
@@ -155,6 +184,9 @@ impl Engine {
             RangeStart::First | RangeStart::Last(_) => None,
         };
         let catch_up = &mut subscription.catch_up;
+        if self.sessions == 0 {
+            catch_up.early = Early::Reading;
+        }
         (catch_up.is_reading, catch_up.expects_genesis) =
             (true, start == RangeStart::First && subscription.spec.is_fast());
         let max_bytes = catch_up.ask(from, now_ms);
@@ -218,6 +250,7 @@ impl Engine {
         step: RangeStep,
         now_ms: u64,
     ) -> Result<(), Failure> {
+        let session = self.session_number();
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
@@ -237,8 +270,7 @@ impl Engine {
                     self.write(key, passed.passage.into_admission(), passed.told);
                     return Ok(());
                 }
-                (subscription.catch_up.joined, subscription.catch_up.reason) =
-                    (Some((self.sessions, head)), Reason::None);
+                (subscription.catch_up.joined, subscription.catch_up.reason) = (Some((session, head)), Reason::None);
                 self.switch_source(key, now_ms);
             }
         }
@@ -322,7 +354,7 @@ impl Engine {
     }
 
     fn range_failed(&mut self, key: PositionKey, id: Bytes32, fault: RangeFault, now_ms: u64) {
-        let jitter = self.jitter();
+        let (jitter, session) = (self.jitter(), self.session_number());
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         let is_optional =
             subscription.boundary.revision().is_none() && subscription.start == Start::default_of(&subscription.spec);
@@ -333,11 +365,14 @@ impl Engine {
             && catch_up.failures >= FAILURES_OF_MISSING_ROUTE;
         let is_missing = fault == RangeFault::Unsupported || seems_missing;
         if is_missing {
-            self.ranges.missing_in = Some(self.sessions);
+            self.ranges.missing_in = Some(session);
         }
         if !catch_up.is_reading {
             let delay_ms = if is_missing { 0 } else { self.backoff.delay_ms(catch_up.failures, jitter) };
             catch_up.probe_at_ms = Some(now_ms.saturating_add(delay_ms));
+        } else if catch_up.early == Early::Reading {
+            // The session knows what to do about a refused grant or a missing route.
+            self.switch_source(key, now_ms);
         } else if is_missing || catch_up.reason == Reason::Speed || is_optional && !subscription.is_internal() {
             subscription.catch_up.reason = Reason::Skipped;
             self.switch_source(key, now_ms);

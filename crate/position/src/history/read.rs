@@ -1,9 +1,10 @@
 //! Reading a subscription's items, following references.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_wire::{Bytes32, Canonical};
+use vecmap::VecMap;
 
 use super::row::{Entry, Row};
 use super::{HistoryStore, HistoryTransaction};
@@ -73,12 +74,12 @@ pub(super) struct Resolved {
 /// The items of one subscription in order.
 pub(super) struct Items {
     own: Entries,
-    owners: BTreeMap<PositionKey, Entries>,
+    owners: VecMap<PositionKey, Entries>,
 }
 
 impl Items {
     pub const fn new(key: PositionKey, after: u64, page_bytes: usize) -> Self {
-        Self { own: Entries::new(key, after, page_bytes), owners: BTreeMap::new() }
+        Self { own: Entries::new(key, after, page_bytes), owners: VecMap::new() }
     }
 
     pub async fn next(&mut self, transaction: &impl HistoryTransaction) -> Result<Option<Resolved>, StoreError> {

@@ -262,6 +262,9 @@ impl World {
         let mut engine = Engine::new(config).expect("a grant for this stream");
         if stream == Stream::Main {
             engine.enable_range_reads();
+            if self.seed % 2 == 1 {
+                engine.enable_early_reads();
+            }
         }
         engine
     }

@@ -110,7 +110,8 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
         })?,
     };
     let addresses = Addresses::new(nodes, texts(options, "endpoints")?, plain(options))
-        .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?;
+        .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?
+        .reading_early(flag(options, "readsEarly"));
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
 }
 

@@ -1,12 +1,13 @@
 //! Passes a client's events to JavaScript.
 
 use std::cell::RefCell;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use js_sys::{Array, Function};
 use remuda::{Client, Command, Notice};
 use remuda_client::{Decision, Engine, Event, GroupNews, TailKey};
 use remuda_position::PositionKey;
+use vecmap::VecSet;
 use wasm_bindgen::JsValue;
 
 use crate::object::Builder;
@@ -14,7 +15,7 @@ use crate::{archive, group, to_js};
 
 pub struct Observer {
     on_event: Function,
-    pub tails: RefCell<BTreeSet<TailKey>>,
+    pub tails: RefCell<VecSet<TailKey>>,
     /// Who waits for the end of a recording, or for the beginning of the next one.
     pub recordings: RefCell<VecDeque<Function>>,
 }

@@ -1,7 +1,6 @@
 //! Many ranges of ordered rows in few requests. A request costs more than a row: what lies side by side in a table is found by one
 //! look at its keys, and read at once.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use futures_util::future::{try_join, try_join_all};
@@ -9,6 +8,7 @@ use js_sys::Uint8Array;
 use remuda_position::topic::key::{Key, KeyRange};
 use remuda_position::topic::store::Entry;
 use remuda_position::StoreError;
+use vecmap::VecMap;
 
 use super::object_store::ObjectStore;
 
@@ -24,7 +24,7 @@ type Found = (usize, Vec<Entry>);
 
 /// The rows of each range, in the order of the ranges: at least one where there is one, then no more than its limit.
 pub async fn read_ranges(store: &ObjectStore, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
-    let mut tables: BTreeMap<Option<&u8>, Vec<Asked<'_>>> = BTreeMap::new();
+    let mut tables: VecMap<Option<&u8>, Vec<Asked<'_>>> = VecMap::new();
     for asked in ranges.iter().enumerate() {
         tables.entry(asked.1.first.as_bytes().first()).or_default().push(asked);
     }
