@@ -16,9 +16,9 @@ declare const tell: Tell;
 /** What each story runs, and what its provider is started with beside the rest. */
 const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: number }> = {
   intro: { blocks: ["docs-connecting-1"] },
-  unordered: { blocks: ["docs-records-1"] },
-  live: { blocks: ["docs-records-2"], batchMs: 500 },
-  void: { blocks: ["docs-records-3"], batchMs: 1_000 },
+  unordered: { blocks: ["docs-records-1", "docs-records-2"] },
+  live: { blocks: ["docs-records-3"], batchMs: 500 },
+  void: { blocks: ["docs-records-4"], batchMs: 1_000 },
   keys: { blocks: ["docs-encryption-1"], more: ["--encrypted"] },
   snapshots: { blocks: ["docs-retention-1", "docs-retention-3"] },
   gap: { blocks: ["docs-retention-2"], more: ["--no-ranges"] },

@@ -41,14 +41,16 @@ export const streams = {
   },
 
   async unordered(reader: Reader) {
-    reader.supply({ remuda: await reader.connect(), lane: reader.lane });
+    reader.supply({ remuda: await reader.connect(), lane: reader.lane, show: reader.noted("show") });
     await reader.runs("docs-records-1");
+    reader.run("docs-records-2");
+    await reader.called("show", (line) => line === "stopped");
   },
 
   async live(reader: Reader) {
     const remuda = await reader.connect();
     reader.supply({ remuda, lane: reader.lane, lastItemDone: 0n, show: reader.noted("show"), remove: reader.noted("remove") });
-    reader.run("docs-records-2");
+    reader.run("docs-records-3");
     const painted = reader.called("show", (_, __, how) => how === "unproven");
     await until(painted, () => remuda.append({ lane: reader.lane, payload: utf8("seen") }));
     const [place] = await painted;
@@ -58,7 +60,7 @@ export const streams = {
   async void(reader: Reader) {
     const appended = reader.noted("diffAgainst", () => utf8("diff"));
     reader.supply({ connect, options: reader.provider.options, lane: reader.lane, diffAgainst: appended, durableState: () => null, localState: () => null });
-    const { remuda } = await reader.runs<"remuda">("docs-records-3");
+    const { remuda } = await reader.runs<"remuda">("docs-records-4");
     await written(reader, remuda, { lanes: [reader.lane], verification: "scoped-proofs" });
     const texts = (async () => {
       for await (const item of (remuda as Remuda).subscribe({ lanes: [reader.lane], verification: "scoped-proofs" })) {
