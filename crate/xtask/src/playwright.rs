@@ -84,6 +84,9 @@ pub fn pictures(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Resu
 pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result<Command> {
     pages::build_pages(workspace, setup, Modules::Release)?;
     let mut command = script(workspace, setup, &Selection::default(), "bench")?;
+    if file.is_none_or(|file| "jetstream.ts".contains(file)) {
+        command.env("NATS_SERVER", setup.nats()?);
+    }
     // An unoptimised provider would take processor time from the measured page.
     Providers::build(workspace, "release")?.export(command.args(file));
     Ok(command)

@@ -1,9 +1,8 @@
 /**
  * `remuda/yjs` beside y-websocket with y-indexeddb, each member with a profile on the disk.
+ * Remuda uses `connect(url)` on an encrypted stream of `remuda-provider`.
  * `REMUDA_TRACE` names a `.json.gz` in the format of josephg/editing-traces. Without it a trace is generated.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,13 +10,13 @@ import { gunzipSync } from "node:zlib";
 import { chromium } from "@playwright/test";
 import { build } from "vite";
 import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
-import { Line } from "../support/line.js";
 import { median } from "../support/measuring.js";
 import { PAGES } from "../support/pages.js";
+import { freePort, test } from "../support/programs.js";
 import { randomness } from "../support/random.js";
 import { ROOT } from "../support/root.js";
-import { Teammate } from "../support/team.js";
-import { test } from "../support/test.js";
+import type { Teammate } from "../support/team.js";
+import { startVisitors } from "../support/visitors.js";
 
 declare const compare: typeof import("../pages/compare.js").compare;
 declare const arrivals: number[];
@@ -27,6 +26,8 @@ type Figures = Record<string, [value: number, unit: string]>;
 
 const UPDATES = 50_000;
 const ROUNDS = 5;
+/** Each member repeats its presence three times in this while. */
+const IDLE_MS = 45_000;
 
 function trace(): Patch[] {
   if (process.env.REMUDA_TRACE) {
@@ -108,13 +109,15 @@ async function longDocument(join: Join): Promise<Figures> {
 }
 
 /** Types one key into each of `count` documents, `rounds` times. The first round creates the lanes and is not counted. */
-async function typing(join: Join, count: number, rounds: number): Promise<{ ms: number; bytes: number }> {
+async function typing(join: Join, count: number, rounds: number, idleMs = 0): Promise<Record<string, number>> {
   const [writer, reader] = [await join(), await join()];
   for (const { run } of [writer, reader]) {
     await run(async (count) => {
       Object.assign(globalThis, { arrivals: [] });
       for (let number = 0; number < count; number++) {
-        const text = compare.open(`${number}-of-${count}`).doc.getText();
+        const provider = compare.open(`${number}-of-${count}`);
+        const text = provider.doc.getText();
+        if (count === 1) provider.awareness.setLocalState({ user: { name: "member", color: "#30bced" } });
         text.observe(() => {
           document.body.textContent = text.toJSON();
           arrivals.push(compare.now());
@@ -124,8 +127,9 @@ async function typing(join: Join, count: number, rounds: number): Promise<{ ms: 
     }, count);
   }
   const [sent, bytes]: number[][] = [[], []];
+  const traffic = (): number => reader.line.bytesDown + reader.line.bytesUp;
   for (let round = 1; round <= rounds + 1; round++) {
-    const before = reader.line.bytesDown;
+    const before = traffic();
     const type = async (): Promise<number> => {
       const atMs = compare.now();
       for (const { doc } of compare.opened) doc.getText().insert(0, "x");
@@ -135,57 +139,53 @@ async function typing(join: Join, count: number, rounds: number): Promise<{ ms: 
     sent.push(await writer.run(type));
     await reader.run((all) => team.until(() => arrivals.length >= all), round * count);
     await sleep(30 * count);
-    bytes.push(reader.line.bytesDown - before);
+    bytes.push(traffic() - before);
   }
   const arrived = await reader.run(() => arrivals);
+  const idleRate = async (): Promise<number> => {
+    const before = traffic();
+    await sleep(idleMs);
+    return ((traffic() - before) * 1e3) / idleMs;
+  };
+  // The first while includes the reader's check that the edits have a snapshot.
+  const [afterTyping, idle] = [await idleRate(), await idleRate()];
   for (const { page } of [writer, reader]) await page.close();
   const delays = sent.map((atMs, round) => (arrived[(round + 1) * count - 1] as number) - atMs);
-  return { ms: median(delays.slice(1)), bytes: median(bytes.slice(1)) };
+  return { ms: median(delays.slice(1)), bytes: median(bytes.slice(1)), afterTyping, idle };
 }
 
-test("yjs", async ({ provide }, info) => {
+test("yjs", async ({ programs }, info) => {
   const rollupOptions = { input: { compare: "compare.html" } };
-  await build({ configFile: join(PAGES, "../vite.config.ts"), build: { rollupOptions } });
-  const provider = await provide({ writer: 0, pages: PAGES });
-  const free = await Line.open(provider.url);
-  const peerUrl = free.url;
-  free.close();
-  const env = { HOST: "127.0.0.1", PORT: new URL(peerUrl).port };
-  const peer = spawn(process.execPath, [join(ROOT, "node_modules/@y/websocket-server/src/server.js")], { env });
-  await once(peer.stdout, "data");
-  const context = await chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS);
-  const lines: Line[] = [];
-  const measure = async (kind: string, server: string): Promise<Figures> => {
-    const member: Join = async () => {
-      // Each member loads the page from a port of its own, and so has its own storage.
-      const [site, line, page] = await Promise.all([Line.open(provider.url), Line.open(server), context.newPage()]);
-      lines.push(site, line);
-      const parameters = new URLSearchParams({ kind, node: line.url, grant: '{"laneCreatesPerMin":256}' });
-      await page.goto(`${site.url}/compare.html?${parameters}`);
-      return new Teammate(page, line);
-    };
+  await build({ configFile: join(PAGES, "../vite.config.ts"), build: { rollupOptions, emptyOutDir: false } });
+  const context = await programs.own(chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS));
+  const { visit } = await startVisitors(programs, context);
+  const env = { HOST: "127.0.0.1", PORT: String(await freePort()) };
+  await programs.start(
+    [process.execPath, join(ROOT, "node_modules/@y/websocket-server/src/server.js")],
+    /running/,
+    env,
+  );
+  const measure = async (kind: string, server?: string): Promise<Figures> => {
+    const member: Join = () => visit({ page: "compare.html", parameters: { kind }, server });
     const [long, one, many] = [
       await longDocument(member),
-      await typing(member, 1, 100),
+      await typing(member, 1, 100, IDLE_MS),
       await typing(member, 100, ROUNDS),
     ];
     return {
       ...long,
       "edit to remote screen": [one.ms, "ms"],
+      "reader's traffic per keystroke": [one.bytes, "B"],
+      "idle traffic, the first 45 s after typing": [one.afterTyping, "B/s"],
+      "idle traffic, two members present": [one.idle, "B/s"],
       "one edit in each of 100 documents": [many.ms, "ms"],
-      "received for those 100 edits": [many.bytes / 1e3, "kB"],
+      "reader's traffic for those 100 edits": [many.bytes / 1e3, "kB"],
     };
   };
-  try {
-    const [ours, theirs] = [await measure("remuda", provider.url), await measure("y-websocket", peerUrl)];
-    for (const [name, [value, unit]] of Object.entries(ours)) {
-      console.log(`bench: Yjs, ${name} = ${value.toFixed(1)} ${unit}`);
-      console.log(`bench: Yjs, ${name}, y-websocket = ${theirs[name][0].toFixed(1)} ${unit}`);
-      console.log(`bench: Yjs, ${name}, ratio = ${(value / theirs[name][0]).toFixed(2)} x`);
-    }
-  } finally {
-    peer.kill();
-    await context.close();
-    for (const line of lines) line.close();
+  const [ours, theirs] = [await measure("remuda"), await measure("y-websocket", `http://${env.HOST}:${env.PORT}`)];
+  for (const [name, [value, unit]] of Object.entries(ours)) {
+    console.log(`bench: Yjs, ${name} = ${value.toFixed(1)} ${unit}`);
+    console.log(`bench: Yjs, ${name}, y-websocket = ${theirs[name][0].toFixed(1)} ${unit}`);
+    console.log(`bench: Yjs, ${name}, ratio = ${(value / theirs[name][0]).toFixed(2)} x`);
   }
 });

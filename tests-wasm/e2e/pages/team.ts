@@ -6,6 +6,7 @@ import * as Y from "yjs";
 
 const parameters = new URLSearchParams(location.search);
 const node = parameters.get("node") ?? location.origin;
+const access = parameters.get("access");
 const allowed = {
   verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"],
   ...JSON.parse(parameters.get("grant") ?? "{}"),
@@ -60,7 +61,7 @@ export const team = {
   /** The document that was opened last. */
   provider: undefined as unknown as RemudaProvider,
   text: undefined as unknown as Y.Text,
-  connection: (): Promise<Remuda> => (connection ??= start()),
+  connection: (): Promise<Remuda> => (connection ??= access ? connect(access) : start()),
   memberKey: async (): Promise<string> => hex((await memberKey()).publicKey),
   open(room: Room = "page", options: ProviderOptions = {}): RemudaProvider {
     team.provider = new RemudaProvider(team.connection(), room, new Y.Doc(), options);

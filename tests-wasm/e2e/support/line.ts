@@ -5,12 +5,16 @@ import { connect, createServer } from "node:net";
 export class Line {
   /** The bytes that the browser has received. */
   bytesDown = 0;
+  /** The bytes that it has sent. */
+  bytesUp = 0;
   /** The round-trip time of the connections that are opened from now on. */
   latencyMs = 0;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
   #isHeld = false;
+  /** The connections whose WebSocket handshake waits; null while none has to. */
+  #heldSockets: Socket[] | null = null;
 
   private constructor(private readonly to: URL) {}
 
@@ -39,6 +43,12 @@ export class Line {
     for (const socket of this.#sockets) socket[isHeld ? "cork" : "uncork"]();
   }
 
+  /** Delays new WebSockets, and lets HTTP requests pass. */
+  holdSockets(isHeld: boolean): void {
+    for (const socket of this.#heldSockets ?? []) socket.uncork();
+    this.#heldSockets = isHeld ? [] : null;
+  }
+
   close(): void {
     this.cut(true);
     this.#server.close();
@@ -57,6 +67,8 @@ export class Line {
       });
     }
     far.on("data", (bytes) => (this.bytesDown += bytes.length));
+    near.on("data", (bytes) => (this.bytesUp += bytes.length));
+    near.once("data", (bytes) => /^upgrade: websocket/im.test(`${bytes}`) && this.#heldSockets?.push(near) && near.cork());
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
     else for (const [from, to] of [[near, far], [far, near]] as const) from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.latencyMs / 2));

@@ -6,6 +6,7 @@
 mod bindgen;
 mod browser;
 mod cache;
+mod nats;
 mod nginx;
 mod node;
 mod postgres;
@@ -85,6 +86,11 @@ impl<'a> Setup<'a> {
     /// The path of a Chrome-family browser.
     pub fn chromium(&self) -> Result<PathBuf> {
         ready(&browser::Chromium)
+    }
+
+    /// The path of the NATS server.
+    pub fn nats(&self) -> Result<PathBuf> {
+        ready(&nats::Nats)
     }
 
     /// The path of nginx.
