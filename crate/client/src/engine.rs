@@ -190,6 +190,8 @@ pub struct Engine {
     connection: Connection,
     /// True between a session's opening and its end.
     in_session: bool,
+    /// When the WebSocket last brought a message. `None` while it was asked for a sign of life and has given none.
+    heard_ms: Option<u64>,
     /// When the latest chain read is tried again; it precedes everything else.
     chain_retry_at_ms: Option<u64>,
     chain_attempts: u32,
@@ -258,6 +260,7 @@ impl Engine {
             channel,
             connection: Connection::Idle,
             in_session: false,
+            heard_ms: Some(0),
             chain_retry_at_ms: None,
             chain_attempts: 0,
             chain_reread: Reread::No,

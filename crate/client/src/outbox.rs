@@ -418,6 +418,11 @@ impl Outbox {
         })
     }
 
+    /// Whether an append of unknown outcome has waited long enough to be sent again.
+    pub(crate) fn has_overdue(&self, reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>, now_ms: u64) -> bool {
+        self.candidates(reconcile).any(|it| it.reconciled_ms.is_some() && it.at_ms <= now_ms)
+    }
+
     /// How many more may be on their way.
     fn room(&self) -> usize {
         MAX_IN_FLIGHT.saturating_sub(self.entries.values().filter(|entry| entry.is_in_flight).count())

@@ -79,6 +79,7 @@ impl Engine {
     /// One binary message came over a WebSocket.
     pub fn handle_message(&mut self, socket: SocketId, bytes: &[u8], now_ms: u64) {
         self.work_bytes = self.work_bytes.saturating_add(bytes.len());
+        self.heard_ms = Some(now_ms);
         self.note_version(bytes);
         self.channel.handle_message(socket, bytes, now_ms);
         self.handle_channel(now_ms);
@@ -497,7 +498,7 @@ impl Engine {
             }
             return;
         }
-        self.in_session = false;
+        (self.in_session, self.heard_ms) = (false, Some(now_ms));
         // What was answered is answered, and what begins anew does, whatever became of the session.
         self.work.retain(|work| work.subscription_id().is_none());
         self.work_bytes = 0;

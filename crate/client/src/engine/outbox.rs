@@ -26,6 +26,9 @@ use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
 use crate::work::Waiting;
 
+/// A WebSocket that was silent for longer may be dead in one direction.
+const SILENT_MS: u64 = 1_000;
+
 impl Engine {
     /// The database has more to append: it is read, and sent as soon as it can be.
     pub fn handle_enqueued(&mut self) {
@@ -154,9 +157,25 @@ impl Engine {
         self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced
     }
 
-    /// Whether everything that has come was judged, and is kept.
+    /// Whether everything that has come was judged, and is kept, and nothing is stuck on its way.
     fn is_idle(&self) -> bool {
-        self.work.is_empty() && matches!(self.waiting, Waiting::Nothing)
+        self.work.is_empty() && matches!(self.waiting, Waiting::Nothing) && self.heard_ms.is_some()
+    }
+
+    /// Silence shows that an append was lost only if the WebSocket still delivers. Returns whether a heartbeat was sent to find out.
+    fn probe_silence(&mut self, now_ms: u64) -> bool {
+        let is_silent = self.heard_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > SILENT_MS);
+        if !is_silent || self.outbox.is_long_poll || !self.can_send_appends() {
+            return false;
+        }
+        let is_idle = self.is_idle();
+        let reconcile = per_lane(|lane_id| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id));
+        let probes = self.outbox.has_overdue(reconcile, now_ms);
+        if probes {
+            self.heard_ms = None;
+            self.channel.handle_online(now_ms);
+        }
+        probes
     }
 
     pub(super) fn outbox_wake_at(&self) -> Option<u64> {
@@ -174,6 +193,9 @@ impl Engine {
             return false;
         }
         self.confirm_appends(now_ms);
+        if self.probe_silence(now_ms) {
+            return true;
+        }
         if self
             .keys
             .stream()

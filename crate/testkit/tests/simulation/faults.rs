@@ -189,7 +189,16 @@ fn check_schedules(name: &'static str, count: u64, states_time: bool) {
     println!("{name}: crashes, restarts, freezes, appends, appends made again: {total:?}");
     let [counts @ .., appends, repeated] = total;
     assert!(counts.iter().all(|count| *count > 10), "crashes, restarts, freezes: {total:?}");
-    assert!(repeated * 500 <= appends.max(500), "one in 500 at most, where a connection is dead for long: {total:?}");
+    assert!(repeated * 2_000 <= appends.max(2_000), "one in 2,000 at most, where a poll is dead for long: {total:?}");
+}
+
+/// In these schedules a socket stops delivering while appends of unknown outcome wait.
+#[test]
+fn a_socket_that_only_sends_repeats_no_append() {
+    for seed in [397, 694, 955] {
+        let (_, [.., repeated]) = schedule(seed, Transports::WebSocket, false);
+        assert_eq!(repeated, 0, "seed {seed}");
+    }
 }
 
 #[test]
