@@ -490,6 +490,7 @@ impl Outbox {
     pub(crate) fn submitted(&mut self, number: u64) {
         if let Some(entry) = self.entries.get_mut(&number) {
             (entry.is_in_flight, entry.sent_in) = (true, Some((self.sessions, self.session_epoch)));
+            entry.is_lost = false;
         }
     }
 
@@ -554,7 +555,7 @@ impl Outbox {
     /// It was sent, and nobody knows what came of it: it is sent again, unchanged.
     pub(crate) fn unanswered(&mut self, number: u64, now_ms: u64) {
         if let Some(entry) = self.landed(number) {
-            entry.waits_since_ms = Some(now_ms);
+            entry.waits_since_ms = (!entry.is_lost).then_some(now_ms);
         }
     }
 
@@ -630,9 +631,9 @@ impl Outbox {
     /// The sessions of `broker_epoch` have ended with it, and none of its batches had their unanswered appends.
     /// Those are lost for certain, so they wait no longer.
     pub(crate) fn sessions_ended(&mut self, broker_epoch: u64, is_verified: impl Fn(&Bytes32) -> bool) {
-        for entry in self.entries.values_mut().filter(|entry| entry.state == OutboxState::Sent && !entry.is_in_flight) {
+        for entry in self.entries.values_mut().filter(|entry| entry.state == OutboxState::Sent) {
             if entry.sent_in.and_then(|(_, epoch)| epoch) == Some(broker_epoch) && is_verified(&entry.request.lane_id) {
-                entry.waits_since_ms = None;
+                (entry.waits_since_ms, entry.is_lost) = (None, true);
             }
         }
     }

@@ -43,6 +43,8 @@ pub(super) struct Entry {
     pub(super) session: u64,
     /// The session that last carried it, and that session's broker epoch if it was known.
     pub(super) sent_in: Option<(u64, Option<u64>)>,
+    /// That epoch has ended without it. A long-poll request may still wait for its answer then.
+    pub(super) is_lost: bool,
     pub(super) false_answers: u32,
     pub(super) postponements: u32,
     /// Its encryption generation is over, and it waits for another seal.
@@ -75,6 +77,7 @@ impl Entry {
             waits_since_ms,
             session: 0,
             sent_in: None,
+            is_lost: false,
             false_answers: 0,
             postponements: 0,
             is_stale: false,

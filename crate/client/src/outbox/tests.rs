@@ -141,6 +141,25 @@ fn an_unanswered_append_waits_no_longer_once_the_epoch_of_its_session_has_ended(
 }
 
 #[test]
+fn a_request_that_fails_after_its_epoch_has_ended_does_not_wait() {
+    let live = |_: &Bytes32| {
+        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(6_000), seen_until_ms: 0, verified_to: Some(START) })
+    };
+    let mut outbox = outbox((1..=2).map(|number| entry(number, 0, OutboxState::Queued)).collect());
+    assert_eq!(send(&mut outbox, live, 1_000), [1]);
+    outbox.accepted(1, OutboxState::Provisional(id(8)), 1_000);
+    assert_eq!(send(&mut outbox, live, 1_000), [2]);
+    outbox.fail(1, &expired());
+    outbox.session_opened();
+    outbox.sessions_ended(1, |_| true);
+    assert_eq!(send(&mut outbox, live, 6_000), [0; 0], "it is still in flight");
+    outbox.unanswered(2, 8_000);
+    assert_eq!(send(&mut outbox, live, 8_000), [2]);
+    outbox.unanswered(2, 9_000);
+    assert_eq!(send(&mut outbox, live, 9_000), [0; 0], "the new session's epoch has not ended");
+}
+
+#[test]
 fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
     let live = |_: &Bytes32| {
         Some(Reconciliation { batch_ms: 100, live_since_ms: Some(1_000), seen_until_ms: 0, verified_to: Some(START) })
