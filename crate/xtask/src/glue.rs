@@ -118,7 +118,8 @@ impl Glue<'_> {
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
         }
-        if self.build == Build::Release {
+        // The verifier's few imports stay readable, so that a test can show what it needs of its host.
+        if self.build != Build::Dev && *name != "remuda_verifier" {
             import_names::minify(&wasm, &staged.join(self.name).with_extension("js"))?;
         }
         if self.build == Build::Small {

@@ -40,7 +40,7 @@ impl<S> Flagged<S> {
         while let Some(byte) = bytes.get_mut(at) {
             if self.payload_left > 0 {
                 let skipped = usize::try_from(self.payload_left).unwrap_or(usize::MAX).min(bytes.len() - at);
-                self.payload_left -= skipped as u64;
+                self.payload_left -= u64::try_from(skipped).unwrap_or(self.payload_left);
                 at += skipped;
                 continue;
             }
