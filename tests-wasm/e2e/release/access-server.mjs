@@ -5,13 +5,13 @@ import { getRequestListener } from "@hono/node-server";
 import { accessHandler, openStream } from "remuda/admin";
 import sirv from "sirv";
 
-const [node, port, pages] = process.argv.slice(2);
+const [node, port, pages, state] = process.argv.slice(2);
 const READER = ["CONSUME", "REPLAY"];
 const WRITER = [...READER, "APPEND", "ACKNOWLEDGE", "LANE_ADMIN", "GROUP_ADMIN", "REDRIVE"];
 const DAY_MS = 86_400_000;
 
 const keys = JSON.parse(readFileSync("owner/keys.json", "utf8"));
-const owner = { node, keys, token: process.env.REMUDA_OPERATOR_TOKEN, state: "owner/state" };
+const owner = { node, keys, token: process.env.REMUDA_OPERATOR_TOKEN, state };
 const handler = accessHandler({
   stream: ({ url }) => openStream({ ...owner, name: url.split("/").at(-1) }),
   authorize({ headers }) {

@@ -7,10 +7,11 @@ import { DEMO_PAGES, PAGES } from "../support/pages.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import { Member, WIKI } from "../support/wiki.js";
+import { captureCluster } from "./cluster.js";
 import { commandReport } from "./commands.js";
 import { test } from "./deployment.js";
 import { captureDev } from "./dev.js";
-import { FIXTURES, SCENARIOS, type ScenarioName, saveFixture, WIKI_TEXT } from "./fixture.js";
+import { FIXTURES, restoreFixture, SCENARIOS, type ScenarioName, saveFixture, UPGRADES, WIKI_TEXT } from "./fixture.js";
 import { createFile } from "./folder.js";
 import { captureHost } from "./host.js";
 import { useTestKeys } from "./profile.js";
@@ -29,6 +30,8 @@ for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
       pages: await useTestKeys(page, PAGES),
       more: SCENARIOS[name],
     });
+    // Range reads would fill the gap that this fixture must hold.
+    if (name === "fast") await page.context().route("**/range", (route) => route.fulfill({ status: 404 }));
     await page.exposeFunction("crashProvider", async () => {
       await provider.end("SIGKILL");
       await provider.start();
@@ -37,6 +40,16 @@ for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
     await page.evaluate((name) => window.release.write(name), name);
     const expected = await page.evaluate((name) => window.release.read(name), name);
     await saveFixture(join(FIXTURES, release, name), page, provider, expected);
+  });
+}
+
+for (const [name, earlier] of Object.entries(UPGRADES) as [ScenarioName, string][]) {
+  test(`upgraded ${name}`, async ({ page, provide }) => {
+    const options = { writer: 0, control: true, pages: await useTestKeys(page, PAGES), more: SCENARIOS[name] };
+    const { provider } = await restoreFixture(join(FIXTURES, earlier, name), page, provide, options);
+    await page.goto(`${provider.url}/release.html`);
+    const expected = await page.evaluate((name) => window.release.read(name), name);
+    await saveFixture(join(FIXTURES, release, `upgraded-${name}`), page, provider, expected);
   });
 }
 
@@ -58,6 +71,8 @@ test("wiki", async ({ context, page, provide }) => {
 });
 
 test("host", ({ deploy }) => captureHost(join(FIXTURES, release, "host"), deploy));
+
+test("cluster", ({ deploy }) => captureCluster(join(FIXTURES, release, "cluster"), deploy));
 
 test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
 

@@ -1,6 +1,6 @@
 /** The commands, actions and flags that the programs list in their help, one per line. */
 import { join } from "node:path";
-import { expect, PROVIDER, type Programs, REMUDA } from "../support/programs.js";
+import { expect, PRODUCTION, PROVIDER, type Programs, REMUDA } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 export async function commandReport(programs: Programs): Promise<string[]> {
@@ -12,6 +12,7 @@ export async function commandReport(programs: Programs): Promise<string[]> {
   const names = (await help(REMUDA)).match(/(?<=^ {2}remuda )\w+/gm) ?? [];
   const commands: [string, string[]][] = [
     ...names.map((name): [string, string[]] => [`remuda ${name}`, [...REMUDA, name]]),
+    ["remuda-provider", [PRODUCTION]],
     ["remuda-dev-provider serve", [PROVIDER, "serve"]],
     ["remuda-dev-provider host", [PROVIDER, "host"]],
     ["www/server/main.mjs", [process.execPath, join(ROOT, "www/server/main.mjs")]],

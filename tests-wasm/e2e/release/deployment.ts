@@ -5,12 +5,15 @@ import { type Browser, type BrowserContext, chromium, type Page } from "@playwri
 import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
 import type { access } from "../pages/release/access.js";
 import type {} from "../pages/release/main.js";
+import type { signedActions } from "../pages/release/signed.js";
 import { test as base, expect, freePort, PROVIDER, type Program, type Programs, REMUDA } from "../support/programs.js";
+import { SECRET } from "../support/topics-host.js";
 import { readManifest, restoreBrowser, saveManifest } from "./fixture.js";
 import { restoreFolder, saveFolder } from "./folder.js";
 import { shiftClock, useTestKeys } from "./profile.js";
 
 type Access = typeof access;
+type Signed = ReturnType<typeof signedActions>;
 
 interface Setup {
   /** The folder of pages that the application serves. */
@@ -25,9 +28,13 @@ interface Setup {
 
 const loopback = (port: number) => `http://127.0.0.1:${port}`;
 
-/** `host` of 0.2.0 cannot shift its clock. With that binary, every clock stays real, and a fixture lasts a day. */
-async function hostHasClock(programs: Programs): Promise<boolean> {
-  return (await programs.run([PROVIDER, "host", "--clock-ahead-ms", "0", "--help"])).code === 0;
+/** An object whose every method is a step of the test that runs `call`. */
+function remote<T extends object>(call: (name: string, args: unknown[]) => Promise<unknown>): T {
+  const method =
+    (name: string) =>
+    (...args: unknown[]) =>
+      base.step(`${name} ${JSON.stringify(args).slice(0, 120)}`, () => call(name, args));
+  return new Proxy({} as T, { get: (_, name: string) => (name === "then" ? undefined : method(name)) });
 }
 
 export class Deployment {
@@ -42,6 +49,10 @@ export class Deployment {
   pages: string;
   /** The page of the browser whose storage is saved or restored. */
   page: Page;
+  /** The owner's state: a folder or a PostgreSQL URL. */
+  state = "owner/state";
+  /** Today's port for each port of the capture. */
+  #ports: Record<string, string> = {};
   #browser: Browser;
   #setup: Setup;
 
@@ -65,10 +76,11 @@ export class Deployment {
     const args = [...LAUNCH_OPTIONS.args];
     if (from) {
       const { capturedAtMs, origin, provider } = manifest;
-      if (!hasHost || (await hostHasClock(this.programs))) this.offsetMs = capturedAtMs + laterMs - Date.now();
+      this.offsetMs = capturedAtMs + laterMs - Date.now();
       // The access cache is encrypted and bound to its URL, so the browser must see the addresses of the capture.
-      const rule = (old: string, now: string) => `MAP ${new URL(old).host} ${new URL(now).host}`;
-      const rules = [rule(origin, this.origin), ...(provider ? [rule(provider, this.providerUrl)] : [])];
+      this.#ports[new URL(origin).port] = `${this.port}`;
+      if (provider) this.#ports[new URL(provider).port] = new URL(this.providerUrl).port;
+      const rules = Object.entries(this.#ports).map(([old, now]) => `MAP 127.0.0.1:${old} 127.0.0.1:${now}`);
       args.push(`--host-resolver-rules=${rules.join(",")}`);
       this.origin = origin;
       for (const entry of readdirSync(from, { withFileTypes: true })) {
@@ -96,8 +108,13 @@ export class Deployment {
   }
 
   get #env() {
-    const preload = `--require ${JSON.stringify(join(import.meta.dirname, "clock.cjs"))}`;
-    return { NODE_OPTIONS: preload, REMUDA_TEST_CLOCK_AHEAD_MS: String(this.offsetMs) };
+    const preload = (file: string) => `--require ${JSON.stringify(join(import.meta.dirname, file))}`;
+    return {
+      NODE_OPTIONS: `${preload("clock.cjs")} ${preload("ports.cjs")}`,
+      REMUDA_TEST_CLOCK_AHEAD_MS: String(this.offsetMs),
+      REMUDA_TEST_PORTS: JSON.stringify(this.#ports),
+      REMUDA_TOPICS_SECRET: SECRET,
+    };
   }
 
   /** Shifts the clock of a native provider. */
@@ -120,22 +137,38 @@ export class Deployment {
     return this.start([PROVIDER, "host", ...flags, ...this.clockFlags]);
   }
 
-  /** Runs a `remuda` command that must succeed, and returns its output. */
-  async remuda(...args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await this.programs.run([...REMUDA, ...args], this.#env);
-    expect(code, `remuda ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
+  /** Runs a command that must succeed, and returns its output. */
+  async #run(command: string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.programs.run(command, this.#env);
+    expect(code, `${command.join(" ")}\n${stdout}${stderr}`).toBe(0);
     return stdout;
   }
 
-  /** Opens the release page, and returns the functions of `pages/release/access.ts` in it. */
-  async access(page = this.page): Promise<Access> {
+  remuda(...args: string[]): Promise<string> {
+    return this.#run([...REMUDA, ...args]);
+  }
+
+  async #inPage<T extends object>(page: Page, part: "access" | "signed"): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
-    const names = await page.evaluate(() => Object.keys(window.release.access));
-    const call = (name: string, args: unknown[]) =>
-      base.step(`${name} ${JSON.stringify(args).slice(0, 120)}`, () =>
-        page.evaluate(({ name, args }) => window.release.access[name](...args), { name, args }),
-      );
-    return Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => call(name, args)])) as Access;
+    return remote((name, args) =>
+      page.evaluate(({ part, name, args }) => window.release[part][name](...args), { part, name, args }),
+    );
+  }
+
+  /** Opens the release page, and returns the functions of `pages/release/access.ts` in it. */
+  access(page = this.page): Promise<Access> {
+    return this.#inPage(page, "access");
+  }
+
+  /** The same for `pages/release/signed.js`. */
+  signed(page = this.page): Promise<Signed> {
+    return this.#inPage(page, "signed");
+  }
+
+  /** The actions of `bot.mjs`. Each runs in a new Node process. */
+  bot(): Signed & { converse(endpoint: string, words: string): Promise<string[]> } {
+    const command = [process.execPath, join(import.meta.dirname, "bot.mjs"), this.origin];
+    return remote(async (name, args) => JSON.parse(await this.#run([...command, name, JSON.stringify(args)])));
   }
 
   /** Saves the manifest and these folders. Their programs must have ended. */

@@ -11,9 +11,9 @@ import { type Profile, restoreProfile, saveProfile, shiftClock } from "./profile
 
 export const FIXTURES = join(ROOT, "fixtures");
 export const releases = (): string[] => readdirSync(FIXTURES).filter((name) => !name.endsWith(".md"));
-/** The folder of 0.1.0. That release had no MLS, `host`, `remuda dev`, owners or team wiki. */
-export const FIRST_RELEASE = "c33c22d";
-export const laterReleases = (): string[] => releases().filter((name) => name !== FIRST_RELEASE);
+/** The releases that have this file or folder. */
+export const releasesWith = (path: string): string[] =>
+  releases().filter((name) => existsSync(join(FIXTURES, name, path)));
 
 /** The provider arguments of each scenario in `pages/release/`. */
 export const SCENARIOS = {
@@ -27,8 +27,8 @@ export const SCENARIOS = {
 } satisfies Record<string, string[]>;
 export type ScenarioName = keyof typeof SCENARIOS;
 
-export const scenariosOf = (release: string): ScenarioName[] =>
-  (Object.keys(SCENARIOS) as ScenarioName[]).filter((name) => release !== FIRST_RELEASE || name !== "mls");
+/** The scenarios whose data a release migrates in the browser, and the release that wrote it. */
+export const UPGRADES = { fast: "c33c22d", yjs: "c33c22d", topics: "c33c22d", mls: "0a58f2b" };
 
 export const WIKI_TEXT = { sent: "Written by the release.", unsent: "Written offline by the release." };
 
@@ -41,7 +41,7 @@ export interface Manifest<Expected = Record<string, unknown>> {
   expected: Expected;
 }
 
-export function saveManifest<Expected>(folder: string, manifest: Omit<Manifest<Expected>, "capturedAtMs">): void {
+export function saveManifest<Expected>(folder: string, manifest: Partial<Manifest<Expected>>): void {
   createFile(join(folder, "manifest.json"), `${JSON.stringify({ capturedAtMs: Date.now(), ...manifest }, null, 2)}\n`);
 }
 
@@ -69,8 +69,10 @@ export async function restoreBrowser(folder: string, page: Page, origin: string)
 
 export async function saveFixture(folder: string, page: Page, provider: Provider, expected: Manifest["expected"]) {
   await saveBrowser(folder, page, provider.url);
+  // The page's clock is shifted if the data came from an earlier fixture.
+  const capturedAtMs = await page.evaluate(() => Date.now());
   await provider.end("SIGTERM");
-  saveManifest(folder, { origin: provider.url, expected });
+  saveManifest(folder, { capturedAtMs, origin: provider.url, expected });
   saveFolder(provider.data, join(folder, "provider"));
 }
 

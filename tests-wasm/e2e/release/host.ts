@@ -9,7 +9,7 @@ import type { Deploy, Deployment } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
 import { createFile } from "./folder.js";
 
-const inStream =
+export const inStream =
   (stream: string) =>
   (user: string): User => ({ path: `/access/${stream}`, user });
 export const [team, jobs, closed] = [inStream("team"), inStream("jobs"), inStream("closed")];
@@ -29,19 +29,20 @@ const DAY_MS = 86_400_000;
 export type HostExpected = Awaited<ReturnType<typeof captureHost>>;
 
 export function startAccessServer(deployment: Deployment) {
-  const { providerUrl, port, pages } = deployment;
+  const { providerUrl, port, pages, state } = deployment;
   return deployment.start([
     process.execPath,
     join(import.meta.dirname, "access-server.mjs"),
     providerUrl,
     `${port}`,
     pages,
+    state,
   ]);
 }
 
 /** Runs `remuda stream`, and returns the stream's record and members. */
 export async function stream(deployment: Deployment, line: string) {
-  const owner = ["--node", deployment.providerUrl, "--keys", "owner/keys.json", "--state", "owner/state"];
+  const owner = ["--node", deployment.providerUrl, "--keys", "owner/keys.json", "--state", deployment.state];
   return JSON.parse(await deployment.remuda("stream", ...line.split(" "), ...owner));
 }
 
@@ -175,7 +176,7 @@ export async function captureHost(fixture: string, deploy: Deploy) {
     snapshots,
     chat: await saved.read(team("alice"), ["chat"], "while Alice was away"),
     lateLog: await saved.readAfterGap(jobs("late"), ["log"], "retried"),
-    records: await other.readAfterGap(jobs("reader"), "all", "retried"),
+    records: { items: await other.read(jobs("reader"), "all", "retried") },
     deadLetter: await other.deadLetter(jobs("reader"), "work", "workers", "read"),
     lanes: { team: await other.lanes(team("bob")), jobs: await other.lanes(jobs("bob")) },
     audits: { team: await audit(deployment, "team"), jobs: await audit(deployment, "jobs") },

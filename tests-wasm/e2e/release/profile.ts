@@ -29,7 +29,7 @@ async function inject<T>(page: Page, pages: string, script: (argument: T) => voi
   const source = `(${script})(${JSON.stringify(argument)});`;
   await page.addInitScript(source);
   const copy = test.info().outputPath("pages");
-  cpSync(pages, copy, { recursive: true });
+  if (pages !== copy) cpSync(pages, copy, { recursive: true });
   for (const name of readdirSync(join(copy, "assets")).filter((name) => /worker.*\.js$/.test(name))) {
     const file = join(copy, "assets", name);
     writeFileSync(file, source + readFileSync(file, "utf8"));

@@ -1,5 +1,5 @@
 /** The `team-wiki` fixture: the folders of the wiki server and of its provider, and the owner's browser. */
-import { cpSync, existsSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { type Page, test } from "@playwright/test";
 import { DEMO_PAGES } from "../support/pages.js";
@@ -8,8 +8,11 @@ import { expect } from "../support/test.js";
 import { Member } from "../support/wiki.js";
 import type { Deploy, Deployment } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
+import { createFile } from "./folder.js";
 
 export const PLANS = ["Before the removal.", "Written by Ben.", "After the removal.", "Written offline."];
+
+const LOGO = '<svg xmlns="http://www.w3.org/2000/svg" width="20" height="20"/>';
 
 export type TeamWikiExpected = Awaited<ReturnType<typeof captureTeamWiki>>;
 
@@ -48,7 +51,25 @@ export async function captureTeamWiki(fixture: string, deploy: Deploy) {
   await ada.remove("Ben");
   await ada.write(PLANS[2]);
   await ada.verified();
-  const expected = { invite: await ada.invite() };
+
+  const phonePage = await deployment.otherBrowser();
+  const phone = new Member(phonePage.context(), phonePage);
+  await phonePage.goto(await ada.deviceLink());
+  await phone.connected();
+  await phone.open("Minutes");
+  await phone.write("The logo: ");
+  await phone.paste({ "text/plain": `![Logo](data:image/svg+xml;base64,${btoa(LOGO)})` });
+  await expect(phone.editor.locator("img[data-file]")).toHaveCount(1);
+  await phone.comment("From the phone.");
+  await phone.verified();
+  const [download] = await Promise.all([phonePage.waitForEvent("download"), phone.menu("export-all")]);
+  createFile(join(fixture, "export.zip"), readFileSync(await download.path()));
+  await phone.context.close();
+  await ada.manage();
+  await ada.part("new-recovery-code").click();
+  const recoveryCode = await ada.part("recovery-code").inputValue();
+  await ada.closeDialogs();
+  const expected = { recoveryCode, invite: await ada.invite() };
 
   // This is the one provider folder that was not shut down cleanly.
   await host.end("SIGKILL");

@@ -1,6 +1,6 @@
 /** A real PostgreSQL server on loopback, in a folder of its own. `cargo xtask test` installs it. */
 import { execFile } from "node:child_process";
-import { appendFileSync, chownSync, mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -51,6 +51,17 @@ export class Postgres {
 
   sql(text: string) {
     return this.#own("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", text, this.url);
+  }
+
+  /** The database as SQL, without the `\restrict` commands that older versions of psql refuse. */
+  async dump() {
+    await this.#own("pg_dump", "--no-owner", "--file=dump.sql", this.url);
+    return readFileSync(join(this.folder, "dump.sql"), "utf8").replace(/^\\(un)?restrict .*\n/gm, "");
+  }
+
+  load(dump: Uint8Array) {
+    writeFileSync(join(this.folder, "dump.sql"), dump);
+    return this.#own("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "--single-transaction", "--file=dump.sql", this.url);
   }
 
   crash() {

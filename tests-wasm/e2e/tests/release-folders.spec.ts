@@ -6,7 +6,7 @@ import { FULL } from "../../support/machine.mjs";
 import { commandReport } from "../release/commands.js";
 import { type Deploy, type Deployment, test } from "../release/deployment.js";
 import { type DevExpected, startDev, visitor } from "../release/dev.js";
-import { FIXTURES, laterReleases, readManifest, WIKI_TEXT } from "../release/fixture.js";
+import { FIXTURES, readManifest, releasesWith, WIKI_TEXT } from "../release/fixture.js";
 import {
   audit,
   closed,
@@ -39,7 +39,36 @@ async function expectWatchToResume(deployment: Deployment, name: string, saved, 
   expect([after.epoch, after.first]).toEqual([before.epoch, before.last]);
 }
 
-for (const release of laterReleases()) {
+/** Since 0.3.0, a wiki has devices, recovery codes, files, verified names and exports. */
+async function expectDevicesAndExport(deployment: Deployment, fixture: string, expected: TeamWikiExpected) {
+  const page = await deployment.otherBrowser();
+  const ada = new Member(page.context(), page);
+  await page.goto(deployment.origin);
+  await ada.part("sign-in-code").fill(expected.recoveryCode);
+  await page.keyboard.press("Enter");
+  await ada.connected();
+  await ada.manage();
+  await expect(ada.part("device")).toHaveCount(3);
+  await ada.closeDialogs();
+  const expectMinutes = async () => {
+    await expect(ada.editor.getByAltText("Logo")).toHaveJSProperty("naturalWidth", 20);
+    await expect(ada.part("comment")).toContainText("From the phone.");
+  };
+  await ada.open("Minutes");
+  await expectMinutes();
+  await expect(page.locator(".byline")).toHaveText(["Ada verified"]);
+
+  const top = ada.part("tree").locator("> li > a");
+  await ada.part("more").click();
+  await ada.choose(ada.part("import"), join(fixture, "export.zip"));
+  await expect(top).toHaveText(["Plans", "Minutes", "Plans", "Minutes"]);
+  await top.nth(2).click();
+  await expect(ada.editor.locator("p")).toHaveText(PLANS.slice(0, -1));
+  await top.nth(3).click();
+  await expectMinutes();
+}
+
+for (const release of releasesWith("host")) {
   const folder = (name: string) => join(FIXTURES, release, name);
 
   async function restoreHost(deploy: Deploy, laterMs = 0, isImported = false) {
@@ -218,6 +247,7 @@ for (const release of laterReleases()) {
     await ada.sees("New.");
     await joan.open("Minutes");
     await joan.sees("Ben’s page.");
+    if (expected.recoveryCode) return expectDevicesAndExport(deployment, folder("team-wiki"), expected);
     if (!FULL) return;
 
     await joan.comment("Unsigned.");

@@ -1,15 +1,7 @@
 /** Data written by each release opens whole with today's code, and work continues from it. */
 import { join } from "node:path";
 import type {} from "../pages/release/main.js";
-import {
-  FIXTURES,
-  releases,
-  restoreFixture,
-  SCENARIOS,
-  type ScenarioName,
-  scenariosOf,
-  WIKI_TEXT,
-} from "../release/fixture.js";
+import { FIXTURES, releasesWith, restoreFixture, SCENARIOS, type ScenarioName, WIKI_TEXT } from "../release/fixture.js";
 import { PAGES } from "../support/pages.js";
 import { expect } from "../support/test.js";
 import { Member, test, WIKI } from "../support/wiki.js";
@@ -31,11 +23,12 @@ const RESUMED: Record<ScenarioName, unknown> = {
 
 test.use({ serviceWorkers: "block" });
 
-for (const release of releases()) {
-  for (const name of scenariosOf(release)) {
-    test(`${release}: ${name} data reads the same offline and continues`, async ({ page, provide }) => {
+for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
+  const folders = [name, `upgraded-${name}`].flatMap((it) => releasesWith(it).map((release) => `${release}/${it}`));
+  for (const folder of folders) {
+    test(`${folder}: data reads the same offline and continues`, async ({ page, provide }) => {
       const options = { writer: 0, control: true, pages: PAGES, more: SCENARIOS[name] };
-      const { provider, expected } = await restoreFixture(join(FIXTURES, release, name), page, provide, options);
+      const { provider, expected } = await restoreFixture(join(FIXTURES, folder), page, provide, options);
       await page.goto(`${provider.url}/release.html`);
       expect(await page.evaluate((name) => window.release.read(name), name)).toMatchObject(expected);
       expect(await page.evaluate((name) => window.release.resume(name), name)).toEqual(RESUMED[name]);

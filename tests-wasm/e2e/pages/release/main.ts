@@ -2,6 +2,7 @@ import { access } from "./access.js";
 import { mls } from "./mls.js";
 import { owner } from "./owner.js";
 import { plain } from "./scenario.js";
+import { signedActions } from "./signed.js";
 import { bps, feed, topics } from "./sources.js";
 import { encrypted, fast, yjs } from "./streams.js";
 
@@ -14,6 +15,7 @@ const release = {
   resume: (name: Name) => scenarios[name].resume(),
   access,
   owner,
+  signed: signedActions(location.origin),
 };
 
 declare global {
