@@ -2,9 +2,11 @@
 /** Stream state in a folder, shared safely by servers and the command line. */
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { lock } from "proper-lockfile";
+import { lockFile } from "../node/file-lock.js";
 import { adminError } from "./error.js";
 import type { StateStore } from "./state.js";
+
+const LOCK_WAIT_MS = 80_000;
 
 export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
   const file = (key: string): string => join(folder, `${key}.json`);
@@ -32,18 +34,14 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
       }
     },
     async lock(key, task) {
-      const retries = { retries: 400, minTimeout: 20, maxTimeout: 200 };
-      // No write depends on the lock, so a task that has lost it continues.
-      const onCompromised = (): void => undefined;
-      const release = await mkdir(folder, { recursive: true })
-        .then(() => lock(file(key), { realpath: false, retries, onCompromised }))
+      const lock = await mkdir(folder, { recursive: true })
+        .then(() => lockFile(file(key), LOCK_WAIT_MS))
         .catch((thrown: unknown) => Promise.reject(adminError("admin/state", String(thrown), thrown)));
       try {
+        // No write depends on the lock, so a task that has lost it continues.
         return await task();
       } finally {
-        await release().catch((error: NodeJS.ErrnoException) => {
-          if (error.code !== "ERELEASED" && error.code !== "ENOTACQUIRED") throw error;
-        });
+        await lock.release();
       }
     },
   };

@@ -2,11 +2,13 @@
 /** Changing the owner's key file. After a crash it has its old content or its new content. */
 import { open, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { lock } from "proper-lockfile";
 import type { OwnerKeys } from "../admin/keys.js";
 import { invalid } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
+import { type FileLock, lockFile } from "../node/file-lock.js";
 import { readText } from "./owner.js";
+
+const LOCK_WAIT_MS = 15_000;
 
 export async function changeKeyFile(path: string, change: (keys: OwnerKeys) => OwnerKeys): Promise<void> {
   // A link stays a link, so that everything else that reads its target gets the new keys.
@@ -14,18 +16,18 @@ export async function changeKeyFile(path: string, change: (keys: OwnerKeys) => O
     throw invalid("--keys", "a readable file from `remuda keygen`", `${path} (${code})`);
   });
   // Two commands at once would each write a new seed, and one seed would be lost.
-  const release = await lock(file, { retries: { retries: 60, minTimeout: 50, maxTimeout: 250 } });
+  const lock = await lockFile(file, LOCK_WAIT_MS);
   try {
     const keys = jsonObject(Buffer.from(await readText(file))) as OwnerKeys | null;
     if (!keys) throw invalid("--keys", "a JSON file from `remuda keygen`", path);
-    await replace(file, `${JSON.stringify(change(keys), null, 2)}\n`);
+    await replace(file, `${JSON.stringify(change(keys), null, 2)}\n`, lock);
   } finally {
-    await release();
+    await lock.release();
   }
 }
 
 /** The new file gets the owner and mode of the old one, because a server may read it as another user. */
-async function replace(file: string, text: string): Promise<void> {
+async function replace(file: string, text: string, lock: FileLock): Promise<void> {
   const [{ uid, gid, mode }, draft] = [await stat(file), `${file}.new`];
   await rm(draft, { force: true });
   const handle = await open(draft, "wx", 0o600);
@@ -37,6 +39,7 @@ async function replace(file: string, text: string): Promise<void> {
   } finally {
     await handle.close();
   }
+  if (!(await lock.isHeld())) throw new Error(`Another command is changing ${file}. Run this one again.`);
   await rename(draft, file);
   // Windows cannot open a folder.
   if (process.platform === "win32") return;
