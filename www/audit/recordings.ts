@@ -45,9 +45,9 @@ export class StoredWatch implements MonitorState {
 export async function saveRecording(files: readonly NamedFile[]): Promise<void> {
   const [first, second] = files;
   if (first && !second) return save(first.name, first.blob);
-  const { downloadZip } = await import("client-zip");
-  save(
-    "recording.zip",
-    await downloadZip(files.map(({ name, blob }) => ({ name: `recording/${name}`, input: blob }))).blob(),
-  );
+  const { BlobReader, BlobWriter, ZipWriter } = await import("@zip.js/zip.js/lib/zip-core-custom.js");
+  // Signatures and ciphertext do not compress.
+  const zip = new ZipWriter(new BlobWriter("application/zip"), { useWebWorkers: false, level: 0 });
+  for (const { name, blob } of files) await zip.add(`recording/${name}`, new BlobReader(blob));
+  save("recording.zip", await zip.close());
 }

@@ -1,7 +1,6 @@
 /** Importing files, folders and zips, and exporting a whole wiki. */
 import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
-import { BlobReader, TextWriter, ZipReader } from "@zip.js/zip.js/lib/zip-core-custom.js";
-import { downloadZip } from "client-zip";
+import { BlobReader, BlobWriter, TextWriter, ZipReader, ZipWriter } from "@zip.js/zip.js/lib/zip-core-custom.js";
 import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
 import { randomHex, sha256 } from "../wiki/bytes.js";
@@ -74,7 +73,12 @@ class Wiki {
 
 const loose = (files: Files): File[] => Object.entries(files).map(([name, data]) => new File([data], name));
 const folder = (files: Files): File[] => loose(files).map((it) => Object.assign(it, { webkitRelativePath: it.name }));
-const zipped = async (files: Files): Promise<File[]> => [new File([await downloadZip(loose(files)).blob()], "a.zip")];
+
+async function zipped(files: Files): Promise<File[]> {
+  const zip = new ZipWriter(new BlobWriter(), { useWebWorkers: false, level: 0 });
+  for (const file of loose(files)) await zip.add(file.name, new BlobReader(file));
+  return [new File([await zip.close()], "a.zip")];
+}
 
 async function unzip(zip: Blob): Promise<Record<string, string>> {
   const files: Record<string, string> = {};
