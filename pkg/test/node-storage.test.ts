@@ -1,7 +1,16 @@
 /** The built package with `storage: { path }`, in this process and in processes that are killed. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -188,5 +197,23 @@ test("each fault of the option or the folder is named", async () => {
   writeFileSync(join(storage.path, "remuda-holder-keys.remuda-db"), "damaged".repeat(1_000));
   await refusal(storage).toThrow(/^store\/corrupt.*remuda-holder-keys\.remuda-db/);
   await expect(holderKey()).rejects.toThrow(/^client\/key-store.*storage: \{ path \}/);
-  expect(() => findDriver([join(root, "index.js")])).toThrow(/^store\/unavailable.*npm install better-sqlite3@12/);
+});
+
+test.each([
+  [20, undefined, "npm install better-sqlite3@12"],
+  [20, "12.11.1", "install script has not run"],
+  [20, "13.2.0", "npm install better-sqlite3@12"],
+  [24, undefined, "npm install better-sqlite3@13"],
+  [24, "12.11.1", "npm install better-sqlite3@13"],
+  [24, "13.2.0", "npm run build-release"],
+])("on Node %i, a driver of version %s that does not load gets the advice %j", (node, version, advice) => {
+  const project = mkdtempSync(join(root, "project-"));
+  if (version) {
+    const driver = join(project, "node_modules/better-sqlite3");
+    mkdirSync(driver, { recursive: true });
+    writeFileSync(join(driver, "package.json"), JSON.stringify({ version }));
+    writeFileSync(join(driver, "index.js"), "throw new Error('Could not locate the bindings file.');");
+  }
+  const bases = [join(project, "index.js"), join(root, "index.js")];
+  expect(() => findDriver(bases, node)).toThrow(new RegExp(`^store/unavailable.*${advice}`));
 });

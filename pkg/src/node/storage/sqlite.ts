@@ -7,7 +7,9 @@ import { RemudaError } from "../../common/error.js";
 import { requireBases, requireFrom } from "../require.js";
 
 const DRIVER = "better-sqlite3";
-const INSTALL = `npm install ${DRIVER}@12`;
+/** Version 13 ships its binaries and needs Node 22. Version 12 gets its binary from an install script. */
+const FIRST_PREBUILT = 13;
+const OLDEST_NODE_OF_PREBUILT = 22;
 
 /** Ends the name of each database. The folder may hold other files too. */
 export const EXTENSION = ".remuda-db";
@@ -18,27 +20,46 @@ export interface Location {
   driver: string;
 }
 
-/** Returns the driver's path. */
-export function findDriver(bases: string[] = requireBases()): string {
-  let cause: unknown;
+/** Returns the driver's path. `node` is the major version of Node. */
+export function findDriver(bases: string[] = requireBases(), node: number = major(process.versions.node)): string {
+  let failure: { cause: unknown; installed: number | undefined } | undefined;
   for (const base of bases) {
+    let installed: number | undefined;
     try {
       const require = requireFrom(base);
-      const { version } = require(`${DRIVER}/package.json`) as { version: string };
-      // Version 13 crashes Node 20 instead of throwing.
-      if (Number.parseInt(version, 10) > 12 && Number.parseInt(process.versions.node, 10) < 22)
-        throw new Error(`${DRIVER} ${version} needs Node 22`);
+      installed = major((require(`${DRIVER}/package.json`) as { version: string }).version);
+      // It crashes an older Node instead of throwing.
+      if (installed >= FIRST_PREBUILT && node < OLDEST_NODE_OF_PREBUILT)
+        throw new Error(`${DRIVER} ${installed} needs Node ${OLDEST_NODE_OF_PREBUILT}`);
       const path = require.resolve(DRIVER);
       // The addon loads with the first database.
       new (require(path) as typeof Sqlite)(":memory:").close();
       return path;
-    } catch (thrown) {
-      if (!cause || (cause as NodeJS.ErrnoException).code === "MODULE_NOT_FOUND") cause = thrown;
+    } catch (cause) {
+      if (failure?.installed === undefined) failure = { cause, installed };
     }
   }
-  const meaning = `\`storage: { path }\` needs the package ${DRIVER}. Run \`${INSTALL}\`.`;
+  const { cause, installed } = failure ?? {};
+  const meaning = `\`storage: { path }\` needs the package ${DRIVER}. ${advice(node, installed)}`;
   const details = String((cause as Error).message.split("\n")[0]);
   throw new RemudaError({ code: "store/unavailable", remedy: "fix-request", meaning, details }, { cause });
+}
+
+/** `installed` is the major version of a driver that does not load. */
+function advice(node: number, installed: number | undefined): string {
+  if (node >= OLDEST_NODE_OF_PREBUILT)
+    return installed === undefined || installed < FIRST_PREBUILT
+      ? `Run \`npm install ${DRIVER}@${FIRST_PREBUILT}\`.`
+      : `Its binary does not load on this system. Build it with \`npm explore ${DRIVER} -- npm run build-release\`.`;
+  if (installed === undefined || installed >= FIRST_PREBUILT) return `Run \`npm install ${DRIVER}@12\`.`;
+  return (
+    "Its install script has not run for this Node. " +
+    `Allow that script in your package manager and run \`npm rebuild ${DRIVER}\`, or use Node 22 and version 13, which has no install script.`
+  );
+}
+
+function major(version: string): number {
+  return Number.parseInt(version, 10);
 }
 
 /** Opens a file that only its owner may read. SQLite gives its side files the same mode. */
