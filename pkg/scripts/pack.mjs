@@ -1,18 +1,28 @@
 // @ts-check
-// Packs the built package and this machine's platform package, and prints the path of each tarball:
+// Packs the built package and a platform package for each target, and prints the path of each tarball:
 //
-//   node pkg/scripts/pack.mjs --out FOLDER --provider FILE --dev-provider FILE [--strip]
+//   node pkg/scripts/pack.mjs --out FOLDER [--strip] TARGET PROGRAMS_FOLDER [TARGET PROGRAMS_FOLDER]…
 //
 // `--strip` removes the symbols of development builds, which would be slow to compress.
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
-import { currentPlatform, programFile } from "../dist/node/platform-package.js";
+import { parseArgs, promisify } from "node:util";
+import { platformOf } from "../dist/node/platform-package.js";
 
-/** @import { NativeProgram } from "../dist/node/platform-package.js" */
+/** @import { Platform } from "../dist/node/platform-package.js" */
+
+/** The platform packages, by Rust's target triple. @type {Record<string, Platform>} */
+const PLATFORMS = {
+  "aarch64-apple-darwin": platformOf("darwin", "arm64"),
+  "x86_64-apple-darwin": platformOf("darwin", "x64"),
+  "aarch64-unknown-linux-gnu": platformOf("linux", "arm64", "glibc"),
+  "aarch64-unknown-linux-musl": platformOf("linux", "arm64", "musl"),
+  "x86_64-unknown-linux-gnu": platformOf("linux", "x64", "glibc"),
+  "x86_64-unknown-linux-musl": platformOf("linux", "x64", "musl"),
+};
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const PACKAGE = join(ROOT, "pkg");
@@ -37,17 +47,21 @@ function stageMain(folder) {
     for (const next of Object.keys(readManifest(installed).dependencies ?? {}))
       if (!fs.existsSync(join(installed, "node_modules", next))) all.add(next);
   }
-  writeManifest(folder, { ...manifest, bundleDependencies: direct });
+  // The workspace's manifest cannot list these, because `npm ci` needs every dependency on a registry.
+  const optionalDependencies = Object.fromEntries(Object.values(PLATFORMS).map(({ name }) => [name, manifest.version]));
+  writeManifest(folder, { ...manifest, bundleDependencies: direct, optionalDependencies });
 }
 
-/** @type {(folder: string, programs: [NativeProgram, string][], isStripped: boolean) => void} */
-function stagePlatform(folder, programs, isStripped) {
-  const { name, os, cpu, libc } = currentPlatform();
+/** @type {(folder: string, target: string, programs: string, isStripped: boolean) => void} */
+function stagePlatform(folder, target, programs, isStripped) {
+  const platform = PLATFORMS[target];
+  if (!platform) throw new Error(`${target} has no platform package. Use ${Object.keys(PLATFORMS).join(", ")}.`);
+  const { name, os, cpu, libc } = platform;
   const { version, license } = readManifest(PACKAGE);
   fs.mkdirSync(join(folder, "bin"), { recursive: true });
-  for (const [program, source] of programs) {
-    const path = join(folder, programFile(program));
-    fs.copyFileSync(source, path);
+  for (const program of ["remuda-provider", "remuda-dev-provider"]) {
+    const path = join(folder, "bin", program);
+    fs.copyFileSync(join(programs, program), path);
     fs.chmodSync(path, 0o755);
     if (isStripped) execFileSync("strip", [path], { stdio: ["ignore", "ignore", "inherit"] });
   }
@@ -70,36 +84,39 @@ function stagePlatform(folder, programs, isStripped) {
   });
 }
 
-/** Returns the tarball's path. @type {(folder: string, out: string) => string} */
-function pack(folder, out) {
+/** Resolves to the tarball's path. @type {(folder: string, out: string) => Promise<string>} */
+async function pack(folder, out) {
   const args = ["pack", "--loglevel=error", "--ignore-scripts", "--pack-destination", out];
-  const printed = execFileSync("npm", args, { cwd: folder, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] });
-  return join(out, printed.trim());
+  const { stdout } = await promisify(execFile)("npm", args, { cwd: folder });
+  return join(out, stdout.trim());
 }
 
-const { values } = parseArgs({
-  options: {
-    out: { type: "string" },
-    provider: { type: "string" },
-    "dev-provider": { type: "string" },
-    strip: { type: "boolean" },
-  },
+/** The manual installs `remuda-*.tgz`, so tarballs of other versions must go. @type {(out: string) => void} */
+function removeOtherVersions(out) {
+  const ending = `-${readManifest(PACKAGE).version}.tgz`;
+  for (const name of fs.readdirSync(out))
+    if (/^remuda-.*\.tgz$/.test(name) && !name.endsWith(ending)) fs.rmSync(join(out, name));
+}
+
+const { values, positionals } = parseArgs({
+  options: { out: { type: "string" }, strip: { type: "boolean" } },
+  allowPositionals: true,
 });
-const { out, provider, "dev-provider": devProvider, strip = false } = values;
-if (!out || !provider || !devProvider)
-  throw new Error("usage: node pkg/scripts/pack.mjs --out FOLDER --provider FILE --dev-provider FILE [--strip]");
+const { out, strip = false } = values;
+if (!out || positionals.length % 2 !== 0)
+  throw new Error("usage: node pkg/scripts/pack.mjs --out FOLDER [--strip] TARGET PROGRAMS_FOLDER…");
 const stage = fs.mkdtempSync(join(tmpdir(), "remuda-pack-"));
 try {
-  const [main, platform] = [join(stage, "main"), join(stage, "platform")];
-  /** @type {[NativeProgram, string][]} */
-  const programs = [
-    ["remuda-provider", provider],
-    ["remuda-dev-provider", devProvider],
-  ];
-  stagePlatform(platform, programs, strip);
-  stageMain(main);
+  const folders = [join(stage, "main")];
+  stageMain(join(stage, "main"));
+  while (positionals.length > 0) {
+    const [target = "", programs = ""] = positionals.splice(0, 2);
+    stagePlatform(join(stage, target), target, programs, strip);
+    folders.push(join(stage, target));
+  }
   fs.mkdirSync(out, { recursive: true });
-  for (const folder of [main, platform]) console.log(pack(folder, resolve(out)));
+  removeOtherVersions(out);
+  console.log((await Promise.all(folders.map((folder) => pack(folder, resolve(out))))).join("\n"));
 } finally {
   fs.rmSync(stage, { recursive: true });
 }

@@ -8,6 +8,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
+import { FULL } from "../support/machine.mjs";
 
 const run = promisify(execFile);
 const PATIENCE_MS = 60_000;
@@ -37,9 +38,12 @@ export async function platform(tarball, platformTarball) {
       stderr.includes(`npm install ./${basename(platformTarball)}`),
     );
     await run("npm", ["install", "--no-audit", platformTarball], options);
-    // npm looks up the optional peers, such as Yjs, and continues without them.
-    assert.doesNotMatch(requested.join(), /remuda/);
-    checkContents(join(cwd, "node_modules", basename(platformTarball).replace(/-\d+\.\d+\.\d+.*/, "")));
+    // npm looks up the optional packages, and continues without them.
+    assert.ok(requested.includes("/remuda-provider-darwin-arm64"));
+    const name = basename(platformTarball).replace(/-\d+\.\d+\.\d+.*/, "");
+    const { version, optionalDependencies } = JSON.parse(readFileSync(join(cwd, "node_modules/remuda/package.json")));
+    assert.equal(optionalDependencies[name], version);
+    checkContents(join(cwd, "node_modules", name));
 
     const host = ["host", "--data", "data", "--listen", "127.0.0.1:0"];
     await serve(host, options, "/health", "SIGTERM");
@@ -58,6 +62,12 @@ function checkContents(folder) {
   assert.deepEqual([os, cpu, license], [[process.platform], [process.arch], "MIT OR Apache-2.0"]);
   assert.equal(libc?.length, process.platform === "linux" ? 1 : undefined);
   assert.deepEqual(readdirSync(folder).sort(), ["LICENSE-APACHE", "LICENSE-MIT", "README.md", "bin", "package.json"]);
+  // Only `--full` packs the programs as they ship.
+  if (!FULL || libc?.[0] !== "glibc") return;
+  for (const program of readdirSync(join(folder, "bin"))) {
+    const needed = readFileSync(join(folder, "bin", program), "latin1").match(/(?<=GLIBC_2\.)\d+/g);
+    assert.ok(Math.max(...needed) <= 17, `${program} needs glibc 2.${Math.max(...needed)}`);
+  }
 }
 
 /**

@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { bundledServer, standaloneServer } from "./bundled-server.mjs";
+import { deploy } from "./deploy.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
@@ -29,6 +30,7 @@ const PATIENCE_MS = 60_000;
 const projects = {
   quickstart: () => quickstart(tarball),
   platform: () => platform(tarball, platformTarball),
+  deploy: () => deploy(tarball, platformTarball),
   tutorial: () => tutorial(tarball, platformTarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),

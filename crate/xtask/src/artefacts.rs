@@ -64,17 +64,23 @@ fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &
     join(|| every_other(0), || every_other(1)).map(drop)
 }
 
-/// Copies the files that differ. The others stay untouched, because a running test may be reading them.
+/// Copies the files of a folder.
 pub fn install(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name();
-        let (bytes, file) = (stamp::read(&from.join(&name))?, to.join(name));
-        if !file.exists() || stamp::read(&file)? != bytes {
-            fs::write(&file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
-        }
+        install_file(&from.join(&name), &to.join(name))?;
     }
     Ok(())
+}
+
+/// Replaces `to` in one step, and only if it differs, because a running test may be using it.
+pub fn install_file(from: &Path, to: &Path) -> Result<()> {
+    if to.exists() && stamp::read(to)? == stamp::read(from)? {
+        return Ok(());
+    }
+    let draft = to.with_added_extension("draft");
+    fs::copy(from, &draft).and_then(|_| fs::rename(&draft, to)).with_context(|| format!("cannot write {}", to.display()))
 }
 
 /// Prints the raw and gzipped sizes of everything generated.

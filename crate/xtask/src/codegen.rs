@@ -4,13 +4,14 @@
 use anyhow::Result;
 
 use crate::workspace::Workspace;
-use crate::{native, package_facts, process};
+use crate::{native, package_facts, process, version};
 
 /// The program that writes it.
 const PACKAGE: &str = "remuda-codegen";
 
 /// Writes it, or only says whether it is up to date.
 pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
+    version::copy(workspace, check)?;
     package_facts::run(workspace, check)?;
     let mut command = native::program(workspace, PACKAGE)?;
     if check {

@@ -18,6 +18,7 @@ mod native;
 mod pack;
 mod package_facts;
 mod pages;
+mod platform;
 mod playwright;
 mod process;
 mod samples;
@@ -30,6 +31,7 @@ mod tally;
 mod tarballs;
 mod validation;
 mod vectors;
+mod version;
 mod wasm;
 mod workspace;
 
@@ -108,6 +110,9 @@ enum Command {
         /// Only build the npm package in pkg: no native programs and no tarballs.
         #[arg(long)]
         build_only: bool,
+        /// Also write the platform package of this target, such as aarch64-unknown-linux-gnu. Repeatable.
+        #[arg(long = "target", value_name = "TRIPLE", conflicts_with = "build_only")]
+        targets: Vec<String>,
     },
     /// Build examples/rust-page.
     RustExample,
@@ -168,8 +173,11 @@ fn run(command: Command) -> anyhow::Result<()> {
             artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
         }
-        Command::Package { build_only: true } => pages::build_package(workspace, setup, Modules::Release).map(drop),
-        Command::Package { build_only: false } => tarballs::release(workspace, setup),
+        Command::Package { build_only: true, .. } => pages::build_package(workspace, setup, Modules::Release).map(drop),
+        Command::Package { targets, .. } => {
+            tarballs::release(workspace, setup, &targets)?.iter().for_each(|path| println!("{}", path.display()));
+            Ok(())
+        }
         Command::RustExample => playwright::rust_example(workspace, setup),
         Command::Browser(selection) => playwright::browser(workspace, setup, &selection, tally),
         Command::E2e { arguments } => {

@@ -46,19 +46,18 @@ pub struct Providers {
 }
 
 impl Providers {
-    /// Builds both with a cargo profile.
-    pub fn build(workspace: &Workspace, profile: &str) -> Result<Self> {
-        let mut command = if profile == "release" {
-            // Programs that ship must not get the features that tests and tools enable.
-            let mut command = Command::new("cargo");
-            command.current_dir(&workspace.root).args(["build", "--locked", "-p", PROVIDER, "-p", DEV_PROVIDER]);
-            command
-        } else {
-            let mut command = cargo(workspace, "build");
-            command.arg(TEST_FEATURES);
-            command
-        };
-        let built = artifact::build(command.args(["--profile", profile, "--bin", PROVIDER, "--bin", DEV_PROVIDER]))?;
+    /// Builds both for tests.
+    pub fn build(workspace: &Workspace) -> Result<Self> {
+        Self::build_with(cargo(workspace, "build").arg(TEST_FEATURES))
+    }
+
+    /// Builds both as they ship, without the features that tests and tools enable. `cargo` takes the arguments of `cargo build`.
+    pub fn build_release(cargo: &mut Command) -> Result<Self> {
+        Self::build_with(cargo.args(["--locked", "--release", "-p", PROVIDER, "-p", DEV_PROVIDER]))
+    }
+
+    fn build_with(cargo: &mut Command) -> Result<Self> {
+        let built = artifact::build(cargo.args(["--bin", PROVIDER, "--bin", DEV_PROVIDER]))?;
         Ok(Self { production: executable(&built, PROVIDER)?, development: executable(&built, DEV_PROVIDER)? })
     }
 

@@ -7,28 +7,36 @@ use anyhow::Result;
 use crate::setup::Setup;
 use crate::suites::Selection;
 use crate::tally::{Runner, Tally};
-use crate::tarballs::{self, Tarballs};
 use crate::workspace::Workspace;
-use crate::{playwright, process};
+use crate::{playwright, process, tarballs};
 
 /// The projects and what runs them.
 const PROJECTS: &str = "tests-wasm/pack";
 /// Where they are installed.
 const FOLDER: &str = ".cache/pack";
 /// What belongs to every test run; the rest takes minutes.
-const ESSENTIAL: [&str; 8] = ["quickstart", "platform", "publint", "types", "node", "command", "plain", "vite"];
+const ESSENTIAL: [&str; 9] =
+    ["quickstart", "platform", "deploy", "publint", "types", "node", "command", "plain", "vite"];
 
 /// Runs the named projects. Without names it runs the essential ones, or with `--full` all of them.
 pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     let folder = workspace.root.join(FOLDER);
-    // A release build of the native programs would take minutes.
-    let Tarballs { main, platform } = tarballs::build(workspace, setup, "dev", &folder)?;
+    // A release build of the native programs takes minutes.
+    let tarballs = if selection.full {
+        tarballs::release(workspace, setup, &[])?
+    } else {
+        tarballs::for_tests(workspace, setup, &folder)?
+    };
+    if cfg!(target_os = "linux") {
+        setup.systemd_analyze()?;
+    }
 
     let mut command = Command::new("node");
     command
         .current_dir(&workspace.root)
         .arg(format!("{PROJECTS}/run.mjs"))
-        .args([main, platform, folder])
+        .args(tarballs)
+        .arg(folder)
         .args(&selection.filters);
     if selection.filters.is_empty() && !selection.full {
         command.args(ESSENTIAL);

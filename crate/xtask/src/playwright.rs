@@ -12,7 +12,7 @@ use crate::suites::Selection;
 use crate::tally::{Runner, Tally};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-use crate::{pages, process};
+use crate::{pages, platform, process};
 
 /// The npm workspace of these tests.
 const E2E: &str = "tests-wasm/e2e";
@@ -88,7 +88,7 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
         command.env("NATS_SERVER", setup.nats()?);
     }
     // An unoptimised provider would take processor time from the measured page.
-    Providers::build(workspace, "release")?.export(command.args(file));
+    platform::build(workspace, setup, &platform::host()?)?.export(command.args(file));
     Ok(command)
 }
 
@@ -117,6 +117,6 @@ pub fn set_environment(
     }
     let engines: Vec<_> = selection.engines().iter().map(|engine| format!("{engine:?}").to_lowercase()).collect();
     command.env("REMUDA_ENGINES", engines.join(",")).env("REMUDA_FULL", if selection.full { "1" } else { "" });
-    Providers::build(workspace, "dev")?.export(command);
+    Providers::build(workspace)?.export(command);
     Ok(())
 }

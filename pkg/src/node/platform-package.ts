@@ -1,8 +1,5 @@
 /// <reference types="node" />
-/**
- * Finds the native programs, which one npm package per platform holds.
- * `remuda` does not depend on these packages, because npm would look for their names on the registry.
- */
+/** Finds the native programs, which one optional dependency per platform holds. */
 import { accessSync, constants, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -21,7 +18,10 @@ export interface Platform {
 
 export function currentPlatform(): Platform {
   const { platform: os, arch: cpu } = process;
-  const libc = os === "linux" ? linuxLibc() : undefined;
+  return platformOf(os, cpu, os === "linux" ? linuxLibc() : undefined);
+}
+
+export function platformOf(os: string, cpu: string, libc?: Platform["libc"]): Platform {
   return { name: `remuda-provider-${os}-${cpu}${libc === "musl" ? "-musl" : ""}`, os, cpu, libc };
 }
 

@@ -1,11 +1,12 @@
 /** Turns the verifier's findings and a trust root into a result. */
+import { VERSION } from "../common/version.js";
 import type { AuditAssessment, AuditResult, CoveredRange, JointReport, MissingRange } from "./assessment-types.js";
 import type { FileDetails } from "./audit-glue.js";
 import type { AuditReport } from "./audit-types.js";
 import { mergeRanges, missingRanges } from "./coverage.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
-export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: "0.2.0" };
+export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: VERSION };
 
 /** The headline of each result, worst first. */
 export const HEADLINES: Readonly<Record<AuditResult, string>> = {

@@ -16,7 +16,7 @@ use crate::artefacts::Modules;
 use crate::setup::Setup;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{codegen, native, pages, process, validation};
+use crate::{codegen, native, pages, process, validation, version};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
 const PURE: [&str; 8] = [
@@ -33,13 +33,14 @@ const PURE: [&str; 8] = [
 /// Runs the named checks, or all. It continues after a failure, so one run shows every failure.
 pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut Tally) -> Result<()> {
     type Check = fn(&Workspace, &Setup) -> Result<()>;
-    let checks: [(&str, Check); 10] = [
+    let checks: [(&str, Check); 11] = [
         ("format", |workspace, _| {
             process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
         }),
         ("lint", |_, setup| process::run(setup.node()?.npm().args(["run", "lint"]))),
         ("layers", |workspace, _| layers::run(workspace)),
         ("test-modules", |workspace, _| test_modules::run(workspace)),
+        ("version", |workspace, _| version::check(workspace)),
         ("codegen", |workspace, _| codegen::run(workspace, true)),
         ("validation", |workspace, _| validation::run(workspace, true)),
         ("clippy", clippy),

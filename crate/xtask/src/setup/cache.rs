@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::stamp;
+
 /// `$XDG_CACHE_HOME/remuda`, else `~/.cache/remuda`.
 pub fn dir() -> Result<PathBuf> {
     let base = match env::var_os("XDG_CACHE_HOME").filter(|dir| !dir.is_empty()) {
@@ -50,5 +52,5 @@ pub fn install(dir: &Path, fill: impl FnOnce(&Path, &Path) -> Result<()>) -> Res
     fs::create_dir_all(&staged).with_context(|| format!("cannot make {}", staged.display()))?;
     fill(&staged, &build)?;
     fs::rename(&staged, dir).with_context(|| format!("cannot make {}", dir.display()))?;
-    fs::remove_dir_all(&build).with_context(|| format!("cannot remove {}", build.display()))
+    stamp::remove_dir(&build)
 }

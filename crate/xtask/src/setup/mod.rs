@@ -10,15 +10,20 @@ mod nats;
 mod nginx;
 mod node;
 mod postgres;
+mod systemd;
 mod wasm_target;
+mod zig;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context, Result};
 
 pub use self::browser::{Browser, Engine};
 pub use self::node::NodeTools;
 pub use self::wasm_target::WasmToolchain;
+pub use self::zig::Zig;
 use crate::step::timed;
 use crate::workspace::Workspace;
 
@@ -103,6 +108,16 @@ impl<'a> Setup<'a> {
         ready(&postgres::Postgres)
     }
 
+    /// Puts `systemd-analyze` on `PATH`.
+    pub fn systemd_analyze(&self) -> Result<()> {
+        ready(&systemd::SystemdAnalyze)
+    }
+
+    /// The linker of the Linux programs that ship.
+    pub fn zig(&self) -> Result<Zig> {
+        ready(&zig::ZigPackages)
+    }
+
     /// Firefox and its driver.
     pub fn firefox(&self) -> Result<Browser> {
         ready(&browser::Firefox)
@@ -115,6 +130,10 @@ impl<'a> Setup<'a> {
 }
 
 fn ready<S: Step>(step: &S) -> Result<S::Tool> {
+    // Several threads may need one tool. The first makes it, and the others wait.
+    static TURNS: Mutex<BTreeMap<&str, Arc<Mutex<()>>>> = Mutex::new(BTreeMap::new());
+    let turn = Arc::clone(TURNS.lock().unwrap_or_else(PoisonError::into_inner).entry(S::NAME).or_default());
+    let _held = turn.lock().unwrap_or_else(PoisonError::into_inner);
     let context = || format!("setting up: {}", S::NAME);
     if let Some(tool) = step.find().with_context(context)? {
         return Ok(tool);

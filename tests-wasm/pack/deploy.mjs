@@ -1,0 +1,61 @@
+// Checks the systemd unit and the container file of the tarball. No service manager or container engine runs them.
+import assert from "node:assert/strict";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+export async function deploy(tarball, platformTarball) {
+  const root = mkdtempSync(join(tmpdir(), "remuda-deploy-"));
+  try {
+    const unpack = (archive, member) =>
+      execFileSync("tar", ["-xzf", archive, "-C", root, "--strip-components=1", member]);
+    unpack(tarball, "package/deploy");
+    unpack(tarball, "package/docs/self-hosting.md");
+    unpack(platformTarball, "package/bin/remuda-provider");
+    const read = (path) =>
+      readFileSync(join(root, path), "utf8")
+        .replaceAll("/usr/local/bin/", `${root}/bin/`)
+        .replaceAll("/var/lib/remuda/", `${root}/state/`);
+    mkdirSync(join(root, "state"));
+    const [unit, container, manual] = [
+      "deploy/remuda-provider.service",
+      "deploy/Containerfile",
+      "docs/self-hosting.md",
+    ].map(read);
+
+    // systemd-analyze exits with 0 after a warning, such as one for a misspelled setting.
+    writeFileSync(join(root, "remuda-provider.service"), unit);
+    if (process.platform === "linux") {
+      const verify = ["verify", "--recursive-errors=no", join(root, "remuda-provider.service")];
+      const { error, status, stderr } = spawnSync("systemd-analyze", verify, { encoding: "utf8" });
+      assert.deepEqual({ error, status, stderr }, { error: undefined, status: 0, stderr: "" });
+    }
+
+    const flags = /^REMUDA_FLAGS=(.*)/m.exec(manual)[1];
+    await serves(`${/^ExecStart=(.*)/m.exec(unit)[1].replace("$REMUDA_FLAGS", flags)} --listen 127.0.0.1:0`.split(" "));
+    assert.ok(existsSync(join(root, "state/data/provider.redb")));
+
+    assert.ok(existsSync(join(root, /^COPY (\S+)/m.exec(container)[1])));
+    const entry = JSON.parse(/^ENTRYPOINT (.*)/m.exec(container)[1].replace("0.0.0.0:8339", "127.0.0.1:0"));
+    await serves([...entry, .../^ {2}remuda-provider (--.*)/m.exec(manual)[1].split(" ")]);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+}
+
+/** The command must answer a health check, and exit with 0 after SIGTERM. */
+async function serves([program, ...args]) {
+  const env = { REMUDA_OPERATOR_TOKEN: randomUUID() };
+  const child = spawn(program, args, { env, stdio: ["ignore", "pipe", "inherit"] });
+  const closed = once(child, "close");
+  try {
+    const [url] = /http\S+/.exec(await Promise.race([once(child.stdout, "data"), closed])) ?? assert.fail("no address");
+    assert.equal((await fetch(`${url}/health`)).status, 200);
+  } finally {
+    child.kill("SIGTERM");
+  }
+  assert.deepEqual(await closed, [0, null]);
+}
