@@ -20,6 +20,8 @@ export type Told =
   /** A record of the group was handed out. */
   | { what: "leased"; sequence: number; text: string | null }
   | { what: "acknowledged"; sequence: number }
+  /** Chromium found a database damaged and deleted it. */
+  | { what: "wiped"; message: string }
   | { what: "failed"; code: string };
 
 /** What the world knows of the provider, and gives to every life. */
@@ -43,6 +45,15 @@ export async function live({ life, appends, world, group }: Traffic): Promise<vo
   const bytes = (text: string) => Uint8Array.from(text.match(/../g)!, (byte) => parseInt(byte, 16));
   const read = (payload: Uint8Array | null) => payload && new TextDecoder().decode(payload);
   const code = (thrown: unknown) => (thrown as { code?: string }).code ?? String(thrown);
+  const open = indexedDB.open.bind(indexedDB);
+  indexedDB.open = (name, version) => {
+    const request = open(name, version);
+    request.addEventListener("upgradeneeded", (event) => {
+      const { dataLoss, dataLossMessage } = event as { dataLoss?: string; dataLossMessage?: string };
+      if (dataLoss === "total") void tell({ what: "wiped", message: `${name}: ${dataLossMessage}` });
+    });
+    return request;
+  };
   try {
     const { connect, holderKey, memberKey } = (await import(`${world}/pkg/dist/index.js`)) as typeof Package;
     const [holder, member] = [await holderKey(), await memberKey()];

@@ -104,6 +104,9 @@ export class World {
       case "acknowledged":
         this.acknowledged.add(told.sequence);
         break;
+      case "wiped":
+        console.log(`The browser deleted a database before life ${this.#life}. Its dataLossMessage for ${told.message}`);
+        break;
       case "failed":
         this.wrong.push(`life ${this.#life} failed: ${told.code}`);
     }
