@@ -8,7 +8,7 @@ use anyhow::{ensure, Context, Result};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
-use crate::step::{join, timed};
+use crate::step::{timed, wait};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
 use crate::{process, stamp};
@@ -34,34 +34,34 @@ pub enum Modules {
 
 /// Brings `pkg/generated` up to date.
 pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
-    let build = if matches!(modules, Modules::Release) { Build::Release } else { Build::Dev };
-    build_together(workspace, setup, build, &[MLS])?;
-    match modules {
-        Modules::Demo => build_together(workspace, setup, Build::Dev, &DEMO),
-        Modules::Dev => build_together(workspace, setup, Build::Dev, &SHIPPED),
-        Modules::Release => {
-            // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
-            let [others @ .., simd, verifier] = SHIPPED;
-            build_together(workspace, setup, Build::Release, &others)?;
-            build_together(workspace, setup, Build::Small, &[simd, verifier])
+    let [others @ .., simd, verifier] = SHIPPED;
+    let groups: &[(Build, &[&str])] = match modules {
+        Modules::Demo => &[(Build::Dev, &[MLS]), (Build::Dev, &DEMO)],
+        Modules::Dev => &[(Build::Dev, &[MLS]), (Build::Dev, &SHIPPED)],
+        // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
+        Modules::Release => &[(Build::Small, &[simd, verifier]), (Build::Release, &[MLS]), (Build::Release, &others)],
+    };
+    // Cargo compiles one group at a time. The glue of a group is made while the next one compiles.
+    std::thread::scope(|scope| {
+        let mut steps = vec![scope.spawn(|| setup.node().map(drop)), scope.spawn(|| setup.bindgen().map(drop))];
+        for &(build, modules) in groups {
+            let packages: Vec<_> = modules.iter().map(|module| format!("remuda-wasm-{module}")).collect();
+            let names: Vec<_> = packages.iter().map(String::as_str).collect();
+            let compiled = wasm::compile(workspace, setup, build, &names, &[])?;
+            for (module, package) in modules.iter().zip(&packages) {
+                let built = compiled.module(package)?.clone();
+                steps.push(scope.spawn(move || finish(workspace, setup, build, module, &built)));
+            }
         }
-    }
+        steps.into_iter().try_for_each(wait)
+    })
 }
 
-fn build_together(workspace: &Workspace, setup: &Setup, build: Build, modules: &[&str]) -> Result<()> {
-    let packages: Vec<_> = modules.iter().map(|module| format!("remuda-wasm-{module}")).collect();
-    let compiled =
-        wasm::compile(workspace, setup, build, &packages.iter().map(String::as_str).collect::<Vec<_>>(), &[])?;
-    let make = |(module, package): (&&str, &String)| {
-        let glue = Glue { name: &format!("remuda_{module}"), build, host: Host::Package };
-        let script = timed(&format!("glue of {module}"), || glue.make(workspace, setup, compiled.module(package)?))?;
-        install(script.parent().context("the glue has no folder")?, &generated(workspace).join(module))
-    };
-    // wasm-opt uses one core, so two modules are processed at a time.
-    setup.bindgen()?;
-    setup.node()?;
-    let every_other = |first| modules.iter().zip(&packages).skip(first).step_by(2).try_for_each(make);
-    join(|| every_other(0), || every_other(1)).map(drop)
+/// Makes the glue of a compiled module and installs both.
+fn finish(workspace: &Workspace, setup: &Setup, build: Build, module: &str, built: &Path) -> Result<()> {
+    let glue = Glue { name: &format!("remuda_{module}"), build, host: Host::Package };
+    let script = timed(&format!("glue of {module}"), || glue.make(workspace, setup, built))?;
+    install(script.parent().context("the glue has no folder")?, &generated(workspace).join(module))
 }
 
 /// Copies the files of a folder.
@@ -80,7 +80,9 @@ pub fn install_file(from: &Path, to: &Path) -> Result<()> {
         return Ok(());
     }
     let draft = to.with_added_extension("draft");
-    fs::copy(from, &draft).and_then(|_| fs::rename(&draft, to)).with_context(|| format!("cannot write {}", to.display()))
+    fs::copy(from, &draft)
+        .and_then(|_| fs::rename(&draft, to))
+        .with_context(|| format!("cannot write {}", to.display()))
 }
 
 /// Prints the raw and gzipped sizes of everything generated.

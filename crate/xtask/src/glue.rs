@@ -46,20 +46,18 @@ impl Host {
     }
 }
 
-/// The run of wasm-opt for speed. LLVM has already inlined what pays, so only tiny functions are inlined here.
+/// The run of wasm-opt after LLVM's link-time optimisation. `-O3` takes three times as long and saves 0.4% of the download.
+/// LLVM has already inlined what pays, so only tiny functions are inlined here.
 /// Ordering by name puts the copies of a generic function next to each other, where gzip finds their repeats.
-/// The second run shares the locals that the first one leaves apart.
-const FAST: &[&[&str]] = &[
-    &[
-        "-O3",
-        "--one-caller-inline-max-function-size=1",
-        "--flexible-inline-max-function-size=0",
-        "--always-inline-max-function-size=6",
-        "--reorder-functions-by-name",
-        "--strip-producers",
-    ],
-    &["--optimize-level=3", "--coalesce-locals", "--reorder-locals", "--vacuum", "--strip-target-features"],
-];
+const FAST: &[&[&str]] = &[&[
+    "-O1",
+    "--one-caller-inline-max-function-size=1",
+    "--flexible-inline-max-function-size=0",
+    "--always-inline-max-function-size=6",
+    "--reorder-functions-by-name",
+    "--strip-producers",
+    "--strip-target-features",
+]];
 /// Those for size: what is inlined where it is called once is large to compress, what is a few instructions is not; and what
 /// only tools read is left out last, since the first run reads it.
 const SMALL: &[&[&str]] = &[

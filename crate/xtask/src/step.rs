@@ -1,5 +1,6 @@
 //! Timing and overlapping the steps of a build.
 
+use std::thread::ScopedJoinHandle;
 use std::time::Instant;
 
 use anyhow::Result;
@@ -23,7 +24,12 @@ pub fn join<A, B: Send>(
     std::thread::scope(|scope| {
         let thread = scope.spawn(second);
         let first = first();
-        let second = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        let second = wait(thread);
         Ok((first?, second?))
     })
+}
+
+/// Waits for a step that runs on a thread, and passes its panic on.
+pub fn wait<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }

@@ -30,7 +30,7 @@ impl Build {
                 "--config=profile.release-wasm.package.remuda-verify.opt-level='z'",
                 "--config=profile.release-wasm.package.curve25519-dalek.opt-level='z'",
             ],
-            Self::Dev => &["--config=profile.dev.debug=false"],
+            Self::Dev => &[],
         }
     }
 }

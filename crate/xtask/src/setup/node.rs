@@ -61,7 +61,7 @@ impl NodePackages<'_> {
 impl Step for NodePackages<'_> {
     type Tool = NodeTools;
     const NAME: &'static str = "npm packages";
-    const WORK: &'static str = "npm ci (about 20 seconds)";
+    const WORK: &'static str = "npm ci (about a minute)";
 
     fn find(&self) -> Result<Option<NodeTools>> {
         Ok(self.stamp()?.is_current().then(|| self.tools()))
