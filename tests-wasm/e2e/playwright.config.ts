@@ -1,6 +1,6 @@
 import { defineConfig } from "@playwright/test";
 import { availableParallelism } from "node:os";
-import { LAUNCH_OPTIONS } from "../support/machine.mjs";
+import { SHELL_OPTIONS } from "../support/machine.mjs";
 
 export default defineConfig({
   testDir: "./tests",
@@ -15,7 +15,7 @@ export default defineConfig({
   forbidOnly: true,
   reporter: [["list"]],
   use: {
-    launchOptions: LAUNCH_OPTIONS,
+    launchOptions: SHELL_OPTIONS,
     screenshot: "only-on-failure",
     trace: "off",
   },

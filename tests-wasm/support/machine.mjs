@@ -23,9 +23,13 @@ const chromiumSandbox = process.getuid?.() !== 0;
 /** `cargo xtask` finds the browser and sets the variable. */
 export const CHROMIUM = process.env["CHROMIUM"] ?? "";
 if (!CHROMIUM) throw new Error("Run the tests with `cargo xtask test`, or set CHROMIUM to the path of a Chrome-family browser.");
-export const CHROMIUM_ARGUMENTS = [...webdriver["goog:chromeOptions"].args, ...(chromiumSandbox ? [] : ["--no-sandbox"])];
+const args = [...webdriver["goog:chromeOptions"].args, ...(chromiumSandbox ? [] : ["--no-sandbox"])];
+/** For a browser that a test starts itself. Its address bar would otherwise load web pages of its own for each window. */
+export const CHROMIUM_ARGUMENTS = [...args, "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI"];
 /** For Playwright, which turns the sandbox off by default. */
-export const LAUNCH_OPTIONS = { executablePath: CHROMIUM, args: CHROMIUM_ARGUMENTS, chromiumSandbox };
+export const LAUNCH_OPTIONS = { executablePath: CHROMIUM, args, chromiumSandbox };
+/** For Playwright's temporary contexts. The headless shell is Chromium without its windows, and opens a page for far less processor time. */
+export const SHELL_OPTIONS = { ...LAUNCH_OPTIONS, executablePath: process.env["HEADLESS_SHELL"] ?? CHROMIUM };
 
 /** @type {Record<Engine, (profile: string, url: string, display: string) => Start>} */
 const STARTS = {

@@ -18,6 +18,7 @@ mod native;
 mod pack;
 mod package_facts;
 mod pages;
+mod parts;
 mod platform;
 mod playwright;
 mod process;

@@ -40,7 +40,8 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Dev };
     pages::build_pages(workspace, setup, modules)?;
     let mut command = script(workspace, setup, selection, "test")?;
-    if selection.filters.is_empty() || selection.filters.iter().any(|filter| filter.contains("example")) {
+    let names_example = selection.filters.iter().any(|filter| filter.contains("example"));
+    if selection.filters.is_empty() || selection.full || names_example {
         rust_example(workspace, setup)?;
     }
     if selection.full {
@@ -106,7 +107,7 @@ pub fn set_environment(
     setup: &Setup,
     selection: &Selection,
 ) -> Result<()> {
-    command.env("CHROMIUM", setup.chromium()?);
+    command.env("CHROMIUM", setup.chromium()?).envs(setup.headless_shell()?.map(|shell| ("HEADLESS_SHELL", shell)));
     for engine in selection.engines() {
         let (browser, program, driver) = match engine {
             Engine::Chromium => continue,

@@ -1,11 +1,13 @@
 //! `cargo xtask test`: runs the suites and closes with their durations and one line of counts.
 
+use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{ensure, Result};
 use clap::ValueEnum;
 
 use crate::artefacts::Modules;
+use crate::parts::Part;
 use crate::setup::{Engine, Setup};
 use crate::step::{join, timed};
 use crate::tally::{Runner, Tally};
@@ -17,6 +19,9 @@ use crate::{check, fuzz, native, pack, pages, playwright, process, simulate, vec
 pub struct Request {
     /// Run only this suite.
     suite: Option<Suite>,
+    /// Run one part of `--full`.
+    #[arg(long, conflicts_with = "suite")]
+    part: Option<Part>,
     #[command(flatten)]
     selection: Selection,
 }
@@ -45,8 +50,9 @@ impl Selection {
     }
 }
 
+/// One test runner's tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Suite {
+pub enum Suite {
     /// Native Rust tests, including 100 simulated schedules.
     Rust,
     /// Conformance vectors, natively and in wasm.
@@ -124,10 +130,14 @@ impl Suite {
 }
 
 /// Runs the requested suites. It continues after a failure, so one run shows every failure.
-pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, selection }: &Request) -> Result<()> {
-    let reports = match suite {
-        Some(suite) => vec![suite.report(workspace, setup, selection)],
-        None => run_all(workspace, setup, selection)?,
+pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selection }: &Request) -> Result<()> {
+    let reports = match (suite, part) {
+        (Some(suite), _) => vec![suite.report(workspace, setup, selection)],
+        (None, Some(part)) => {
+            let selection = Selection { full: true, engine: selection.engine, filters: part.filters() };
+            part.suites().iter().map(|suite| suite.report(workspace, setup, &selection)).collect()
+        }
+        (None, None) => run_all(workspace, setup, selection)?,
     };
     let mut total = Tally::default();
     println!();
@@ -145,6 +155,16 @@ fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Resul
         || timed("native build", || process::run(native::cargo(workspace, "test").arg("--no-run"))),
         || setup.everything(selection.engines()),
     )?;
-    let suites = Suite::value_variants().iter().filter(|suite| selection.full || **suite != Suite::Simulate);
-    Ok(suites.map(|suite| suite.report(workspace, setup, selection)).collect())
+    let report = |suites: &[Suite]| {
+        let selected = suites.iter().filter(|suite| selection.full || **suite != Suite::Simulate);
+        selected.map(|suite| suite.report(workspace, setup, selection)).collect::<Vec<_>>()
+    };
+    // The suites before `check` do not need the package. It builds meanwhile, in the time that they leave unused.
+    let suites = Suite::value_variants();
+    let (early, late) = suites.split_at(suites.iter().take_while(|suite| **suite != Suite::Check).count());
+    let mut package = Command::new("nice");
+    package.arg(std::env::current_exe()?).args(["package", "--build-only"]).current_dir(&workspace.root);
+    let (mut reports, ()) = join(|| Ok(report(early)), || process::run(&mut package))?;
+    reports.extend(report(late));
+    Ok(reports)
 }

@@ -54,7 +54,10 @@ impl Step for Chromium {
 
     fn make(&self) -> Result<PathBuf> {
         let advice = "install Chrome, Chromium or Edge, and put it on PATH or set CHROMIUM to its path";
-        apt_install(&["chromium"]).context(advice)?;
+        // Only Debian has the second package.
+        apt_install(&["chromium", "chromium-headless-shell"])
+            .or_else(|_| apt_install(&["chromium"]))
+            .context(advice)?;
         self.find()?.context(advice)
     }
 }

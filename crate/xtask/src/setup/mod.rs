@@ -93,6 +93,12 @@ impl<'a> Setup<'a> {
         ready(&browser::Chromium)
     }
 
+    /// The path of Chromium's headless shell, where it is installed and the user names no browser.
+    pub fn headless_shell(&self) -> Result<Option<PathBuf>> {
+        let names = ["chromium-headless-shell", "chrome-headless-shell"];
+        browser::locate("HEADLESS_SHELL", if std::env::var_os("CHROMIUM").is_some() { &[] } else { &names })
+    }
+
     /// The path of the NATS server.
     pub fn nats(&self) -> Result<PathBuf> {
         ready(&nats::Nats)
