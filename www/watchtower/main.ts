@@ -41,8 +41,8 @@ const STATES: Record<FeedStatus["state"], [Tone, string]> = {
 };
 
 class Page {
-  readonly #feed: Feed;
-  readonly #info: Info;
+  #feed: Feed;
+  #info: Info;
   readonly #purchase: Purchase | null;
   readonly #rows = new Newest("items", SHOWN);
   #stored = 0n;
@@ -57,11 +57,7 @@ class Page {
     this.#purchase = purchase;
     this.#feed = feed;
     this.#info = info;
-    feed.addEventListener("status", () => this.draw());
-    feed.addEventListener("role", () => this.draw());
-    feed.addEventListener("equivocation", ({ detail }) => {
-      this.#equivocation = detail.evidence;
-    });
+    this.#listen();
     byTestId("publish").addEventListener("submit", (event) => {
       event.preventDefault();
       const text = byTestId<HTMLInputElement>("publish-text");
@@ -74,6 +70,24 @@ class Page {
     say(byTestId("where"), `node ${node} · stream ${info.streamId} · database ${database}`);
   }
 
+  #listen(): void {
+    this.#feed.addEventListener("status", () => this.draw());
+    this.#feed.addEventListener("role", () => this.draw());
+    this.#feed.addEventListener("equivocation", ({ detail }) => {
+      this.#equivocation = detail.evidence;
+    });
+  }
+
+  /** A pinned feed stops at a new key. It is opened again if the publisher confirms that key. */
+  async #takeNewKeys(): Promise<boolean> {
+    const { info } = await find();
+    if (info.schedule.length <= this.#info.schedule.length) return false;
+    await this.#feed.close();
+    [this.#feed, this.#info] = [await open(info), info];
+    this.#listen();
+    return true;
+  }
+
   /** Draws every item, from the first that is stored. */
   async follow(): Promise<void> {
     this.draw();
@@ -83,6 +97,7 @@ class Page {
         return;
       } catch (thrown) {
         const { failure } = this.#feed.status;
+        if (isPinned && failure?.code === "watchtower/key-schedule" && (await this.#takeNewKeys())) continue;
         this.#failure = failure ?? RemudaError.from(thrown).toFailure();
         this.draw();
         await this.#wentOn();
@@ -221,6 +236,24 @@ async function find(): Promise<{ info: Info; purchase: Purchase | null }> {
   return { info: { streamId, schedule: [], paid: purchase !== null }, purchase };
 }
 
+function open(info: Info): Promise<Feed> {
+  const schedule: KeyEntry[] = info.schedule.map(({ signingKeyId, pubkey, effectiveSequence }) => ({
+    signingKeyId: BigInt(signingKeyId),
+    pubkey,
+    effectiveSequence: BigInt(effectiveSequence),
+  }));
+  return openFeed({
+    endpoint: node,
+    allowLoopback: true,
+    database,
+    stream: info.streamId,
+    start: 0n,
+    cadence: { leastMs: 250, mostMs: 5_000 },
+    ...(isPinned && { schedule }),
+    ...(kind !== null && { filter: { field: "kind", op: "eq", value: kind } }),
+  });
+}
+
 function drawLinks(): void {
   for (const [id, name] of [["free-feed", null], ["paid-feed", DEMO_PAID]] as const) {
     const link = byTestId<HTMLAnchorElement>(id);
@@ -238,21 +271,7 @@ async function main(): Promise<void> {
     try {
       const { info, purchase } = await find();
       drawNotice(null);
-      const schedule: KeyEntry[] = info.schedule.map(({ signingKeyId, pubkey, effectiveSequence }) => ({
-        signingKeyId: BigInt(signingKeyId),
-        pubkey,
-        effectiveSequence: BigInt(effectiveSequence),
-      }));
-      const feed = await openFeed({
-        endpoint: node,
-        allowLoopback: true,
-        database,
-        stream: info.streamId,
-        start: 0n,
-        cadence: { leastMs: 250, mostMs: 5_000 },
-        ...(isPinned && { schedule }),
-        ...(kind !== null && { filter: { field: "kind", op: "eq", value: kind } }),
-      });
+      const feed = await open(info);
       purchase?.start(feed);
       await new Page(feed, info, purchase).follow();
       return;

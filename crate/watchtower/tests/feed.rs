@@ -100,6 +100,20 @@ fn a_rotation_is_learnt_once_when_a_message_needs_it() {
 }
 
 #[test]
+fn a_pinned_schedule_takes_no_key_from_the_endpoint() {
+    let mut actor = Actor::new(Author::with(2));
+    let config = FeedConfig::new(stream_id(), Start::Floor);
+    let mut feed =
+        Feed::new(FeedConfig { schedule: actor.author.schedule.clone(), is_pinned: true, ..config }).unwrap();
+    assert_eq!(sequences(&run(&mut feed, &mut actor, 0)), [1, 2]);
+    actor.author.rotate();
+    actor.author.publish();
+    let now = feed.wake_at().expect("due");
+    assert_eq!(run(&mut feed, &mut actor, now), [Output::Failed(WatchtowerRefusal::KeySchedule)]);
+    assert!(!actor.calls.iter().any(|call| matches!(call, Request::GetKeyHistory { .. })));
+}
+
+#[test]
 fn a_key_that_no_history_has_is_refused_after_one_look() {
     let mut actor = Actor::new(Author::with(2));
     let mut feed = from_zero();

@@ -39,7 +39,7 @@ export interface FeedOptions extends StorageOptions, DialOptions {
   stream: Stream;
   /** Where to begin when nothing is stored: the oldest that is retained (default), only what is new, or after a sequence. */
   start?: "floor" | "head" | bigint;
-  /** The key schedule as far as you trust it from elsewhere. Without one the actor's first word is taken, and held to it. */
+  /** The publisher's keys. A message under any other key stops the feed with `watchtower/key-schedule`. Without one the actor's first word is taken, and held to it. */
   schedule?: readonly KeyEntry[];
   filter?: Filter;
   /** Content keys that are there already. */

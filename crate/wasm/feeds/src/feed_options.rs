@@ -60,6 +60,7 @@ pub fn config(options: &JsValue) -> Result<(FeedConfig, Option<String>), JsValue
     };
     let mut config = FeedConfig::new(stream_id, start);
     config.schedule = schedule(options)?;
+    config.is_pinned = !config.schedule.is_empty();
     config.keys = keys(options, &config.stream_id)?;
     let filter = optional_text(options, "filter")?;
     if let Some(filter) = &filter {

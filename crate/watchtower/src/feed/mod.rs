@@ -61,6 +61,8 @@ pub struct FeedConfig {
     pub start: Start,
     /// The key schedule as far as it is known: pinned by the application, or stored before.
     pub schedule: Vec<KeyEntry>,
+    /// The application gave the schedule, so the endpoint's key history is never asked for.
+    pub is_pinned: bool,
     /// Content keys that are there already.
     pub keys: ContentKeys,
     /// What is wanted.
@@ -80,6 +82,7 @@ impl FeedConfig {
             stream_id,
             start,
             schedule: Vec::new(),
+            is_pinned: false,
             keys: ContentKeys::default(),
             filter: Filter::default(),
             mode: Mode::default(),
@@ -165,6 +168,7 @@ pub struct Feed {
     held: VecDeque<Value>,
     /// The schedule was fetched for the message in hand.
     history_is_fresh: bool,
+    is_pinned: bool,
     /// The answer in hand was full: there is probably more.
     full: bool,
     /// Something came of the answer in hand.
@@ -203,6 +207,7 @@ impl Feed {
             phase: Phase::Idle { due_ms: 0 },
             held: VecDeque::new(),
             history_is_fresh: false,
+            is_pinned: config.is_pinned,
             full: false,
             advanced: false,
             waiting: VecDeque::new(),
@@ -396,7 +401,7 @@ impl Feed {
         let Refused { verdict, message } = refused;
         match verdict {
             // A rotation that we do not know yet looks like this: the history is fetched once.
-            WatchtowerRefusal::KeySchedule if !self.history_is_fresh => {
+            WatchtowerRefusal::KeySchedule if !self.history_is_fresh && !self.is_pinned => {
                 self.held.push_front(message.to_value());
                 self.ask_history();
             }

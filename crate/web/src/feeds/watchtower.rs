@@ -348,12 +348,15 @@ impl FeedDriver {
     }
 }
 
-/// What is durable goes before where the application would begin; of two schedules the longer one, if they agree.
+/// What is durable goes before where the application would begin; the two schedules must agree.
+/// A pinned schedule takes no key from the stored one, which may rest on an endpoint's word.
 fn behind(stored: Option<&Standing>, mut config: FeedConfig) -> Result<FeedConfig, WatchtowerRefusal> {
     let Some(stored) = stored else { return Ok(config) };
     let mut schedule = KeySchedule::new(stored.schedule.iter().copied())?;
     schedule.extend(&config.schedule)?;
-    config.schedule = schedule.entries().copied().collect();
+    if !config.is_pinned {
+        config.schedule = schedule.entries().copied().collect();
+    }
     config.start = Start::After(stored.cursor);
     Ok(config)
 }
