@@ -49,6 +49,26 @@ const happen = (what: () => void) =>
     await settle();
   });
 
+test("no render gets the connection of other dependencies", async () => {
+  const names = new Map<Remuda, string>();
+  const seen = new Set<string>();
+  function Connection({ name }: { name: string }) {
+    const open = async () => {
+      const remuda = await browser.open();
+      names.set(remuda, name);
+      return remuda;
+    };
+    const { value } = useConnection(open, [name]);
+    if (value) seen.add(`${name} gets ${names.get(value)}`);
+    return <p>{value && name}</p>;
+  }
+  for (const name of ["a", "b"]) {
+    await show(<Connection name={name} />);
+    await shows(name);
+  }
+  expect([...seen]).toEqual(["a gets a", "b gets b"]);
+});
+
 test("a connection is opened once, and closed when its component is gone", async () => {
   const opened: Remuda[] = [];
   const open = async () => {

@@ -28,12 +28,12 @@ export function useConnection(open: () => Promise<Remuda>, dependencies: Depende
  * took it up again.
  */
 export function useOpened<T>(open: () => T | Promise<T>, close: (value: T) => void, dependencies: DependencyList): Opened<T> {
-  const [opened, setOpened] = useState<Opened<T>>(NOTHING);
+  const [opened, setOpened] = useState<{ result: Opened<T>; dependencies: DependencyList } | null>(null);
+  const is = (value: unknown, index: number) => Object.is(value, dependencies[index]);
   const kept = useRef<{ dependencies: DependencyList; value: Promise<T>; closing: ReturnType<typeof setTimeout> | undefined } | null>(null);
   useEffect(() => {
     let isThere = true;
     let retry: ReturnType<typeof setTimeout> | undefined;
-    const is = (value: unknown, index: number) => Object.is(value, dependencies[index]);
     const start = async (): Promise<T> => open();
     if (kept.current?.closing === undefined || !kept.current.dependencies.every(is)) {
       kept.current = { dependencies, value: start(), closing: undefined };
@@ -42,11 +42,11 @@ export function useOpened<T>(open: () => T | Promise<T>, close: (value: T) => vo
     clearTimeout(current.closing);
     const follow = (delayMs: number): void =>
       void current.value.then(
-        (value) => isThere && setOpened({ value, error: null }),
+        (value) => isThere && setOpened({ result: { value, error: null }, dependencies }),
         (thrown) => {
           if (!isThere) return;
           const error = RemudaError.from(thrown);
-          setOpened({ value: null, error });
+          setOpened({ result: { value: null, error }, dependencies });
           if (!mayPass(error)) return;
           retry = setTimeout(() => {
             current.value = start();
@@ -62,8 +62,9 @@ export function useOpened<T>(open: () => T | Promise<T>, close: (value: T) => vo
         if (kept.current === current) kept.current = null;
         current.value.then(close, () => undefined);
       });
-      setOpened(NOTHING);
+      setOpened(null);
     };
   }, dependencies);
-  return opened;
+  // The render with new dependencies comes before the effect that closes the previous object.
+  return opened?.dependencies.every(is) ? opened.result : NOTHING;
 }
