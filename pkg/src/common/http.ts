@@ -1,4 +1,7 @@
-/** Rules shared by the HTTP requests that the package makes from JavaScript. */
+/**
+ * Rules shared by the HTTP requests that the package makes from JavaScript.
+ * A request that refuses redirects uses `redirect: "manual"`, because with "error" Node 20 can lose its time limit.
+ */
 import { invalid, toUrl } from "./arguments.js";
 import { concatenate } from "./concatenate.js";
 

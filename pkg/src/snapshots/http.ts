@@ -59,7 +59,7 @@ async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ statu
       body,
       signal: end.signal,
       credentials: "omit",
-      redirect: "error",
+      redirect: "manual",
     });
     const reader = response.body?.getReader();
     const chunks: Uint8Array[] = [];

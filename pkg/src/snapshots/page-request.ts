@@ -107,7 +107,7 @@ async function attempt(
       sign: (digest: Uint8Array) => sign(remuda, digest),
       nowMs: () => Date.now() + remuda.status.clockOffsetMs,
     };
-    const init = { method: "POST", credentials: "omit", redirect: "error", signal: end.signal } as const;
+    const init = { method: "POST", credentials: "omit", redirect: "manual", signal: end.signal } as const;
     const response = await fetch(node + path, { ...init, body: await withProof(prover, path, body) });
     // A refusal's text may be longer than a good answer.
     const bytes = await readBounded(response, response.ok ? maxBytes : 64 << 10);

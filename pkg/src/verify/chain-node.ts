@@ -70,7 +70,7 @@ export async function readNode(
 export async function isSelfHosted(node: ChainNode, chainId: string, aborted?: AbortSignal): Promise<boolean> {
   if (typeof node === "function" || chainId !== LOCAL_CHAIN_ID) return false;
   return inTime(aborted, async (signal) => {
-    const response = await fetch(route(node, "registry"), { signal, redirect: "error", cache: "no-store" });
+    const response = await fetch(route(node, "registry"), { signal, redirect: "manual", cache: "no-store" });
     await response.body?.cancel();
     return response.status === 401;
   });
@@ -91,7 +91,7 @@ async function fetchRead(
   const url = route(node, "cbqs/broker-state");
   url.searchParams.set("stream", streamId);
   if (block) url.searchParams.set("block", block);
-  const response = await fetch(url, { signal, redirect: "error", cache: "no-store" });
+  const response = await fetch(url, { signal, redirect: "manual", cache: "no-store" });
   const read = await readBounded(response, MAX_BROKER_STATE_BYTES);
   if (response.status === 404 || response.status === 410) return null;
   if (!response.ok) throw new Error(`HTTP ${response.status}`);

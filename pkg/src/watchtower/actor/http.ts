@@ -19,7 +19,7 @@ export async function post(
   signal = AbortSignal.timeout(TIMEOUT_MS),
 ): Promise<ActorAnswer> {
   const headers = { "content-type": CBOR };
-  const response = await fetch(url, { method: "POST", headers, body, redirect: "error", signal });
+  const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
   const answer = await readBounded(response, MAX_ANSWER_BYTES);
   if (!answer) throw new Error("the answer is too large");
   const isError = REFUSED.includes(response.status);
