@@ -83,5 +83,6 @@ function asText(item) {
   try {
     payload = item.sealed ?? JSON.stringify(new TextDecoder("utf-8", { fatal: true }).decode(item.payload));
   } catch {}
-  return `${place} ${item.lane.slice(0, 8)} ${item.assurance} ${payload}`;
+  const author = item.authorship ? ` [${item.author === null ? item.authorship : `by ${JSON.stringify(item.author)}`}]` : "";
+  return `${place} ${item.lane.slice(0, 8)} ${item.assurance}${author} ${payload}`;
 }

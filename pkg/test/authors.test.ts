@@ -1,12 +1,19 @@
-import { createPublicKey, verify } from "node:crypto";
 import { expect, test } from "vitest";
 import * as Y from "yjs";
 import { tableRecords } from "../src/admin/copy-authors.js";
 import { deriveSecret, signingKey } from "../src/admin/keys.js";
 import { DocumentChecks } from "../src/authors/documents.js";
-import { certificateId, certificateMessage, NO_MESSAGE_ID, sign } from "../src/authors/format.js";
+import {
+  certificateId,
+  certificateMessage,
+  decodeEnvelope,
+  NO_MESSAGE_ID,
+  OWNER_ID,
+  sign,
+} from "../src/authors/format.js";
 import { Signer } from "../src/authors/signer.js";
 import { Verifier } from "../src/authors/verifier.js";
+import { RemudaError } from "../src/common/error.js";
 import { bytesToHex, hexToBytes } from "../src/common/hex.js";
 import { readTable, tableEntry } from "../src/yjs/author-table.js";
 import { pack } from "../src/yjs/content.js";
@@ -18,9 +25,22 @@ const { streamId, lane, messageId, authority } = file;
 
 function reader(certificates = file.certificates) {
   const [asked, reported] = [[], []];
-  const send = async (_, [key, message, signature]) => {
-    const jwk = { kty: "OKP", crv: "Ed25519", x: Buffer.from(key).toString("base64url") };
-    return verify(null, message, createPublicKey({ key: jwk, format: "jwk" }), signature);
+  // The worker's verdicts. `crate/verify/tests/authors.rs` tests the verifier against the same vectors.
+  const send = async (_, [{ certificates, subjects }]) => {
+    if (certificates.some(({ signature }) => signature === file.falseCertificate.signature))
+      throw new RemudaError({ code: "client/access-invalid", remedy: "halt", meaning: "A false certificate." });
+    return subjects.map(({ payload, place, carrier }) => {
+      const id = decodeEnvelope(payload)?.certificateId;
+      if (!id) return { author: null, authorship: "unsigned" };
+      const known = certificates.find((certificate) => certificate.id === id);
+      if (!known && id !== OWNER_ID) return { author: null, authorship: "unknown-key" };
+      const isSame = (it) => it.payload === bytesToHex(payload) && it.place === place;
+      const vector = file.vectors.find((it) => Boolean(it.isSnapshot) === (carrier === "snapshot") && isSame(it));
+      return (
+        vector ??
+        file.vectors.find((it) => it.payload === bytesToHex(payload)) ?? { author: known.user, authorship: "verified" }
+      );
+    });
   };
   const remuda = {
     setup: { options: { streamId } },
@@ -41,7 +61,7 @@ function reader(certificates = file.certificates) {
 }
 
 const subjectOf = ({ payload, place, isSnapshot }) => ({
-  ...{ lane, place, isSnapshot, payload: hexToBytes(payload) },
+  ...{ lane, place, carrier: isSnapshot ? "snapshot" : "record", payload: hexToBytes(payload) },
   messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
 });
 const signerOf = async ({ remuda }) =>
@@ -86,17 +106,18 @@ test("a peer is named only by a current certificate for its own key", async () =
 });
 
 test("a certificate that the authority did not sign names nobody", async () => {
-  const { verifier } = reader([file.falseCertificate]);
+  const { verifier, reported } = reader([file.falseCertificate]);
   expect(await verifier.check([subjectOf(file.vectors.at(-1))])).toMatchObject([{ author: null }]);
+  expect(reported).toEqual(["client/access-invalid"]);
 });
 
-test("a document skips false records, and waits at an unknown key", async () => {
+test("a document skips false records and reports each", async () => {
   const { documents, reported } = reader();
   const names = ["a signed record", "lie: changed content", "lie: no signature", "lie: a key without a certificate"];
   const records = names.map((name) => subjectOf(file.vectors.find((vector) => vector.name === name)));
   const [batch] = await documents.batches([{ records, end: { place: "" } }]);
-  expect(batch.records).toMatchObject([{ author: "Zoë" }, { payload: null, problem: "client/author-unknown" }]);
-  expect(reported).toEqual(["client/author-rejected", "client/author-rejected"]);
+  expect(batch.records).toMatchObject([{ author: "Zoë" }]);
+  expect(reported).toEqual(["client/author-rejected", "client/author-rejected", "client/author-unknown"]);
 });
 
 /** The updates of one Yjs client that types each text. */
@@ -146,7 +167,10 @@ test("a snapshot's authors are the word of its verified publisher", async () => 
     return replica.attribution.authorOf(1, 0);
   };
   const signed = await (await signerOf(own)).snapshot(lane, content);
-  expect([await authorIn(signed), await authorIn(content)]).toEqual([{ user: "ada", vouchedBy: ["bob", "Zoë"] }, null]);
+  expect(await authorIn(signed)).toEqual({ user: "ada", vouchedBy: ["bob", "Zoë"] });
+  await expect(authorIn(content)).rejects.toMatchObject({ code: "client/author-rejected" });
+  own.current.isStrict = false;
+  expect(await authorIn(content)).toBeNull();
 });
 
 test("a large table is copied in records that fit", () => {

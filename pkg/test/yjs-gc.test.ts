@@ -5,6 +5,7 @@ import { pack, unpack } from "../src/yjs/content.js";
 import { Hub } from "../src/yjs/hub.js";
 import { MergedHistory } from "../src/yjs/merged-history.js";
 import { decode } from "../src/yjs/message.js";
+import { readMarks } from "../src/yjs/proof-mark.js";
 import { updateEntry } from "../src/yjs/replica.js";
 import { RowStore } from "../src/yjs/row-store.js";
 import { LANE } from "./fakes.js";
@@ -25,7 +26,8 @@ async function writeAndDelete(gc: boolean): Promise<Y.Snapshot> {
 
 function textAt(version: Y.Snapshot, content = stream.snapshot?.content as Uint8Array): string {
   const doc = new Y.Doc({ gc: false });
-  for (const [payload] of unpack(content)) Y.applyUpdate(doc, decode(payload)?.bytes as Uint8Array);
+  const updates = unpack(content).filter((entry) => readMarks([entry]).unproven === null);
+  for (const [payload] of updates) Y.applyUpdate(doc, decode(payload)?.bytes as Uint8Array);
   return Y.createDocFromSnapshot(doc, version).getText().toJSON();
 }
 

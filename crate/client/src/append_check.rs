@@ -19,11 +19,16 @@ pub(crate) const CLOCK_WINDOW: &str = "client/clock-window";
 /// `client/key-stream`: a key stream takes batches, never appends. `encryption/generation-stale`: sealed under a key that is no
 /// longer the active one; under a later one than was read it may be right, and the broker knows. `client/clock-window`: to a standard stream, with a
 /// clock ahead of ours, or older than messages are remembered.
-pub(crate) fn check_append(append: &AppendRequest, stream: &StreamRecord, now_ms: u64) -> Result<(), Failure> {
+pub(crate) fn check_append(
+    append: &AppendRequest,
+    stream: &StreamRecord,
+    active_generation: u64,
+    now_ms: u64,
+) -> Result<(), Failure> {
     if stream.purpose == Purpose::Key {
         return Err(refusal("client/key-stream", "CIP-39 §10", "This is a key stream. Append to its main stream."));
     }
-    if stream.encrypted && append.encryption_generation < stream.encryption_generation {
+    if stream.encrypted && append.encryption_generation < active_generation {
         let meaning =
             "The data key was rotated while the record waited. Append it again, or set `staleAppends: 'reseal'`.";
         return Err(refusal(GENERATION_STALE, "CIP-39 §9.4", meaning));
@@ -71,7 +76,7 @@ mod tests {
             nonce: Bytes24::ZERO,
             payload: Bytes::new(alloc::vec![1]).expect("short"),
         };
-        check_append(&append, stream, NOW_MS).err().map(|failure| failure.code)
+        check_append(&append, stream, stream.encryption_generation, NOW_MS).err().map(|failure| failure.code)
     }
 
     #[test]

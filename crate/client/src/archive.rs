@@ -30,7 +30,8 @@ object! {
     pub struct Archive {
         grant: StreamGrant,
         provider_key: SigningPublicKey,
-        admin_key: SigningPublicKey,
+        /// `None` if the owner does not vouch for the key that the provider names.
+        admin_key: Option<SigningPublicKey>,
         /// The admin key at the view that was asked for, once that view has been read.
         earlier_admin_key: Option<SigningPublicKey>,
         encrypted: bool,
@@ -130,7 +131,7 @@ impl Archive {
     /// Whether the file's grant let its holder append to the lane, and had not expired before the checkpoint.
     pub fn authorizes(&self, lane: &Bytes32, file: &SnapshotFile) -> bool {
         let (grant, digest) = (&file.grant, file.grant.digest());
-        let mut admins = [Some(self.admin_key), self.earlier_admin_key].into_iter().flatten();
+        let mut admins = [self.admin_key, self.earlier_admin_key].into_iter().flatten();
         (&grant.context, grant.stream_id) == (&self.grant.context, self.grant.stream_id)
             && grant.verbs.contains(Verb::Append)
             && grant.lane_scope.contains(lane)

@@ -23,6 +23,8 @@ pub struct Keyring {
     disputed: BTreeSet<u64>,
     /// The generation that the chain said last is active.
     active: Option<u64>,
+    /// The newest generation that the owner has activated, or that was active while its key was here.
+    floor: Option<u64>,
 }
 
 /// What became of a payload.
@@ -83,9 +85,18 @@ impl Keyring {
     }
 
     /// Takes the active generation of the stream record: from now on nothing is sealed under another (§9.4). A later one may be
-    /// known already, and is inert; an earlier one is over. A generation never falls.
+    /// known already, and is inert; an earlier one is over. A generation never falls once its key is here. One without a key may
+    /// have been a provider's false claim.
     pub fn set_active(&mut self, generation: u64) {
-        self.active = self.active.max(Some(generation));
+        let confirmed = self.active.filter(|active| self.keys.contains_key(active));
+        self.floor = self.floor.max(confirmed);
+        self.active = self.floor.max(Some(generation));
+    }
+
+    /// The owner has activated this generation, so nothing is sealed under an earlier one.
+    pub fn activate(&mut self, generation: u64) {
+        self.floor = self.floor.max(Some(generation));
+        self.active = self.active.max(self.floor);
     }
 
     /// Seals the payload of a request under the key of the active generation, or under the newest while the chain was never read.
@@ -279,6 +290,8 @@ mod tests {
         assert_eq!(generation(&keyring), Ok(2), "a generation never falls");
         keyring.set_active(3);
         assert_eq!(generation(&keyring).unwrap_err().code, "encryption/no-key", "its envelope has not come");
+        keyring.set_active(1);
+        assert_eq!(generation(&keyring), Ok(2), "a generation without a key was only a claim");
     }
 
     #[test]

@@ -6,11 +6,12 @@ use alloc::vec::Vec;
 use remuda_verify::retention::CURSOR_TOO_OLD;
 use remuda_wire::audit::{AuditHead, AuditItem, AuditMagic, HeldObject};
 use remuda_wire::chain::BrokerState;
-use remuda_wire::codec::Text;
+use remuda_wire::codec::{ProviderEpoch, Text};
 use remuda_wire::context::SigningContext;
 use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
-use remuda_wire::request::OpenSubscriptionRequest;
+use remuda_wire::record::StandardRecordId;
+use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::{bound, Bytes, Bytes32, Canonical, List};
 
 /// A recording that has ended.
@@ -37,6 +38,8 @@ pub(crate) struct Recorder {
     is_complete: bool,
     /// The id of its first subscription. Later ones are recorded under it, so an audit knows that they replace it.
     id: Option<Bytes32>,
+    /// A replay whose start the provider chooses. It is recorded with the cursor before its first record.
+    unplaced: Option<OpenSubscriptionRequest>,
 }
 
 impl Recorder {
@@ -51,18 +54,33 @@ impl Recorder {
             is_refused: false,
             is_complete: true,
             id: None,
+            unplaced: None,
         }
     }
 
     /// What is asked for, before its frames.
     pub(crate) fn subscription(&mut self, request: &OpenSubscriptionRequest) {
-        self.is_refused = false;
+        (self.is_refused, self.unplaced) = (false, None);
         let subscription_id = *self.id.get_or_insert(request.subscription_id);
         self.item(&AuditItem::Subscription(OpenSubscriptionRequest { subscription_id, ..request.clone() }));
     }
 
+    /// A standard replay of the latest records. Without a cursor, an audit would expect the stream's first record.
+    pub(crate) fn subscription_of_latest(&mut self, request: &OpenSubscriptionRequest) {
+        (self.is_refused, self.unplaced) = (false, Some(request.clone()));
+    }
+
     /// A frame as it was received, but for its subscription id.
     pub(crate) fn frame(&mut self, mut message: ServerMessage) {
+        if let Some(mut request) = self.unplaced.take() {
+            if let (SubscriptionSource::StandardReplay(source), ServerMessage::Delivery(first)) =
+                (&mut request.source, &message)
+            {
+                let before = first.record_id.sequence().checked_sub(1);
+                source.after = before.map(|sequence| StandardRecordId { provider_epoch: ProviderEpoch, sequence });
+            }
+            self.subscription(&request);
+        }
         match (&mut message, self.id) {
             (ServerMessage::Delivery(delivery), Some(id)) => delivery.subscription_id = id,
             (ServerMessage::Checkpoint(checkpoint), Some(id)) => checkpoint.subscription_id = id,

@@ -6,6 +6,7 @@ use std::rc::{Rc, Weak};
 
 use ed25519_dalek::{Signer, SigningKey};
 use gloo_net::http::Request;
+use remuda_verify::authors::CertificateId;
 use remuda_verify::hpke;
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, sleep_until};
@@ -16,9 +17,10 @@ use remuda_wire::{Bytes32, Canonical, Refusal, Remedy, Signature};
 use serde_json::{json, Value};
 use web_sys::{AbortSignal, Url};
 
+use crate::authors::Authors;
 use crate::{
-    closed, random, Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback,
-    Remuda, StalePolicy, Storage, VoidPolicy,
+    closed, random, Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, OwnerFacts,
+    PlainLoopback, Remuda, StalePolicy, Storage, VoidPolicy,
 };
 
 const TIMEOUT_MS: u32 = 20_000;
@@ -56,16 +58,19 @@ impl Access {
         // Data keys come with each answer, so the member key is never used to open an envelope.
         let member = hpke::public_key(&SecretBytes::new(random()?));
         let keys = json!({ "holderKey": hex::encode(holder.verifying_key()), "memberKey": member.to_string() });
-        let source = Rc::new(Source { url, token: self.token, body: keys.to_string(), client: RefCell::default() });
-        let answer = source.fetch().await?;
+        let source =
+            Rc::new(Source { url, token: self.token, keys, authors: RefCell::default(), client: RefCell::default() });
+        let answer = source.fetch(&[]).await?;
+        source.authors.replace(answer["authors"].clone());
         let grant: StreamGrant = decode(&answer, "grant")?;
+        let authors = Authors::of(&source, grant.stream_id, &holder)?;
         let provider_key = self.provider_key.map_or_else(|| decode(&answer, "providerKey"), Ok)?;
         let (renewing, user) = (Rc::clone(&source), answer["user"].as_str().unwrap_or("default").to_owned());
         let durable = Storage::Durable { database: "remuda-rust".into(), user: user.clone(), may_adopt: false };
         let config = Config {
             context: grant.context,
             stream_id: grant.stream_id,
-            addresses: source.addresses(&answer, plain)?.pinned(Some(provider_key)),
+            addresses: source.addresses(&answer, plain)?.pinned(Some(provider_key)).trusting(owner_facts(&answer)?),
             credentials: Credentials {
                 grant,
                 sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),
@@ -77,23 +82,34 @@ impl Access {
             void_appends: VoidPolicy::Resend,
             stale_appends: StalePolicy::Reseal,
         };
-        let class = if answer["class"] == "fast" { DeliveryClass::Fast } else { DeliveryClass::Standard };
-        let remuda = Remuda::open(config, class).await?;
+        let remuda = Remuda::open(config, class(&answer)).await?;
+        authors.into_iter().for_each(|authors| remuda.use_authors(authors));
         source.client.replace(Rc::downgrade(remuda.client()));
         source.add_data_keys(&answer)?;
         Ok(remuda)
     }
 }
 
-struct Source {
+pub(crate) struct Source {
     url: String,
     token: Option<Callback<(), String>>,
-    body: String,
+    keys: Value,
+    /// The `authors` of the latest answer that gave the client a grant.
+    authors: RefCell<Value>,
     client: RefCell<Weak<Client>>,
 }
 
 impl Source {
-    async fn fetch(&self) -> Result<Value, Failure> {
+    pub fn authors(&self) -> Value {
+        self.authors.borrow().clone()
+    }
+
+    /// Requests access, and the certificates of `author_ids`.
+    async fn fetch(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
+        let mut body = self.keys.clone();
+        if !author_ids.is_empty() {
+            body["authorIds"] = author_ids.iter().map(hex::encode).collect();
+        }
         let mut request = Request::post(&self.url).header("content-type", "application/json");
         if let Some(token) = &self.token {
             let token = token.call(()).await;
@@ -103,7 +119,7 @@ impl Source {
             request = request.header("authorization", &format!("Bearer {token}"));
         }
         let request = request.abort_signal(Some(&AbortSignal::timeout_with_u32(TIMEOUT_MS)));
-        let response = request.body(&self.body).map_err(unreachable)?.send().await.map_err(unreachable)?;
+        let response = request.body(body.to_string()).map_err(unreachable)?.send().await.map_err(unreachable)?;
         match response.status() {
             200 => serde_json::from_str(&response.text().await.map_err(unreachable)?).map_err(unreachable),
             401 | 403 => Err(Failure::new(
@@ -115,18 +131,26 @@ impl Source {
         }
     }
 
-    /// Outlasts an outage. After repeated refusals the engine ends with `client/grant-not-renewed`.
-    async fn renew(self: Rc<Self>, user: String) -> Option<StreamGrant> {
+    /// As `fetch`, but it outlasts an outage.
+    pub async fn fetch_patiently(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
         while self.client.borrow().strong_count() > 0 {
-            match self.fetch().await {
+            match self.fetch(author_ids).await {
                 Err(failure) if failure.remedy == Remedy::Retry => sleep_until(now_ms() + RETRY_MS).await,
-                Ok(answer) if answer["user"].as_str().unwrap_or("default") == user => {
-                    return self.add_data_keys(&answer).and_then(|()| decode(&answer, "grant")).ok();
-                }
-                _ => break,
+                outcome => return outcome,
             }
         }
-        None
+        Err(closed())
+    }
+
+    /// After repeated refusals the engine ends with `client/grant-not-renewed`.
+    async fn renew(self: Rc<Self>, user: String) -> Option<StreamGrant> {
+        let answer =
+            self.fetch_patiently(&[]).await.ok().filter(|it| it["user"].as_str().unwrap_or("default") == user)?;
+        self.add_data_keys(&answer).ok()?;
+        if answer["authors"].is_object() {
+            self.authors.replace(answer["authors"].clone());
+        }
+        decode(&answer, "grant").ok()
     }
 
     fn add_data_keys(&self, answer: &Value) -> Result<(), Failure> {
@@ -163,16 +187,36 @@ fn access_url(given: &str) -> Result<String, Failure> {
     Ok(url.href())
 }
 
-fn text<'a>(answer: &'a Value, name: &str) -> Result<&'a str, Failure> {
+fn class(object: &Value) -> DeliveryClass {
+    if object["class"] == "fast" {
+        DeliveryClass::Fast
+    } else {
+        DeliveryClass::Standard
+    }
+}
+
+/// An endpoint of a release before 0.4.0 states no facts.
+fn owner_facts(answer: &Value) -> Result<Option<OwnerFacts>, Failure> {
+    let Some(facts) = answer.get("facts") else { return Ok(None) };
+    let key = |key: &Value| decode(&json!({ "adminKeys": key }), "adminKeys");
+    Ok(Some(OwnerFacts {
+        provider_key: decode(facts, "providerKey")?,
+        delivery_class: class(facts),
+        rotation_key: facts["rotationKey"].as_str().map(|_| decode(facts, "rotationKey")).transpose()?,
+        admin_keys: facts["adminKeys"].as_array().map(|keys| keys.iter().map(key).collect()).transpose()?,
+    }))
+}
+
+pub(crate) fn text<'a>(answer: &'a Value, name: &str) -> Result<&'a str, Failure> {
     answer[name].as_str().ok_or_else(|| invalid(name))
 }
 
-fn decode<T: Canonical>(answer: &Value, name: &str) -> Result<T, Failure> {
+pub(crate) fn decode<T: Canonical>(answer: &Value, name: &str) -> Result<T, Failure> {
     let bytes = hex::decode(text(answer, name)?).map_err(|_| invalid(name))?;
     T::from_bytes(&bytes).map_err(|error| Failure::from(Refusal::from(error)).with_version(bytes.first().copied()))
 }
 
-fn invalid(name: &str) -> Failure {
+pub(crate) fn invalid(name: &str) -> Failure {
     let meaning = format!("The access endpoint's answer has no valid `{name}`. Check its URL.");
     Failure::new("client/access-invalid", Remedy::FixRequest, &meaning)
 }

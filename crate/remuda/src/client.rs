@@ -106,7 +106,8 @@ impl Client {
         };
         let members = config.key_stream.map(|keys| Rc::new(Members::open(keys, &config.credentials.grant)));
         let (commands, inputs) = channel();
-        Ok(Rc::new(Self {
+        let newest_key = config.keyring.as_ref().and_then(|keyring| keyring.generations().next_back());
+        let client = Self {
             store: Rc::new(store),
             context,
             stream_id,
@@ -122,7 +123,17 @@ impl Client {
             inputs: RefCell::new(Some(inputs)),
             pending: RefCell::new(Some(VecMap::new())),
             next_command: Cell::new(0),
-        }))
+        };
+        newest_key.into_iter().for_each(|generation| client.activate(generation));
+        Ok(Rc::new(client))
+    }
+
+    /// An owner hands out only keys that it has activated. Without the owner's facts, the chain says which key is active.
+    fn activate(&self, generation: u64) {
+        if let Some(keyring) = self.keyring.as_ref().filter(|_| self.addresses.trusts_owner()) {
+            keyring.borrow_mut().activate(generation);
+            self.commands.send(Command::Activate(generation));
+        }
     }
 
     /// Loads the data keys that this or another tab stored.
@@ -219,6 +230,7 @@ impl Client {
     pub fn add_data_key(&self, generation: u64, key: SecretBytes) -> Result<(), Failure> {
         let unencrypted = || Failure::argument("Pass `dataKeys` when connecting to an encrypted stream.");
         self.keyring.as_ref().ok_or_else(unencrypted)?.borrow_mut().insert(generation, key)?;
+        self.activate(generation);
         self.commands.send(Command::Reseal);
         Ok(())
     }

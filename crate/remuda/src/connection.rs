@@ -17,9 +17,14 @@ use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes, Bytes32, Refusal, Remedy};
 use wasm_bindgen_futures::spawn_local;
 
-use crate::{closed, random, Client, Config, Item, Notice};
+#[cfg(feature = "access")]
+use crate::authors::Authors;
+use crate::{closed, random, Authored, Client, Config, Item, Notice};
 
 const PAGE_BYTES: usize = 1 << 20;
+/// A reader that resumes first looks at this many stored items before its start, for the originals of repeats.
+#[cfg(feature = "access")]
+const EARLIER_ITEMS: u64 = 4_096;
 
 /// The state that the client's events update.
 #[derive(Default)]
@@ -82,6 +87,8 @@ struct Shared {
     client: Rc<Client>,
     class: DeliveryClass,
     progress: Rc<RefCell<Progress>>,
+    #[cfg(feature = "access")]
+    authors: std::cell::OnceCell<Authors>,
 }
 
 impl Drop for Shared {
@@ -118,7 +125,19 @@ impl Remuda {
             let failure = running.run(fence).await.err().unwrap_or_else(closed);
             ending.borrow_mut().end(failure);
         });
-        Ok(Self(Rc::new(Shared { client, class, progress })))
+        Ok(Self(Rc::new(Shared {
+            client,
+            class,
+            progress,
+            #[cfg(feature = "access")]
+            authors: std::cell::OnceCell::new(),
+        })))
+    }
+
+    /// Signs every later append, and checks every record that is read.
+    #[cfg(feature = "access")]
+    pub(crate) fn use_authors(&self, authors: Authors) {
+        self.0.authors.get_or_init(|| authors);
     }
 
     /// The lower-level client, for lanes, groups, snapshots and keys.
@@ -145,13 +164,40 @@ impl Remuda {
         spec: SubscriptionSpec,
         after: u64,
     ) -> LocalBoxStream<'static, Result<Item, Failure>> {
+        self.items(spec, after).map_ok(|(item, _)| item).boxed_local()
+    }
+
+    /// As [`Self::subscribe`], after the item numbered `after`, with who wrote each record.
+    ///
+    /// The authorship is `None` without a plaintext, on a stream without authors, and without an access endpoint.
+    pub fn subscribe_with_authors(
+        &self,
+        lanes: &[Bytes32],
+        after: u64,
+    ) -> LocalBoxStream<'static, Result<Authored, Failure>> {
+        match self.spec(lanes) {
+            Ok(spec) => self.items(spec, after),
+            Err(failure) => stream::iter([Err(failure)]).boxed_local(),
+        }
+    }
+
+    fn items(&self, spec: SubscriptionSpec, after: u64) -> LocalBoxStream<'static, Result<Authored, Failure>> {
         let key = spec.key(&self.client().context, &self.client().stream_id);
         let mut progress = self.0.progress.borrow_mut();
         *progress.readers.entry(key).or_default() += 1;
         progress.failed.remove(&key);
         self.client().commands.send(Command::Subscribe(spec));
-        let pages = stream::try_unfold(Reader { remuda: self.clone(), key, after }, async |mut reader| {
-            let page = reader.next_page().await?;
+        let pages = stream::try_unfold(Reader { remuda: self.clone(), key, after }, move |mut reader| async move {
+            #[cfg(feature = "access")]
+            if reader.after == after {
+                reader.recall().await?;
+            }
+            #[allow(unused_mut, reason = "only a client with an access endpoint checks authors")]
+            let mut page: Vec<Authored> = reader.next_page().await?.into_iter().map(|item| (item, None)).collect();
+            #[cfg(feature = "access")]
+            if let Some(authors) = reader.remuda.0.authors.get() {
+                authors.check(&mut page).await?;
+            }
             Ok::<_, Failure>(Some((stream::iter(page).map(Ok), reader)))
         });
         pages.try_flatten().boxed_local()
@@ -176,8 +222,13 @@ impl Remuda {
     async fn enqueue(&self, lane_id: Bytes32, payload: Vec<u8>, order: AppendOrder) -> Result<Ticket, Failure> {
         let progress = &self.0.progress;
         progress.borrow().ended.clone().map_or(Ok(()), Err)?;
-        let payload = Bytes::new(payload).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
         let client_message_id = Bytes32(random()?);
+        #[cfg(feature = "access")]
+        let payload = match self.0.authors.get() {
+            Some(authors) => authors.sign(lane_id, client_message_id, &payload)?,
+            None => payload,
+        };
+        let payload = Bytes::new(payload).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
         let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
         let (sender, outcome) = oneshot::channel();
         progress.borrow_mut().tickets.insert(client_message_id, sender);
@@ -225,8 +276,29 @@ struct Reader {
 }
 
 impl Reader {
+    /// A page of stored items, after the number of its last one.
+    async fn read(&self, after: u64) -> Result<Option<(u64, Vec<Item>)>, Failure> {
+        let client = self.remuda.client();
+        let page = client.read(self.key, after, PAGE_BYTES).await?;
+        let (last, keyring) = (page.last().map(|(last, _)| *last), client.keyring());
+        let items = page.into_iter().map(|(number, item)| Item::new(number, item, keyring.as_deref()));
+        Ok(last.map(|last| (last, items.collect())))
+    }
+
+    #[cfg(feature = "access")]
+    async fn recall(&self) -> Result<(), Failure> {
+        let Some(authors) = self.remuda.0.authors.get() else { return Ok(()) };
+        let mut after = self.after.saturating_sub(EARLIER_ITEMS);
+        while after < self.after {
+            let Some((last, page)) = self.read(after).await? else { break };
+            authors.recall(&page, self.after);
+            after = last;
+        }
+        Ok(())
+    }
+
     async fn next_page(&mut self) -> Result<Vec<Item>, Failure> {
-        let Shared { client, progress, .. } = &*self.remuda.0;
+        let progress = Rc::clone(&self.remuda.0.progress);
         loop {
             // Both are taken before the read, so that no commit falls between the read and the wait.
             let (waiter, changed) = oneshot::channel();
@@ -235,14 +307,9 @@ impl Reader {
                 progress.waiters.push(waiter);
                 progress.failed.get(&self.key).or(progress.ended.as_ref()).cloned()
             };
-            let page = client.read(self.key, self.after, PAGE_BYTES).await?;
-            if let Some((last, _)) = page.last() {
-                self.after = *last;
-                let keyring = client.keyring();
-                return Ok(page
-                    .into_iter()
-                    .map(|(number, item)| Item::new(number, item, keyring.as_deref()))
-                    .collect());
+            if let Some((last, page)) = self.read(self.after).await? {
+                self.after = last;
+                return Ok(page);
             }
             failure.map_or(Ok(()), Err)?;
             let (Ok(()) | Err(oneshot::Canceled)) = changed.await;

@@ -5,6 +5,8 @@
 
 #[cfg(feature = "access")]
 mod access;
+#[cfg(feature = "access")]
+mod authors;
 mod client;
 mod config;
 mod connection;
@@ -21,15 +23,26 @@ pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Remuda, Ticket};
 pub use item::{Item, Record};
 pub use publication::KeyBatch;
-pub use remuda_client::{Failure, Keyring, StalePolicy, Start, SubscriptionSpec, VoidPolicy};
+pub use remuda_client::{Failure, Keyring, OwnerFacts, StalePolicy, Start, SubscriptionSpec, VoidPolicy};
+pub use remuda_verify::authors::{AuthorVerifier, Authorship};
 pub use remuda_web::chain_nodes::ChainNodes;
 pub use remuda_web::dial::PlainLoopback;
 pub use remuda_web::driver::{Addresses, Command};
 pub use remuda_web::Callback;
 pub use remuda_wire as wire;
 
+/// An item, and who wrote it if it is a readable record of a stream with authors.
+pub type Authored = (Item, Option<Authorship>);
+
 fn random<const N: usize>() -> Result<[u8; N], Failure> {
     remuda_web::clock::random_bytes().map_err(|error| remuda_web::driver::StartError::NoRandomness(error).into())
+}
+
+/// The failure for a certificate that the stream's authority did not sign.
+#[doc(hidden)]
+pub fn invalid_certificate() -> Failure {
+    let meaning = "An author's certificate has a false signature. Give every access endpoint the same owner keys.";
+    Failure::new("client/access-invalid", wire::Remedy::FixRequest, meaning)
 }
 
 fn closed() -> Failure {

@@ -20,6 +20,7 @@
 //! | [`key_derivation`] | §9.2 derived keys (feature `open`) |
 //! | [`response`], [`group_config`] | §13.2 whether a result answers its request, §13.1 group configurations |
 //! | [`snapshot`] | §15 everything that a reader checks before it hydrates |
+//! | [`authors`] | `spec/AUTHORS.md` certificates and signed payloads |
 //! | [`sorted`] | the one map of everything here |
 //! | [`price_quote`] | §4.4 price quotes |
 //! | [`endpoint`] | §4.3 admission and dialling of a provider's endpoints (feature `endpoint`) |
@@ -31,6 +32,7 @@ extern crate alloc;
 
 pub mod audit;
 pub mod authentic;
+pub mod authors;
 pub mod chain_view;
 #[cfg(feature = "endpoint")]
 pub mod endpoint;

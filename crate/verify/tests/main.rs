@@ -2,6 +2,7 @@
 
 mod attacks;
 mod audit_details;
+mod authors;
 mod blame;
 mod folding;
 mod lookahead;

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
+use remuda_client::OwnerFacts;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
     SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
@@ -46,6 +47,7 @@ pub struct Addresses {
     endpoints: Vec<String>,
     plain: PlainLoopback,
     provider_key: Option<Bytes32>,
+    owner_facts: Option<OwnerFacts>,
     reads_early: bool,
 }
 
@@ -63,13 +65,24 @@ impl Addresses {
                 long_poll => long_poll,
             }?;
         }
-        Ok(Self { nodes, endpoints, plain, provider_key: None, reads_early: false })
+        Ok(Self { nodes, endpoints, plain, provider_key: None, owner_facts: None, reads_early: false })
     }
 
     /// Accepts only a stream whose record names this provider key.
     #[must_use]
     pub fn pinned(self, provider_key: Option<Bytes32>) -> Self {
         Self { provider_key, ..self }
+    }
+
+    /// Takes the nodes' answers as claims that must agree with the owner's facts. Every given data key then counts as activated.
+    #[must_use]
+    pub fn trusting(self, owner_facts: Option<OwnerFacts>) -> Self {
+        Self { owner_facts, ..self }
+    }
+
+    /// Whether the owner is the trust root.
+    pub const fn trusts_owner(&self) -> bool {
+        self.owner_facts.is_some()
     }
 
     /// With true, subscriptions read ranges while the first session opens. It suits nodes that are known to serve them.
@@ -161,6 +174,8 @@ pub enum Command {
     CreateOnDemand(Bytes32),
     /// The outbox of the database has more.
     Enqueued,
+    /// The owner has activated this key generation.
+    Activate(u64),
     /// There are more data keys: what waits for another seal may have one.
     Reseal,
     /// An append has another seal, or will have none.
@@ -291,6 +306,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     async fn drive(mut self, config: EngineConfig, observe: &dyn Fn(&Engine, &Event)) -> Result<(), StartError> {
         let mut engine = Engine::new(config).map_err(StartError::Misuse)?;
         engine.pin_provider_key(self.addresses.provider_key);
+        engine.trust_owner(self.addresses.owner_facts.clone());
         if self.is_catalogued {
             engine.enable_range_reads();
         }
@@ -411,6 +427,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Demand(key, count, last)) => engine.demand(key, count, last, now),
             Input::Command(Command::CreateOnDemand(nonce)) => engine.create_on_demand(nonce),
             Input::Command(Command::Enqueued) => engine.handle_enqueued(),
+            Input::Command(Command::Activate(generation)) => engine.activate_generation(generation),
             Input::Command(Command::Reseal) => engine.tell_stale(),
             Input::Command(Command::Resealed(number, sealed)) => engine.handle_resealed(number, *sealed, now),
             Input::Command(Command::Resend(number)) => engine.resend(number, now),

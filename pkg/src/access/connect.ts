@@ -153,6 +153,7 @@ function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): 
     staleAppends: options.staleAppends ?? "reseal",
     laneNames: true,
     readsEarly: true,
+    facts: answer.facts,
     allowLoopback,
     ...(endpoint && { endpoint: [endpoint.replace("http", "ws"), endpoint] }),
     ...(answer.dataKeys && { dataKeys: dataKeysOf(answer) }),

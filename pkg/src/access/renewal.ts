@@ -12,10 +12,10 @@ export function dataKeysOf({ dataKeys }: AccessAnswer): DataKey[] {
   return (dataKeys ?? []).map(({ generation, key }) => ({ generation: BigInt(generation), key: hexToBytes(key) }));
 }
 
-/** Refuses an answer whose newest data key is older than a known one. A removed member may hold that key. */
+/** Refuses an answer that lacks the newest known data key, also one without any. A removed member may hold an older key. */
 export function requireNoRollback(known: AccessAnswer | null | undefined, answer: AccessAnswer): AccessAnswer {
-  const newest = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation);
-  if (known?.streamId !== answer.streamId || known.user !== answer.user || !(newest(answer) < newest(known)))
+  const newest = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation ?? -1);
+  if (known?.streamId !== answer.streamId || known.user !== answer.user || newest(answer) >= newest(known))
     return answer;
   const meaning =
     "The stream is back at an earlier key, as after a restore. Its owner must run `remuda stream recover`.";

@@ -43,6 +43,18 @@ export interface AccessAnswer {
   redirection?: Redirection;
   /** Present if the stream has verified authors. */
   authors?: AuthorsAnswer;
+  /** Absent on a real chain, and in the answers of releases before 0.4.0. */
+  facts?: OwnerFacts;
+}
+
+/** The owner's word on a stream. A client waits while the provider's record disagrees with it. */
+export interface OwnerFacts {
+  class: "fast" | "standard";
+  providerKey: string;
+  /** The key that signs key batches. Null if the stream is not encrypted. */
+  rotationKey: string | null;
+  /** Every admin key that the stream has had. Null if the owner does not know the earlier ones. */
+  adminKeys: string[] | null;
 }
 
 /** The owner's statement that a stream succeeds others. Clients move their stored data only if it verifies. */

@@ -5,7 +5,7 @@ import type { Abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import { adminError } from "./error.js";
-import { account, isRolledBack, isStale, requireCurrent } from "./generation.js";
+import { account, findRollback, isStale, requireCurrent } from "./generation.js";
 import type { GrantRequest, Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
@@ -66,6 +66,7 @@ export class Access {
     const { stream } = current;
     signal?.throwIfAborted();
     check(state, stream, user);
+    const facts = await owner.clientFacts(state);
     const answer: AccessAnswer = {
       version: 1,
       context: await owner.chain.context(),
@@ -76,6 +77,7 @@ export class Access {
       endpoint: owner.chain.plainEndpoint(current),
       grant: bytesToHex(await owner.grant(stream, request)),
       user,
+      ...(facts && { facts }),
       ...(state.redirection && { redirection: state.redirection }),
     };
     const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
@@ -121,12 +123,16 @@ export class Access {
     const { owner, file } = this;
     for (;;) {
       const [current, keyStream] = await Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
+      await owner.pin(current.stream);
       const state = await file.load();
       if (state.migration || isStale(state, current.stream)) return { current, keyStream, state };
       if (state.revoked || lacksRemovalPlace(state)) await file.exclusive((change) => settle(owner, change));
-      else if (!isRolledBack(state, current.stream)) return { current, keyStream, state };
-      // A revocation may also have finished between the two reads.
-      else if (isRolledBack(state, (await owner.read()).stream)) throw adminError("admin/rolled-back", owner.streamId);
+      else if (!findRollback(state, current.stream)) return { current, keyStream, state };
+      else {
+        // A revocation may also have finished between the two reads.
+        const rollback = findRollback(state, (await owner.read()).stream);
+        if (rollback) throw adminError("admin/rolled-back", rollback);
+      }
     }
   }
 }

@@ -13,11 +13,13 @@ import { bytesToHex } from "../common/hex.js";
 import type { Checkpoint, OpenedSnapshot } from "../snapshots/types.js";
 import { pack } from "../yjs/content.js";
 import type { Entry } from "../yjs/message.js";
+import { markEntries } from "../yjs/proof-mark.js";
 import { LaneArchive } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
+import { noteAdminKey } from "./facts.js";
 import type { Owner } from "./owner.js";
-import { submitVoiding } from "./revocation.js";
+import { submitAccounted } from "./revocation.js";
 import type { StateFile } from "./state.js";
 import type { StreamRecord } from "./types.js";
 
@@ -47,14 +49,18 @@ export async function rotateAdminKey(
   if (!owner.hasEarlierAdminSeeds)
     throw invalid("keys", "from `withNewAdminKey` or `remuda stream new-admin-key`", "keys with one admin seed");
   const [{ stream }, { adminKey }] = await Promise.all([owner.read(), owner.publicKeys()]);
-  if (stream.adminKey === adminKey) return { adminKey, isChanged: false, republished: [] };
+  if (stream.adminKey === adminKey) {
+    // An earlier call may have lost the provider's answer.
+    await file.change((state) => noteAdminKey(state, adminKey));
+    return { adminKey, isChanged: false, republished: [] };
+  }
   const mayHaveSnapshots = !now && stream.deliveryClass === "fast";
   const republished = mayHaveSnapshots
     ? await owner.withClient((remuda) => secureSnapshots(owner, remuda, stream))
     : [];
   const { streamId } = owner;
   await file.exclusive((change) =>
-    submitVoiding(owner, change, { type: "UpdateStream", streamId, adminKey, bumpAuthorizationGeneration: true }),
+    submitAccounted(owner, change, { type: "UpdateStream", streamId, adminKey, bumpAuthorizationGeneration: true }),
   );
   if ((await owner.read()).stream.adminKey !== adminKey) throw adminError("admin/not-finalized");
   return { adminKey, isChanged: true, republished };
@@ -117,7 +123,9 @@ async function republish(archive: LaneArchive, snapshot: OpenedSnapshot): Promis
     const fix = "restore that document first, or rotate with `now`";
     throw RemudaError.client("client/history-missing", `lane ${archive.lane} needs a new snapshot; ${fix}`);
   }
-  await archive.publish(concatenate([snapshot.content, pack(entries)]), end);
+  // Only the provider's index lists the later records.
+  const mark = markEntries({ unproven: { after: snapshot.end }, isUnprovable: false });
+  await archive.publish(concatenate([snapshot.content, pack([...entries, ...mark])]), end);
 }
 
 /** The stream's record at the block of a checkpoint; undefined if the node has pruned that block. */

@@ -10,7 +10,7 @@ import type { Owner } from "./owner.js";
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
 const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
 /** Failures that lie in the snapshot itself. Any other failure may pass, so it is thrown. */
-const DAMAGED = /^(decode|verify|admission)\//;
+const DAMAGED = /^(decode|verify|admission)\/|^client\/author-rejected$/;
 
 /** One kept snapshot, by the provider's unsigned word. */
 export interface SnapshotVersion {
@@ -25,6 +25,8 @@ export interface LaneRecords {
   expired: PlaceKey;
   /** The stream's last checkpoint. The lane has no batch between the last of `batches` and it. */
   end: Checkpoint | null;
+  /** The place of the snapshot, by the provider's index. */
+  snapshot: PlaceKey;
 }
 
 /** The current snapshot and the kept records, through any client. */
@@ -60,7 +62,7 @@ export class LaneReader {
     const { checkpoint, lanes } = await worker.call("heads", [{ lanes: [this.lane] }]);
     const [head] = lanes;
     if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
-    const result: LaneRecords = { batches: [], expired: head.expired, end: checkpoint };
+    const result: LaneRecords = { batches: [], expired: head.expired, end: checkpoint, snapshot: head.snapshot };
     for (let place = after; place < head.last; ) {
       const { expired, batches } = await worker.call("history", [this.lane, place]);
       const last = batches.at(-1)?.end;

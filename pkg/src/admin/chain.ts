@@ -66,6 +66,11 @@ export class Chain {
     return this.#options.readChain;
   }
 
+  /** Whether reads and instructions go to a real chain, and not to the provider's own registry. */
+  get isIndependent(): boolean {
+    return Boolean(this.#options.readChain && this.#options.submit);
+  }
+
   async context(): Promise<string> {
     this.#context ||= (await this.registry()).context;
     return this.#context;
@@ -132,7 +137,7 @@ export class Chain {
     const answer = jsonObject(body);
     if (status === 204 || (status === 200 && answer)) return answer;
     if (answer?.code === "no-stream") throw adminError("admin/no-stream", String(answer.message));
-    if (status < 300 || status === 404 || status === 405)
+    if ((status >= 200 && status < 300) || status === 404 || status === 405)
       throw adminError("admin/refused", `${this.node} has no route ${method} /admin${path}; upgrade the provider`);
     throw this.#refusal(status, body);
   }
@@ -157,7 +162,7 @@ export class Chain {
   /** Returns null when a GET finds nothing. */
   async #fetch(path: string, init: RequestInit = {}): Promise<Uint8Array | null> {
     const { status, body } = await this.#exchange(path, init);
-    if (status < 300) return body;
+    if (status >= 200 && status < 300) return body;
     if ([404, 410].includes(status) && !init.method) return null;
     throw this.#refusal(status, body);
   }
@@ -172,7 +177,7 @@ export class Chain {
     };
     const response = await fetch(this.node + path, {
       ...init,
-      redirect: "error",
+      redirect: "manual",
       signal: AbortSignal.timeout(timeoutMs),
     }).catch(unreachable);
     const providerMs = Number(response.headers.get("remuda-time"));

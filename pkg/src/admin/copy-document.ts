@@ -4,7 +4,7 @@ import type { AppendRecord } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Checkpoint } from "../snapshots/types.js";
+import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
 import { isTable } from "../yjs/author-table.js";
 import { entriesOf, pack } from "../yjs/content.js";
 import { type Entry, encode, Joiner, split, UPDATE } from "../yjs/message.js";
@@ -23,6 +23,10 @@ export interface LaneContent {
   /** Whether records are gone or unreadable, and no readable snapshot covers them. */
   hasGap: boolean;
   end: Checkpoint | null;
+  /** The place of the readable snapshot. */
+  covered: PlaceKey;
+  /** The later batches. */
+  places: Set<PlaceKey>;
 }
 
 export async function readLane(reader: LaneReader): Promise<LaneContent> {
@@ -31,12 +35,16 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
   const snapshot = opened instanceof RemudaError ? null : opened;
   const base = snapshot && entriesOf(snapshot.content);
   const after = snapshot && base ? snapshot.end.place : "";
-  const { batches, expired, end } = await reader.records(after);
+  const { batches, expired, end, snapshot: indexed } = await reader.records(after);
+  if (indexed && !file)
+    throw adminError("admin/copy-incomplete", `the snapshot of lane ${reader.lane} is listed, but not served`);
   const content = {
     entries: base ?? [],
     hasSnapshot: file !== null,
     hasGap: expired > after || Boolean(file && !base),
     end,
+    covered: after,
+    places: new Set(batches.map(({ end }) => end.place)),
   };
   for (const { records, committedAtMs } of batches) {
     for (const record of records) {
@@ -48,8 +56,12 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
   return content;
 }
 
-/** Appends the updates that the target lacks, verifies them, and publishes a snapshot. Returns how many there are. */
-export async function copyDocument(entries: Entry[], target: LaneReader, partBytes?: number): Promise<number> {
+/** Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`. Returns how many there are. */
+export async function copyDocument(
+  entries: Entry[],
+  target: LaneReader,
+  { partBytes, marks }: { partBytes?: number; marks: Entry[] },
+): Promise<number> {
   const wanted = await updatesOf(entries);
   const lacking = async ({ entries }: LaneContent): Promise<Uint8Array[]> => {
     const present = await updatesOf(entries);
@@ -71,8 +83,8 @@ export async function copyDocument(entries: Entry[], target: LaneReader, partByt
   if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${target.lane} has lost records`);
   if (copy.end && wanted.size > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
     // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
-    const marks = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
-    await target.publish(pack([...copy.entries, ...marks, ...tables]), copy.end);
+    const gaps = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
+    await target.publish(pack([...copy.entries, ...gaps, ...marks, ...tables]), copy.end);
   }
   return wanted.size;
 }

@@ -1,7 +1,9 @@
 /** Creates the lanes of one stream in another. */
 import type { Remuda } from "../cbqs/remuda.js";
-import type { NewLane } from "../cbqs/types.js";
+import type { LaneMutation, NewLane } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
+import { adminError } from "./error.js";
 
 export const DEFAULT_LANE = "0".repeat(64);
 
@@ -41,15 +43,34 @@ export async function mapLanes(source: Remuda, target: Remuda): Promise<LaneCopy
   return copies;
 }
 
+/**
+ * The provider's list of lanes is not signed, but each retained `LaneEventV1` is.
+ * A false metadata hash would file a named lane's records under no name.
+ */
+export function requireListedAsCreated(copies: LaneCopy[], events: Uint8Array[]): void {
+  const listed = new Map(copies.map(({ from, creation }) => [from, creation.metadataHash]));
+  for (const event of events) {
+    const [lane, signed] = [bytesToHex(event.subarray(32, 64)), bytesToHex(event.subarray(65, 97))];
+    const claimed = listed.get(lane) ?? signed;
+    if (claimed !== signed)
+      throw adminError(
+        "admin/copy-incomplete",
+        `lane ${lane} has the metadata ${signed}, but is listed with ${claimed}`,
+      );
+  }
+}
+
 /** Call it once the copies are verified. Returns the new id of each lane by its old id. */
 export async function finishLanes(target: Remuda, copies: LaneCopy[]): Promise<Record<string, string>> {
   for (const { to, isClosed } of copies) if (isClosed) await closeOnce(target, to);
   return Object.fromEntries(copies.map(({ from, to }) => [from, to]));
 }
 
-export async function closeOnce(remuda: Remuda, lane: string): Promise<void> {
-  await remuda.closeLane(lane).catch((thrown: unknown) => {
+/** Resolves to null if the lane was closed already. */
+export function closeOnce(remuda: Remuda, lane: string): Promise<LaneMutation | null> {
+  return remuda.closeLane(lane).catch((thrown: unknown) => {
     if (RemudaError.from(thrown).code !== "provider/lane-closed") throw thrown;
+    return null;
   });
 }
 

@@ -3,7 +3,8 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { StandardRecordItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { requireChecked, signatureOf } from "./copy-authors.js";
-import { copyLanes, finishLanes, isEqual, withinRate } from "./copy-lanes.js";
+import { copyLanes, finishLanes, isEqual, requireListedAsCreated, withinRate } from "./copy-lanes.js";
+import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
 import { randomHex } from "./keys.js";
 import type { MigrationResult } from "./state.js";
@@ -14,7 +15,10 @@ type Readable = StandardRecordItem & { payload: Uint8Array };
 export async function copyRecords(source: Remuda, target: Remuda): Promise<MigrationResult> {
   const laneCopies = await copyLanes(source, target);
   const lanes = Object.fromEntries(laneCopies.map(({ from, to }) => [from, to]));
-  const { records, hasGap } = await readAll(source);
+  const { records, laneEvents, hasGap } = await readAll(source);
+  requireListedAsCreated(laneCopies, laneEvents);
+  const unlisted = records.find(({ lane }) => !lanes[lane]);
+  if (unlisted) throw adminError("admin/copy-incomplete", `lane ${unlisted.lane} has records, but is not listed`);
   const countCopies = async (): Promise<number> => {
     const copies = (await readAll(target)).records;
     const wrong = copies.findIndex(({ lane, payload }, index) => {
@@ -44,19 +48,21 @@ export async function copyRecords(source: Remuda, target: Remuda): Promise<Migra
 }
 
 /** The protocol has no end marker, so the signed receipt of a new lane serves as the anchor. */
-async function readAll(remuda: Remuda): Promise<{ records: Readable[]; hasGap: boolean }> {
-  const { receipt } = await withinRate(remuda, () => remuda.createLane());
+async function readAll(remuda: Remuda): Promise<{ records: Readable[]; laneEvents: Uint8Array[]; hasGap: boolean }> {
+  const { receipt } = await withinRate(remuda, () => markEnd(remuda));
   const subscription = remuda.subscribe({ lanes: "all" });
   for (;;) {
     const records: Readable[] = [];
+    const laneEvents: Uint8Array[] = [];
     let hasGap = false;
     try {
       for await (const item of subscription) {
         hasGap ||= item.kind === "gap";
         if (item.kind !== "standard-record") continue;
-        if (item.receipt === receipt) return { records, hasGap };
+        if (item.receipt === receipt) return { records, laneEvents, hasGap };
         if (!item.payload)
           throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
+        if (item.record === "lane-created") laneEvents.push(item.payload);
         if (item.record !== "application") continue;
         requireChecked(remuda, item);
         records.push(item as Readable);

@@ -1,6 +1,10 @@
 import { RemudaError } from "../common/error.js";
 
 const CODES = {
+  "admin/copy-incomplete": [
+    "retry",
+    "The provider's lists leave out records that it has signed, so the old stream stays open. Call it again, or tell the provider's operator.",
+  ],
   "admin/member-removed": ["surface", "This member was removed. Call `addMember` to admit them again."],
   "admin/member-unlisted": [
     "surface",
@@ -30,6 +34,10 @@ const CODES = {
   ],
   "admin/operator-token": ["fix-request", "The provider refused the operator token. Pass it as `token`."],
   "admin/refused": ["fix-request", "The provider refused the request, and changed nothing."],
+  "admin/registry-mismatch": [
+    "surface",
+    "The provider's record of the stream disagrees with the owner's state, so nothing was done. Check `node`, and that the provider has its own data.",
+  ],
   "admin/rolled-back": [
     "surface",
     "The provider was restored to a time before a revocation, so nobody is admitted. Run `remuda stream recover`.",
@@ -46,7 +54,7 @@ const CODES = {
   "admin/stream-exists": ["fix-request", "A different stream has this name. Use another name."],
   "admin/stream-lost": [
     "surface",
-    "The provider cannot serve this stream. Check the name and URL, restore a backup, or run `remuda stream recover` with --lost.",
+    "The provider cannot serve this stream. Check the URL and its data folder, restore a backup, or run `remuda stream recover` with --lost.",
   ],
   "admin/stream-quarantined": [
     "surface",

@@ -53,6 +53,7 @@ export function confirmList(state: StreamState, users: string[], admitsNew: bool
   for (const { user } of state.members) if (!listed.has(user)) markRemoved(state, user);
   for (const user of listed) memberOf(state, user).isRemoved = false;
   delete state.isStale;
+  delete state.isDoubted;
   if (admitsNew) delete state.isListOnly;
   else state.isListOnly = true;
 }

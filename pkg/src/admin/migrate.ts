@@ -107,9 +107,10 @@ async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<Mig
 
 /** The default copy. Each lane without a name gets its old id as its nonce. */
 export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: Abortable): Promise<MigrationResult> {
-  const { deliveryClass, config } = (await to.read()).stream;
+  const [{ stream }, { stream: successor }] = await Promise.all([from.read(), to.read()]);
+  const { maxMessageBytes } = successor.config;
   return withFiles(from, to, options, (source, target) =>
-    deliveryClass === "fast" ? copyFast(source, target, config.maxMessageBytes) : copyRecords(source, target),
+    stream.deliveryClass === "fast" ? copyFast(source, stream, target, maxMessageBytes) : copyRecords(source, target),
   );
 }
 

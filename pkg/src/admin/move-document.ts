@@ -3,11 +3,16 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import type { PlaceKey } from "../snapshots/types.js";
 import { laneNonce, lanesOf } from "../yjs/lanes.js";
+import type { Entry } from "../yjs/message.js";
+import { later } from "../yjs/place.js";
+import { markEntries, PROVEN, UNPROVABLE } from "../yjs/proof-mark.js";
 import type { Room } from "../yjs/types.js";
 import { LaneReader } from "./archive.js";
 import { copyDocument, readLane, updateEntry } from "./copy-document.js";
 import { closeOnce, withinRate } from "./copy-lanes.js";
+import { RetainedBatches } from "./copy-proof.js";
 import { adminError } from "./error.js";
 import { whenOpen } from "./session.js";
 
@@ -46,24 +51,29 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     if (oldLane === lane) throw invalid("to", "a client of another stream", "the same stream");
     const exists = await hasLane(from, oldLane);
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
-    const read = async () => {
-      const { entries, hasGap } = await readLane(new LaneReader(from, oldLane));
+    const read = async (closedAt: PlaceKey = ""): Promise<{ entries: Entry[]; marks: Entry[] }> => {
+      const content = await readLane(new LaneReader(from, oldLane));
+      const retained = await RetainedBatches.read(from, [oldLane], later(closedAt, content.end?.place ?? ""));
+      await retained.requireWhole(oldLane, content);
+      const { entries, hasGap } = content;
       if (hasGap && !include)
         throw RemudaError.client("client/history-missing", "restore the document first, or pass a copy as `include`");
-      return include ? [...entries, updateEntry(include)] : entries;
+      const marks = markEntries(retained.proves(content) ? PROVEN : UNPROVABLE);
+      return { entries: include ? [...entries, updateEntry(include)] : entries, marks };
     };
-    const entries = await read();
+    const first = await read();
     const nonce = await laneNonce(as, "document");
     if (nonce && !(await hasLane(to, lane))) await withinRate(to, () => to.createLane({ laneNonce: nonce }));
-    await copyDocument(entries, new LaneReader(to, lane));
+    await copyDocument(first.entries, new LaneReader(to, lane), first);
     signal?.throwIfAborted();
     await redirect?.({ lane });
     const oldNonce = await laneNonce(document, "document");
     // A document gets its lane at the first edit. Without a closed lane, that edit would start a second original.
     if (!exists && oldNonce) await withinRate(from, () => from.createLane({ laneNonce: oldNonce }));
-    await closeOnce(from, oldLane);
+    const closed = await closeOnce(from, oldLane);
     // Members may have written until the lane was closed.
-    await copyDocument(await read(), new LaneReader(to, lane));
+    const last = await read(closed?.place);
+    await copyDocument(last.entries, new LaneReader(to, lane), last);
     return { lane };
   });
 }

@@ -12,6 +12,8 @@ export interface NamedStream {
   encrypted: boolean;
   config: Record<string, number>;
   isSuccessor?: boolean;
+  /** The latest URLs under which it was opened. Releases up to 0.3.0 stored none. */
+  nodes?: string[];
 }
 
 export interface StartedRecovery {
@@ -26,6 +28,8 @@ export interface NameState {
   streams?: NamedStream[];
   recovery?: StartedRecovery;
 }
+
+const MAX_NODES = 8;
 
 export class NameRecord {
   private constructor(private readonly file: StateFile) {}
@@ -53,14 +57,20 @@ export class NameRecord {
     return (await this.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1)?.streamId;
   }
 
-  /** Writes only if the stream is new or its configuration has changed. */
-  async add(context: string, record: StreamRecord, more: Pick<NamedStream, "isSuccessor"> = {}): Promise<void> {
-    const entry = { ...NameRecord.describe(context, record), ...more };
+  /** Writes only if the stream or its URL is new, or its configuration has changed. */
+  async add(
+    context: string,
+    record: StreamRecord,
+    { node, isSuccessor }: { node: string; isSuccessor: boolean },
+  ): Promise<void> {
+    const known = await this.streams();
+    const earlier = known.find(({ streamId }) => streamId === record.streamId)?.nodes ?? [];
+    const nodes = [...new Set([...earlier, node])].slice(-MAX_NODES);
+    const entry = { ...NameRecord.describe(context, record), nodes, ...(isSuccessor && { isSuccessor }) };
     const withEntry = (streams: NamedStream[] = []): NamedStream[] =>
       streams.some(({ streamId }) => streamId === entry.streamId)
         ? streams.map((it) => (it.streamId === entry.streamId ? { ...it, ...entry } : it))
         : [...streams, entry];
-    const known = await this.streams();
     if (JSON.stringify(withEntry(known)) === JSON.stringify(known)) return;
     await this.file.change((state) => {
       state.streams = withEntry(state.streams);

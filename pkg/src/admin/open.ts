@@ -1,14 +1,17 @@
 /** Creating and opening a stream as its owner. */
 import { invalid, toId } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
 import { enableAuthors } from "./authors.js";
 import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
 import type { ConfigChanges } from "./config.js";
 import { changeConfig, defaultConfig } from "./config.js";
 import { adminError } from "./error.js";
+import { requireKind } from "./facts.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkOwnerKeys } from "./keys.js";
-import { NameRecord } from "./names.js";
+import { markRemoved } from "./members.js";
+import { type NamedStream, NameRecord } from "./names.js";
 import { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import type { StateStore } from "./state.js";
@@ -88,6 +91,7 @@ export async function manage(owner: Owner, stream: StreamRecord): Promise<Stream
   const { rotationKey } = await owner.publicKeys();
   await owner.adminSeed(stream);
   if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
+  await owner.pin(stream);
   return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
 }
 
@@ -106,19 +110,54 @@ async function manageNamed(
   if (wantsAuthors(options)) await enableAuthors(owner.state, false);
   if ("streamId" in options) return admin;
   const names = await NameRecord.open(owner.chain.platform, options);
-  await names.add(admin.context, stream, isSuccessor ? { isSuccessor } : {});
+  await names.add(admin.context, stream, { node: owner.chain.node, isSuccessor });
   const successor = isClosed(stream) ? await rediscover(owner, stream) : null;
   return successor ? manageNamed(successor, (await successor.read()).stream, options, true) : admin;
 }
 
 export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
-  return manageNamed(owner, (await owner.read()).stream, options);
+  const { stream } = await owner.read();
+  const known = "streamId" in options ? undefined : await knownStream(owner, options);
+  // The first answer for a stream is pinned, so it must fit what the name has stood for.
+  if (known && !(await owner.state.load()).facts) requireKind(known, stream);
+  await inheritRemovals(owner, known);
+  return manageNamed(owner, stream, options);
 }
 
 export async function createStream(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
-  return manageNamed(owner, await create(owner, await ownerNonce(platform, options.name), options), options);
+  const known = await knownStream(owner, options);
+  const isKnown = known?.streamId === owner.streamId;
+  const stream = await create(owner, await ownerNonce(platform, options.name), options, isKnown);
+  await inheritRemovals(owner, known);
+  return manageNamed(owner, stream, options);
+}
+
+/**
+ * The name's entry for this stream, or else its latest one at another provider.
+ * Throws `admin/stream-lost` if the provider at this URL has had another stream of the name, as before its data went missing.
+ */
+async function knownStream(owner: Owner, options: OwnerOptions & { name: string }): Promise<NamedStream | undefined> {
+  const { chain, streamId } = owner;
+  const streams = await (await NameRecord.open(chain.platform, options)).streams();
+  const own = streams.find((it) => it.streamId === streamId);
+  if (own) return own;
+  // Without a stored URL, only a pinned key shows that the caller means another provider.
+  const lost = streams.filter(({ nodes }) => nodes?.includes(chain.node) ?? !options.providerKey).at(-1);
+  if (!lost) return streams.at(-1);
+  throw adminError("admin/stream-lost", `the name stands for ${lost.streamId}, but ${chain.node} gives it ${streamId}`);
+}
+
+/** A stream that takes a name at another provider admits nobody who was removed under that name. */
+async function inheritRemovals(owner: Owner, known: NamedStream | undefined): Promise<void> {
+  if (!known || known.streamId === owner.streamId) return;
+  const { members, isListOnly } = await owner.of(known.streamId).state.load();
+  await owner.state.change((state) => {
+    for (const { user, isRemoved } of members)
+      if (isRemoved && !state.members.some((member) => member.user === user)) markRemoved(state, user);
+    if (isListOnly) state.isListOnly = true;
+  });
 }
 
 /** Creates or opens the stream of an owner nonce. No name leads to it yet. */
@@ -138,14 +177,28 @@ function wantsAuthors({ authors = false }: Pick<OwnerOptions, "authors">): boole
   return authors;
 }
 
-async function create(owner: Owner, nonce: bigint, options: Omit<CreateStreamOptions, "name">): Promise<StreamRecord> {
+/** The error for a stream that has existed. Remuda's provider tells a deleted stream from a lost one. */
+async function whyMissing({ chain, streamId }: Owner): Promise<RemudaError> {
+  const isDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
+  return !chain.isIndependent && (await chain.operate("GET", `/streams/${streamId}`).then(() => false, isDeleted))
+    ? adminError("admin/refused", `The stream ${streamId} was deleted. Use another name or owner nonce.`)
+    : adminError("admin/stream-lost", streamId);
+}
+
+/** `isKnown` says that the stream has existed, so it must not be created again. */
+async function create(
+  owner: Owner,
+  nonce: bigint,
+  options: Omit<CreateStreamOptions, "name">,
+  isKnown = false,
+): Promise<StreamRecord> {
   const { class: deliveryClass = "fast", encrypted = false } = options;
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
   const config = changeConfig(defaultConfig(deliveryClass), options.config);
-  const existing = await owner.chain.find(owner.streamId);
-  if (!existing) {
-    if ((await owner.state.load()).redirection) throw adminError("admin/stream-lost", owner.streamId);
+  if (!(await owner.chain.find(owner.streamId))) {
+    const { redirection, members } = await owner.state.load();
+    if (isKnown || redirection || members.length > 0) throw await whyMissing(owner);
     if (wantsAuthors(options)) await enableAuthors(owner.state, true);
     const { adminKey, rotationKey } = await owner.publicKeys();
     const creating = owner.submit({
@@ -163,7 +216,7 @@ async function create(owner: Owner, nonce: bigint, options: Omit<CreateStreamOpt
     // Another process may have been first, or only the answer was lost.
     await creating.catch(async (thrown: unknown) => (await owner.chain.find(owner.streamId)) ?? Promise.reject(thrown));
   }
-  const { stream } = existing ?? (await owner.read());
+  const { stream } = await owner.read();
   if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
     throw adminError(
       "admin/stream-exists",

@@ -1,5 +1,5 @@
 /** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
-import type { Predecessor, Redirection } from "../access/types.js";
+import type { OwnerFacts, Predecessor, Redirection } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -10,23 +10,29 @@ import { Certificates } from "./authors.js";
 import type { Chain } from "./chain.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
+import { type PinnedFacts, pin, requireFacts } from "./facts.js";
 import { memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkSecret, deriveSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
-import { openState, type StateFile, type StateStore } from "./state.js";
+import { openState, type StateFile, type StateStore, type StreamState } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 /** A new client meets these until it has read the key stream to its end, which the protocol does not announce. */
 const BEHIND = ["encryption/membership-unknown", "provider/invalid-key-batch", "verify/key-batch-predecessor"];
+/** An answer with this many data keys is larger than a client accepts. */
+const MAX_KEY_GENERATION = 65_536n;
 
 export class Owner {
   readonly #keys: OwnerKeys;
   readonly state: StateFile;
   #certificates: Certificates | undefined;
+  /** Only the fields that never change are used. */
+  #facts: PinnedFacts | undefined;
+  #rotationKey: string | null = null;
 
   constructor(
     readonly chain: Chain,
@@ -68,8 +74,40 @@ export class Owner {
     return this.#certificates;
   }
 
-  read(): Promise<BrokerState> {
-    return this.chain.read(this.streamId);
+  /** The provider's record. Throws `admin/registry-mismatch` if it contradicts the pinned facts. */
+  async read(): Promise<BrokerState> {
+    const current = await this.chain.read(this.streamId);
+    await this.#check(current.stream);
+    return current;
+  }
+
+  /** Stores the stream's facts at first use, and compares the record with them. */
+  async pin(stream: StreamRecord): Promise<void> {
+    await this.#check(stream);
+    if (this.#facts || this.chain.isIndependent) return;
+    const context = await this.chain.context();
+    await this.state.change((state) => pin(state, context, stream));
+    await this.#check(stream);
+  }
+
+  async #check(stream: StreamRecord): Promise<void> {
+    this.#facts ??= (await this.state.load()).facts;
+    if (this.#facts) requireFacts(this.#facts, await this.chain.context(), stream);
+    // Each generation costs a derived key.
+    if (stream.encryptionGeneration > MAX_KEY_GENERATION)
+      throw adminError("admin/registry-mismatch", `it names the key generation ${stream.encryptionGeneration}`);
+  }
+
+  /** The facts that a client compares its chain reads with. */
+  async clientFacts({ facts }: StreamState): Promise<OwnerFacts | undefined> {
+    if (!facts) return undefined;
+    this.#rotationKey ??= facts.encrypted ? (await this.publicKeys()).rotationKey : null;
+    return {
+      class: facts.class,
+      providerKey: facts.providerKey,
+      rotationKey: this.#rotationKey,
+      adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
+    };
   }
 
   submit(instruction: Instruction): Promise<void> {
@@ -121,7 +159,7 @@ export class Owner {
   }
 
   /** The data keys from generation `first` to the active one. */
-  async dataKeys({ encryptionGeneration }: StreamRecord, first = 0n): Promise<DataKey[]> {
+  async dataKeys({ encryptionGeneration }: Pick<StreamRecord, "encryptionGeneration">, first = 0n): Promise<DataKey[]> {
     const keys: DataKey[] = [];
     for (let generation = first; generation <= encryptionGeneration; generation++)
       keys.push({ generation, key: await this.#dataKey(generation) });
@@ -139,7 +177,16 @@ export class Owner {
     ]);
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
     const endpoint = chain.plainEndpoint(state);
-    const { authors } = await this.state.load();
+    const own = await this.state.load();
+    const { authors } = own;
+    // A client waits while the provider lacks its newest key. A rotation or a recovery must work on a restored provider.
+    const keysFor = async ({ encryptionGeneration }: StreamRecord): Promise<DataKey[]> => {
+      const { facts, migration } = await this.state.load();
+      const activated = BigInt(follower || migration ? 0 : (facts?.keyGeneration ?? 0));
+      return this.dataKeys({
+        encryptionGeneration: activated > encryptionGeneration ? activated : encryptionGeneration,
+      });
+    };
     const certificates = authors && (await this.certificates());
     const connecting: Promise<Remuda> = client.connect({
       node: chain.node,
@@ -147,11 +194,12 @@ export class Owner {
       streamId,
       class: state.stream.deliveryClass,
       providerKey: state.stream.providerSigningKey,
+      facts: await this.clientFacts(own),
       signer: holder.privateKey,
       grant: await this.grant(state.stream, request),
       renewGrant: async () => {
         const { stream } = await this.read();
-        if (stream.encrypted) for (const key of await this.dataKeys(stream)) await (await connecting).addDataKey(key);
+        if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
         return this.grant(stream, request);
       },
       storage: "memory",
@@ -159,7 +207,7 @@ export class Owner {
       staleAppends: "reseal",
       ...(chain.readChain && { readChain: chain.readChain }),
       ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
-      ...(state.stream.encrypted && { dataKeys: await this.dataKeys(state.stream) }),
+      ...(state.stream.encrypted && { dataKeys: await keysFor(state.stream) }),
       ...(follower && {
         keyStream: { memberKey: follower, grant: await this.grant(await this.readKeyStream(), request) },
       }),

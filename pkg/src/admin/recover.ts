@@ -80,7 +80,7 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   const to = await createByNonce(named, BigInt(`0x${recovery.successorNonce}`), { ...options, ...kind });
   const lock = (state: StreamState): void => {
     // A member who has joined since the list was shown stays, unless the list replaces stale state.
-    if (state.isStale || !plan.admitsNew) confirmList(state, plan.members, false);
+    if (state.isStale || state.isDoubted || !plan.admitsNew) confirmList(state, plan.members, false);
     for (const user of add) memberOf(state, user).isRemoved = false;
     for (const user of remove) markRemoved(state, user);
     if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
@@ -100,7 +100,7 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   await redirect(owner, file, to, remove);
   if (named.streamId !== source.streamId && named.streamId !== to.streamId)
     await reserveName(named, to, { ...options, ...kind });
-  await names.add(to.context, (await to.read()).stream, { isSuccessor: true });
+  await names.add(to.context, (await to.read()).stream, { node: named.chain.node, isSuccessor: true });
   if (isOpen) await owner.submit({ type: "CloseStream", streamId: owner.streamId });
   await names.finish();
   return { ...result, ...plan, stream: to };
@@ -145,13 +145,13 @@ async function findSource(named: Owner, names: NameRecord, isLost: boolean): Pro
 }
 
 function skipLost(thrown: unknown): null {
-  if (/^admin\/(no-stream|stream-quarantined)$/.test(RemudaError.from(thrown).code)) return null;
+  if (/^admin\/(no-stream|stream-lost|stream-quarantined)$/.test(RemudaError.from(thrown).code)) return null;
   throw thrown;
 }
 
 /** Changes `draft`. */
 function planFor(draft: StreamState, record: StreamRecord | null, add: string[], remove: string[]): RecoveryPlan {
-  const admitsNew = !draft.isListOnly && !(record ? isStale(draft, record) : draft.isStale);
+  const admitsNew = !draft.isListOnly && !(record ? isStale(draft, record) : (draft.isStale ?? draft.isDoubted));
   for (const user of add) memberOf(draft, user).isRemoved = false;
   for (const user of remove) markRemoved(draft, user);
   const users = (isRemoved: boolean): string[] =>

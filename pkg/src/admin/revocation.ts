@@ -1,7 +1,9 @@
 /** Voiding grants and replacing data keys (§9.4). Each intent is stored before the provider sees it. */
+import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { adminError } from "./error.js";
-import { account, isStale } from "./generation.js";
+import { noteAdminKey } from "./facts.js";
+import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "./generation.js";
 import type { Owner } from "./owner.js";
 import { placeRemovals } from "./removal-place.js";
 import type { Change, StreamState } from "./state.js";
@@ -22,10 +24,13 @@ export async function revoke(
   const { stream } = await owner.read();
   await change((state) => {
     account(state, stream);
+    const wasDoubted = state.isDoubted;
     edit(state);
+    if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
     // An interrupted rotation may have published the next key already.
-    const key = keepsKey ? NONE : Math.max(Number(stream.encryptionGeneration), state.published);
+    const key = keepsKey ? NONE : Math.max(ownKey(state, stream), state.published);
     state.revoked = { key: Math.max(key, state.revoked?.key ?? NONE), authorization: state.generation ?? NONE };
+    if (state.isDoubted && !keepsKey) state.revoked.claimedKey = possiblyPublished(stream);
   });
   await settle(owner, change);
 }
@@ -44,7 +49,7 @@ export async function settle(owner: Owner, change: Change): Promise<void> {
             bumpAuthorizationGeneration: true,
           }
         : { type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true };
-      await submitVoiding(owner, change, instruction);
+      await submitAccounted(owner, change, instruction);
     } catch (thrown) {
       // Another process may have taken the same step first.
       if (await hasAdvanced(owner, stream)) continue;
@@ -54,12 +59,23 @@ export async function settle(owner: Owner, change: Change): Promise<void> {
   }
 }
 
-/** Submits an instruction that raises the authorization generation, and accounts for that in the state. */
-export async function submitVoiding(owner: Owner, change: Change, instruction: Instruction): Promise<void> {
+export function effectsOf(instruction: Instruction): Effects {
+  const { type, bumpAuthorizationGeneration, adminKey } = { ...instruction } as Record<string, unknown>;
+  return {
+    voidsGrants: Boolean(bumpAuthorizationGeneration || (type === "UpdateStream" && adminKey)),
+    activatesKey: type === "ActivateKeyGeneration",
+  };
+}
+
+/** Submits an instruction that raises a generation, and accounts for that in the state. */
+export async function submitAccounted(owner: Owner, change: Change, instruction: Instruction): Promise<void> {
+  const effects = effectsOf(instruction);
+  const count = Number(effects.voidsGrants);
   const { stream: before } = await owner.read();
   await change((state) => {
     account(state, before);
-    state.submitted = (state.submitted ?? 0) + 1;
+    state.submitted = (state.submitted ?? 0) + count;
+    if (effects.activatesKey) notePublished(state, before);
   });
   try {
     await owner.submit(instruction);
@@ -67,15 +83,22 @@ export async function submitVoiding(owner: Owner, change: Change, instruction: I
     // After any other failure the instruction may still take effect.
     if (/^admin\/(refused|operator-token)$/.test(RemudaError.from(thrown).code))
       await change((state) => {
-        state.submitted = Math.max(0, (state.submitted ?? 0) - 1);
+        state.submitted = Math.max(0, (state.submitted ?? 0) - count);
       });
     throw thrown;
   }
   const { stream } = await owner.read();
+  const adminKey =
+    instruction.type === "UpdateStream" && instruction.adminKey && toId(instruction.adminKey, "adminKey");
   await change((state) => {
     // A process that finished the same revocation first has cleared the count.
-    if (!state.submitted && isStale(state, stream)) state.submitted = 1;
+    if (!state.submitted && isStale(state, stream)) state.submitted = count;
     account(state, stream);
+    const hasEffect =
+      stream.authorizationGeneration + stream.encryptionGeneration >
+      before.authorizationGeneration + before.encryptionGeneration;
+    if (state.isDoubted && hasEffect) countOwn(state, effects);
+    if (adminKey === stream.adminKey) noteAdminKey(state, adminKey);
   });
 }
 
@@ -83,14 +106,28 @@ export async function submitVoiding(owner: Owner, change: Change, instruction: I
 function nextStep(state: StreamState, stream: StreamRecord): { recipients?: string[] } | null {
   if (!state.revoked) return null;
   account(state, stream);
-  if (stream.encrypted && stream.encryptionGeneration <= state.revoked.key) {
-    state.published = Math.max(state.published, Number(stream.encryptionGeneration) + 1);
+  const { key, authorization, claimedKey = NONE } = state.revoked;
+  if (
+    stream.encrypted &&
+    (ownKey(state, stream) <= key || (state.isDoubted && stream.encryptionGeneration <= claimedKey))
+  ) {
+    notePublished(state, stream);
     return { recipients: state.members.flatMap(({ memberKeys }) => memberKeys) };
   }
-  if (stream.authorizationGeneration <= state.revoked.authorization) return {};
+  if (Math.min(Number(stream.authorizationGeneration), state.generation ?? NONE) <= authorization) return {};
   delete state.revoked;
   delete state.submitted;
   return null;
+}
+
+/** The stream's key generation, as far as the state explains it. A claim alone therefore never ends a rotation. */
+function ownKey({ facts }: StreamState, { encryptionGeneration }: StreamRecord): number {
+  return Math.min(Number(encryptionGeneration), facts?.keyGeneration ?? Infinity);
+}
+
+/** In doubt, a batch has no member among its recipients. */
+function notePublished(state: StreamState, { encryptionGeneration }: StreamRecord): void {
+  if (!state.isDoubted) state.published = Math.max(state.published, Number(encryptionGeneration) + 1);
 }
 
 async function hasAdvanced(owner: Owner, before: StreamRecord): Promise<boolean> {

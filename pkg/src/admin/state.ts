@@ -3,6 +3,7 @@ import type { Redirection } from "../access/types.js";
 import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { adminError } from "./error.js";
+import type { PinnedFacts } from "./facts.js";
 import type { NameState } from "./names.js";
 import type { Platform } from "./platform.js";
 
@@ -31,16 +32,20 @@ export interface Member {
 export interface StreamState extends NameState {
   version: 1;
   members: Member[];
+  /** Absent on a real chain, and until a release after 0.3.0 has opened the stream. */
+  facts?: PinnedFacts;
   /** The highest key generation for which a batch may have been published. */
   published: number;
   /** The stream's authorization generation that this state accounts for. Release 0.2.0 did not store it. */
   generation?: number;
   /** How many instructions that raise the authorization generation were submitted since it was stored. */
   submitted?: number;
-  /** An unfinished removal: the highest generations that the removed member may hold. */
-  revoked?: { key: number; authorization: number };
+  /** An unfinished removal: the highest generations that the removed member may hold. `claimedKey` counts while `isDoubted`. */
+  revoked?: { key: number; authorization: number; claimedKey?: number };
   /** Removals may be missing from `members`, so nobody is admitted before `confirmMembers`. */
   isStale?: true;
+  /** The provider has named generations that the state cannot explain. It ends like `isStale`, or when the provider takes them back. */
+  isDoubted?: true;
   /** Only users in `members` are admitted. */
   isListOnly?: true;
   /** By member key: the first key generation of a device that gets no history. */
@@ -75,6 +80,14 @@ export interface MigrationResult {
   files?: number;
   /** The new lanes of documents that had lost history. A member who has a copy adds the rest. */
   incomplete?: string[];
+  /**
+   * On a fast stream, whether signatures prove that the copy lacks no record.
+   *
+   * - `proven`: they do.
+   * - `expired`: they do for all retained records. Older ones rest on the provider's index.
+   * - `indexed`: the provider refused to sign the stream's end, so it may have withheld the latest records.
+   */
+  completeness?: "proven" | "expired" | "indexed";
 }
 
 /** Applies `mutate` to the stored state and stores the result. After a conflict it runs again on the newer state. */

@@ -21,7 +21,7 @@ import { addDevice, checkUser, checkUsers, confirmList, markRemoved, memberOf } 
 import type { StreamUsage } from "./operator.js";
 import { deleteStream, readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
-import { revoke, settle, submitVoiding } from "./revocation.js";
+import { effectsOf, revoke, settle, submitAccounted } from "./revocation.js";
 import { sharedRead } from "./shared-read.js";
 import type { Change, Member, StateFile } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
@@ -184,9 +184,9 @@ export class StreamAdmin {
 
   /** Encodes any instruction and submits it as the owner. */
   submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
-    const { bumpAuthorizationGeneration, adminKey } = { ...instruction } as Record<string, unknown>;
-    return bumpAuthorizationGeneration || (instruction?.type === "UpdateStream" && adminKey)
-      ? this.#exclusive(options, (change) => submitVoiding(this.owner, change, instruction))
+    const { voidsGrants, activatesKey } = effectsOf(instruction);
+    return voidsGrants || activatesKey
+      ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
       : abortable(options, () => this.owner.submit(instruction));
   }
 

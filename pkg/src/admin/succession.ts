@@ -32,6 +32,9 @@ export async function rediscover(owner: Owner, closed: StreamRecord): Promise<Ow
     const stream = (await chain.find(id).catch(skipQuarantined))?.stream;
     const link = stream?.ownerNonce.toString(16).padStart(16, "0").slice(0, LINK_DIGITS);
     if (stream?.owner !== closed.owner || link !== closed.streamId.slice(0, LINK_DIGITS)) continue;
+    // A true successor is of the same kind. Its generation has risen, so a forgotten one admits nobody before a confirmation.
+    const isAlike = stream.deliveryClass === closed.deliveryClass && stream.encrypted === closed.encrypted;
+    if (!isAlike || stream.authorizationGeneration === 1n) continue;
     const redirection = await signRedirection(owner, old, { context: await chain.context(), streamId: id }, true);
     const successor = owner.of(id);
     await successor.state.change((state) => {

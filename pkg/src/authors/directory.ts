@@ -1,8 +1,7 @@
 /** A client's certificates. It fetches each one once, and again after a removal. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { hexToBytes } from "../common/hex.js";
-import { certificateId, certificateMessage, MAX_LOOKUP } from "./format.js";
+import { certificateId, MAX_LOOKUP } from "./format.js";
 import type { AuthorCertificate, AuthorsAnswer } from "./types.js";
 
 /** A missing certificate is asked for again after this long, because its device may have returned. */
@@ -91,11 +90,18 @@ export class Directory {
     for (const certificate of certificates) {
       const id = await certificateId(setup.options.streamId, certificate);
       if (!wanted.includes(id)) continue;
+      if ((this.#known.get(id)?.revision ?? -1) >= revision) {
+        found.push(id);
+        continue;
+      }
+      try {
+        await worker.send("checkAuthors", [{ authority, certificates: [certificate], earlier: [], subjects: [] }]);
+      } catch (thrown) {
+        if (RemudaError.from(thrown).code !== "client/access-invalid") throw thrown;
+        this.remuda.report(thrown);
+        continue;
+      }
       found.push(id);
-      if ((this.#known.get(id)?.revision ?? -1) >= revision) continue;
-      const message = certificateMessage(setup.options.streamId, certificate);
-      if (!(await worker.send("verifySignature", [hexToBytes(authority), message, hexToBytes(certificate.signature)])))
-        throw RemudaError.client("client/access-invalid", "an author's certificate has a false signature");
       const known = { ...certificate, revision };
       this.#known.set(id, known);
       this.source.store?.put(id, known).catch((thrown: unknown) => worker.isClosed || this.remuda.report(thrown));

@@ -7,7 +7,14 @@ import type { Entry } from "../yjs/message.js";
 import type { CertificateSource } from "./directory.js";
 import { authorError } from "./error.js";
 import { NO_MESSAGE_ID } from "./format.js";
-import type { Verdict, Verifier } from "./verifier.js";
+import type { Authorship } from "./types.js";
+import type { Subject, Verdict, Verifier } from "./verifier.js";
+
+/** One rule for records and snapshots, so that all readers apply the same edits. */
+function mayApply(authorship: Authorship, isStrict: boolean): boolean {
+  if (authorship === "unsigned" || authorship === "unknown-key") return !isStrict;
+  return authorship !== "forged" && authorship !== "removed";
+}
 
 export class DocumentChecks {
   constructor(
@@ -18,31 +25,37 @@ export class DocumentChecks {
 
   /** Leaves out the records that no reader may apply. A record that cannot be judged yet loses its payload. */
   async batches<T extends Batch>(batches: T[]): Promise<T[]> {
-    const subjects = batches.flatMap(({ records, end }) => records.map((record) => ({ ...record, place: end.place })));
+    const subjects = batches.flatMap(({ records, end }) =>
+      records.map((record): Subject => ({ ...record, place: end.place, carrier: "document" })),
+    );
     const verdicts = (await this.verifier.check(subjects)).values();
     const { isStrict } = await this.source.current();
     const judge = (record: BatchRecord): BatchRecord[] => {
       const verdict = verdicts.next().value as Verdict;
-      const { authorship } = verdict;
-      if (!record.payload) return [record];
-      if (authorship === "unchecked") return [{ ...record, payload: null, problem: "client/author-unchecked" }];
-      // Skipping it would lose an honest edit whose certificate was lost with the owner's state.
-      if (authorship === "unknown-key" && isStrict)
-        return [{ ...record, payload: null, problem: "client/author-unknown" }];
-      if (authorship !== "forged" && authorship !== "removed" && (authorship !== "unsigned" || !isStrict))
-        return [{ ...record, ...verdict }];
-      this.remuda.report(authorError("client/author-rejected", `${authorship}, in lane ${record.lane}`));
+      // The keys come from the owner, so a record that does not decrypt under one is false.
+      const isFalse = record.sealed === "verify/aead";
+      if (!record.payload && !isFalse) return [record];
+      if (record.payload && verdict.authorship === "unchecked")
+        return [{ ...record, payload: null, problem: "client/author-unchecked" }];
+      if (!isFalse && mayApply(verdict.authorship, isStrict)) return [{ ...record, ...verdict }];
+      const code = verdict.authorship === "unknown-key" ? "client/author-unknown" : "client/author-rejected";
+      this.remuda.report(authorError(code, `${record.sealed ?? verdict.authorship}, in lane ${record.lane}`));
       return [];
     };
     return batches.map((batch) => ({ ...batch, records: batch.records.flatMap(judge) }));
   }
 
-  /** The authors that a snapshot names rest on its publisher's word, so they count only if the publisher is verified. */
+  /**
+   * Throws `client/author-rejected` for a snapshot whose publisher could not have appended its content.
+   * The authors that it names rest on its publisher's word, so they count only if the publisher is verified.
+   */
   async snapshot(lane: string, opened: OpenedSnapshot): Promise<OpenedSnapshot> {
     const subject = { lane, messageId: NO_MESSAGE_ID, payload: opened.content, place: opened.end.place };
-    const [verdict] = await this.verifier.check([{ ...subject, isSnapshot: true }]);
+    const [verdict] = await this.verifier.check([{ ...subject, carrier: "snapshot" }]);
     const { payload, author, authorship } = verdict as Verdict & { payload: Uint8Array };
     if (authorship === "unchecked") throw authorError("client/author-unchecked");
+    if (!mayApply(authorship, (await this.source.current()).isStrict))
+      throw authorError("client/author-rejected", `${authorship}, in the snapshot of lane ${lane}`);
     const entries = entriesOf(payload);
     if (!entries?.some(isTable)) return { ...opened, content: payload };
     const vouch = (entry: Entry): Entry[] => {

@@ -1,14 +1,17 @@
 import { RemudaError } from "../common/error.js";
 
 const CODES = {
-  "client/author-rejected": ["surface", "A document's record was skipped, because no current member signed it."],
+  "client/author-rejected": [
+    "surface",
+    "A document's record or snapshot was skipped, because no current member signed it.",
+  ],
   "client/author-unchecked": [
     "retry",
     "The access endpoint gave no certificate for a record's key. Check that it runs.",
   ],
   "client/author-unknown": [
     "surface",
-    "The access endpoint does not know the key that signed a record. Restore its latest state, or call `acceptGap()`.",
+    "A document's record was skipped, because the access endpoint does not know its key. If the owner's state was lost, restore it.",
   ],
   "client/authors-off": [
     "surface",

@@ -1,7 +1,7 @@
 /** The bytes of certificates and signed payloads, as `spec/AUTHORS.md` defines them. */
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { isSigned, MAGIC } from "./magic.js";
+import { isSigned, SIGNS_CONTENT, SIGNS_DIGEST } from "./magic.js";
 import type { AuthorCertificate } from "./types.js";
 
 export const RECORD = 0;
@@ -17,9 +17,11 @@ export const COPY_TENURE = 0xffff_ffff;
 /** The most certificates that one request may ask for. */
 export const MAX_LOOKUP = 64;
 
-const ID_AT = MAGIC.length + 1;
+const ID_AT = SIGNS_CONTENT.length + 1;
 const SIGNATURE_AT = ID_AT + 16;
-const CONTENT_AT = SIGNATURE_AT + 64;
+export const HEADER_BYTES = SIGNATURE_AT + 64;
+/** WebKitGTK crashes when it signs 64 KiB. Smaller content is signed directly, so that readers of release 0.3.0 can check it. */
+const MAX_DIRECTLY_SIGNED_BYTES = 60 << 10;
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -38,10 +40,6 @@ export interface Unsigned {
   content: Uint8Array;
 }
 
-export interface Envelope extends Unsigned {
-  signature: Uint8Array;
-}
-
 export function certificateMessage(streamId: string, { user, key, tenure }: Statement): Uint8Array<ArrayBuffer> {
   const fixed = hexToBytes(streamId + key + tenure.toString(16).padStart(8, "0"));
   return concatenate([utf8("remuda/author-certificate/v1\n"), fixed, utf8(user)]);
@@ -52,28 +50,29 @@ export async function certificateId(streamId: string, statement: Statement): Pro
   return bytesToHex(new Uint8Array(digest, 0, 16));
 }
 
-/** A holder key otherwise signs only digests of 32 bytes, so this longer text can never pass for a request. */
-export function signedMessage(
+/** A holder key otherwise signs only digests of 32 bytes, so the longer text that it signs here can never pass for a request. */
+export async function signedPayload(
+  key: CryptoKey,
   { streamId, lane, messageId }: Binding,
   { kind, certificateId, content }: Unsigned,
-): Uint8Array<ArrayBuffer> {
+): Promise<Uint8Array> {
+  const [magic, domain, signed] =
+    content.length > MAX_DIRECTLY_SIGNED_BYTES
+      ? [
+          SIGNS_DIGEST,
+          "digest",
+          new Uint8Array(await crypto.subtle.digest("SHA-256", content as Uint8Array<ArrayBuffer>)),
+        ]
+      : [SIGNS_CONTENT, "payload", content];
   const fixed = hexToBytes(streamId + lane + messageId + certificateId);
-  return concatenate([utf8("remuda/authored-payload/v1\n"), fixed, Uint8Array.of(kind), content]);
+  const message = concatenate([utf8(`remuda/authored-${domain}/v1\n`), fixed, Uint8Array.of(kind), signed]);
+  return concatenate([Uint8Array.of(...magic, kind), hexToBytes(certificateId), await sign(key, message), content]);
 }
 
-export function encodeEnvelope({ kind, certificateId, signature, content }: Envelope): Uint8Array {
-  return concatenate([Uint8Array.of(...MAGIC, kind), hexToBytes(certificateId), signature, content]);
-}
-
-/** Null for a payload that is not signed. The signature and the content are views of `payload`. */
-export function decodeEnvelope(payload: Uint8Array): Envelope | null {
-  if (payload.length < CONTENT_AT || !isSigned(payload)) return null;
-  return {
-    kind: payload[MAGIC.length] as number,
-    certificateId: bytesToHex(payload.subarray(ID_AT, SIGNATURE_AT)),
-    signature: payload.subarray(SIGNATURE_AT, CONTENT_AT),
-    content: payload.subarray(CONTENT_AT),
-  };
+/** Null for a payload that is not signed. It checks nothing. The content is a view of `payload`. */
+export function decodeEnvelope(payload: Uint8Array): Omit<Unsigned, "kind"> | null {
+  if (payload.length < HEADER_BYTES || !isSigned(payload)) return null;
+  return { certificateId: bytesToHex(payload.subarray(ID_AT, SIGNATURE_AT)), content: payload.subarray(HEADER_BYTES) };
 }
 
 export async function sign(key: CryptoKey, message: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {

@@ -8,9 +8,9 @@ import type { Layer } from "../runtime/supervisor.js";
 import type { CertificateSource } from "./directory.js";
 import { DocumentChecks } from "./documents.js";
 import { decodeEnvelope } from "./format.js";
-import { placeOf, Repeats } from "./repeats.js";
+import { placeOf, Recall } from "./recall.js";
 import { type Identity, Signer } from "./signer.js";
-import { type Verdict, Verifier } from "./verifier.js";
+import { type Subject, type Verdict, Verifier } from "./verifier.js";
 
 type Received = Omit<RecordFields, "item"> & { brokerEpoch?: bigint; sequence: bigint };
 
@@ -28,7 +28,7 @@ const QUEUES: Partial<Record<ClientEvent["type"], string>> = {
 export class AuthorLayer implements Layer {
   readonly verifier: Verifier;
   readonly #signer: Signer;
-  readonly #repeats: Repeats;
+  readonly #recall: Recall;
   readonly #documents: DocumentChecks;
   readonly #queues = new Map<string, Promise<void>>();
 
@@ -39,7 +39,7 @@ export class AuthorLayer implements Layer {
   ) {
     this.#signer = new Signer(remuda, identity);
     this.verifier = new Verifier(remuda, source);
-    this.#repeats = new Repeats(remuda);
+    this.#recall = new Recall(remuda, this.verifier);
     this.#documents = new DocumentChecks(remuda, source, this.verifier);
   }
 
@@ -73,11 +73,11 @@ export class AuthorLayer implements Layer {
       this.#signer.record(record, (signed) => this.remuda.worker.send("append", [signed, isRetry])),
     send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.remuda.worker.send("send", [signed])),
     outbox: async (...args) => (await this.remuda.worker.send("outbox", args)).map(withoutSignature),
-    read: async (key, after, maxBytes): Promise<Item[]> => {
-      const items = unpack(await this.remuda.worker.send("read", [key, after, maxBytes]));
+    read: async (key, after, ...limits): Promise<Item[]> => {
+      const items = unpack(await this.remuda.worker.send("read", [key, after, ...limits]));
       const records = items.filter((item) => "record" in item);
       if (records.length === 0) return items;
-      await this.#repeats.recall(key, after);
+      await this.#recall.through(key, after);
       const verdicts = await this.#check(records);
       for (const [index, record] of records.entries()) Object.assign(record, verdicts[index]);
       return items;
@@ -107,15 +107,12 @@ export class AuthorLayer implements Layer {
   }
 
   async #check(records: Received[], { isFinal = true, isPatient = false } = {}): Promise<Verdict[]> {
-    const subjects = records.map((record) => ({ ...record, place: placeOf(record) }));
-    const verdicts = await this.verifier.check(subjects, isPatient);
-    return subjects.map(({ record, payload, place }, index): Verdict => {
-      const verdict = verdicts[index] as Verdict;
-      if (record !== "application") return { payload, author: null, authorship: "unsigned" };
-      const isAuthentic = verdict.authorship === "verified" || verdict.authorship === "owner";
-      const isRepeated = isAuthentic && payload && this.#repeats.see(payload, place, isFinal);
-      return isRepeated ? { ...verdict, author: null, authorship: "repeated" } : verdict;
-    });
+    const carrier = isFinal ? "record" : "provisional";
+    const subjects = records.map((record): Subject => ({ ...record, place: placeOf(record), carrier }));
+    const verdicts = await this.verifier.check(subjects, { isPatient });
+    return records.map(({ record, payload }, index) =>
+      record === "application" ? (verdicts[index] as Verdict) : { payload, author: null, authorship: "unsigned" },
+    );
   }
 }
 

@@ -3,7 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { isName, toId } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
-import { encodeEnvelope, NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, sign, signedMessage } from "./format.js";
+import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, signedPayload } from "./format.js";
 
 export interface Identity {
   key: CryptoKey;
@@ -46,7 +46,7 @@ export class Signer {
   async #sign(kind: number, lane: string, messageId: string, content: Uint8Array, user?: string): Promise<Uint8Array> {
     const binding = { streamId: this.remuda.setup.options.streamId, lane: await this.#laneId(lane), messageId };
     const unsigned = { kind, certificateId: await this.identity.certificateId(user), content };
-    return encodeEnvelope({ ...unsigned, signature: await sign(this.identity.key, signedMessage(binding, unsigned)) });
+    return signedPayload(this.identity.key, binding, unsigned);
   }
 
   async #laneId(lane: string): Promise<string> {

@@ -44,3 +44,24 @@ export interface AuthorsAnswer {
   /** The caller's own certificate, then those that it asked for. */
   certificates: AuthorCertificate[];
 }
+
+/** @internal A payload for the verifier. */
+export interface AuthorSubject {
+  lane: string;
+  messageId: string;
+  /** The place of the record, of its batch, or of the snapshot's checkpoint. */
+  place: string;
+  /** A `provisional` record may become void, so it is not remembered. Repeats in a `document` change nothing. */
+  carrier: "record" | "provisional" | "document" | "snapshot";
+  payload: Uint8Array;
+}
+
+/** @internal The argument of the worker's `checkAuthors`. */
+export interface AuthorCheck {
+  authority: string;
+  /** Those that the subjects name. */
+  certificates: AuthorCertificate[];
+  /** Stored records whose repeats are to be noticed. They are not judged. */
+  earlier: Pick<AuthorSubject, "payload" | "place">[];
+  subjects: AuthorSubject[];
+}

@@ -1,22 +1,20 @@
-/** Decides who signed a payload. */
+/** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { hexToBytes } from "../common/hex.js";
-import type { PlaceKey } from "../snapshots/types.js";
-import { type CertificateSource, Directory, type Lookup } from "./directory.js";
-import { decodeEnvelope, type Envelope, OWNER_ID, RELAYED, SNAPSHOT, signedMessage } from "./format.js";
-import type { AuthorFields, Authorship } from "./types.js";
+import { type CertificateSource, Directory } from "./directory.js";
+import { decodeEnvelope, OWNER_ID } from "./format.js";
+import type { AuthorCheck, AuthorFields, AuthorSubject } from "./types.js";
 
-export interface Subject {
-  lane: string;
-  messageId: string;
-  payload: Uint8Array | null;
-  place: PlaceKey;
-  isSnapshot?: boolean;
-}
+/** A null payload is still sealed. */
+export type Subject = Omit<AuthorSubject, "payload"> & { payload: Uint8Array | null };
 
 export interface Verdict extends Required<AuthorFields> {
   /** The payload without its signature. */
   payload: Uint8Array | null;
+}
+
+export interface CheckOptions extends Partial<Pick<AuthorCheck, "earlier">> {
+  /** Waits for certificates while the client is offline, too. */
+  isPatient?: boolean;
 }
 
 export class Verifier {
@@ -29,48 +27,36 @@ export class Verifier {
     this.#directory = new Directory(remuda, source);
   }
 
-  /** Returns one verdict for each subject. It does not look for repeats. */
-  async check(subjects: Subject[], isPatient = false): Promise<Verdict[]> {
-    const envelopes = subjects.map(({ payload }) => payload && decodeEnvelope(payload));
+  /** Returns one verdict for each subject. */
+  async check(all: Subject[], { isPatient = false, earlier = [] }: CheckOptions = {}): Promise<Verdict[]> {
+    const envelopes = all.map(({ payload }) => payload && decodeEnvelope(payload));
     const ids = new Set(envelopes.flatMap((envelope) => envelope?.certificateId ?? []));
     ids.delete(OWNER_ID);
-    const certificates = await this.#directory.find([...ids], isPatient);
+    const lookups = await this.#directory.find([...ids], isPatient);
     const { authority } = await this.source.current();
-    return Promise.all(
-      subjects.map(async (subject, index): Promise<Verdict> => {
-        const { payload } = subject;
-        const envelope = envelopes[index];
-        if (!envelope) return { payload, author: null, authorship: payload ? "unsigned" : "unchecked" };
-        const certificate = certificates.get(envelope.certificateId);
-        const authorship = await this.#judge(subject, envelope, certificate, authority);
-        const author = authorship === "verified" && typeof certificate === "object" ? certificate.user : null;
-        // Each payload owns its buffer, so the application may transfer it.
-        return { payload: envelope.content.slice(), author, authorship };
-      }),
+    const certificates = [...lookups.values()].filter((lookup) => typeof lookup === "object");
+    const subjects = all.flatMap(({ lane, messageId, place, carrier, payload }) =>
+      payload ? { lane, messageId, place, carrier, payload } : [],
     );
+    const check = { authority, certificates, earlier, subjects };
+    const isNeeded = subjects.length + earlier.length > 0;
+    const verdicts = (isNeeded ? await this.remuda.worker.send("checkAuthors", [check]) : []).values();
+    return all.map(({ payload }, index): Verdict => {
+      if (!payload) return { payload, author: null, authorship: "unchecked" };
+      const [envelope, { author, authorship }] = [envelopes[index], verdicts.next().value as Verdict];
+      const isUnreachable = authorship === "unknown-key" && lookups.get(envelope?.certificateId ?? "") === "unchecked";
+      // Each payload owns its buffer, so the application may transfer it.
+      return {
+        payload: envelope?.content.slice() ?? payload,
+        author,
+        authorship: isUnreachable ? "unchecked" : authorship,
+      };
+    });
   }
 
   /** The user of a certificate, if it is for this key and the user has not been removed. */
   async holder(certificateId: string, key: string): Promise<string | null> {
     const found = (await this.#directory.find([certificateId], false)).get(certificateId);
     return typeof found === "object" && found.key === key && found.until === undefined ? found.user : null;
-  }
-
-  /** `certificate` is undefined for the owner. */
-  async #judge(
-    { lane, messageId, place, isSnapshot = false }: Subject,
-    envelope: Envelope,
-    certificate: Lookup | undefined,
-    authority: string,
-  ): Promise<Authorship> {
-    if (isSnapshot ? envelope.kind !== SNAPSHOT : envelope.kind > RELAYED) return "forged";
-    if (typeof certificate === "string") return certificate;
-    const { worker, setup } = this.remuda;
-    const message = signedMessage({ streamId: setup.options.streamId, lane, messageId }, envelope);
-    const key = hexToBytes(certificate?.key ?? authority);
-    if (!(await worker.send("verifySignature", [key, message, envelope.signature.slice()]))) return "forged";
-    if (certificate?.until !== undefined && place > certificate.until) return "removed";
-    if (envelope.kind === RELAYED) return "relayed";
-    return certificate ? "verified" : "owner";
   }
 }

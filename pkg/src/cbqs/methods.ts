@@ -18,7 +18,17 @@ export function streamMethods(service: StreamService) {
   const snapshots = snapshotMethods(client, service.storeAccess);
   return {
     idempotent: {
-      ...bind(client, "boundary", "outbox", "laneId", "earlierKey", "prune", "usage", "verifySignature"),
+      ...bind(
+        client,
+        "boundary",
+        "outbox",
+        "laneId",
+        "earlierKey",
+        "prune",
+        "usage",
+        "verifySignature",
+        "checkAuthors",
+      ),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
@@ -30,8 +40,8 @@ export function streamMethods(service: StreamService) {
         setTimeout(() => service.emitStatus());
         return key;
       },
-      async read(key: string, after: bigint, maxBytes: number): Promise<PackedPage> {
-        const items = await client.read(key, after, maxBytes);
+      async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
+        const items = await client.read(key, after, maxBytes, maxItems);
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};
         if (lastItem < after)

@@ -1,4 +1,5 @@
 /** What a stream's worker opens with. */
+import type { OwnerFacts } from "../access/types.js";
 import type { MemberKey } from "../keys/agreement.js";
 import type { FollowSpec } from "../snapshots/types.js";
 import type { GroupSpec } from "./group-types.js";
@@ -22,6 +23,7 @@ export interface WorkerOptions {
   readsChain: boolean;
   /** See `ConnectOptions`. */
   readsEarly?: boolean | undefined;
+  facts?: OwnerFacts | undefined;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;

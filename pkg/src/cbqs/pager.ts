@@ -166,7 +166,7 @@ export class Pager implements ItemSource {
   async #between(key: string, after: bigint, through: bigint): Promise<Item[]> {
     let items: Item[] = [];
     for (let last = after; last < through; ) {
-      const page = await this.items.read(key, last, PAGE_BYTES);
+      const page = await this.items.read(key, last, PAGE_BYTES, Number(through - last));
       items = items.concat(page.filter(({ item }) => item <= through));
       last = page.at(-1)?.item ?? through;
     }

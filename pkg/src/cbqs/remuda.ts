@@ -626,7 +626,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (key, from, maxBytes) => this.#worker.call("read", [key, from, maxBytes]).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.#worker.call("read", args).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.#status.subscriptions.find((subscription) => subscription.key === key);

@@ -43,6 +43,7 @@ export class Setup {
       providerKey: given.providerKey === undefined ? null : toId(given.providerKey, "providerKey"),
       readsChain: Boolean(readChain),
       readsEarly: given.readsEarly,
+      facts: given.facts,
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,

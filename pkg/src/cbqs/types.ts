@@ -1,4 +1,5 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
+import type { OwnerFacts } from "../access/types.js";
 import type { AuthorFields } from "../authors/types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
@@ -229,6 +230,10 @@ export interface Lane {
 /** A lane as it is since a mutation, and the digest of the receipt of its event. */
 export interface LaneMutation extends Lane {
   receipt: string;
+  /** @internal The place of the event, from its signed receipt. */
+  place: string;
+  /** @internal Whether the receipt is that of this lane's creation. */
+  isCreation: boolean;
 }
 
 /** Lanes, ascending by id, and what to ask for the next page after; null at the end. */
@@ -455,6 +460,8 @@ export interface ConnectOptions {
   laneNames?: boolean;
   /** @internal An access endpoint names Remuda's provider, so subscriptions read ranges while the first session opens. */
   readsEarly?: boolean;
+  /** @internal The owner's facts. Chain reads must agree with them, and each of `dataKeys` counts as activated. */
+  facts?: OwnerFacts | undefined;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** `CbqsSigningContextV1` in hex: which chain this is about. */

@@ -58,9 +58,16 @@ export async function openStream(
     ? connect(url, { storage: "memory", ...(token && { token }), ...(signal && { signal }) })
     : connectByGrant(connect, verifier, url, access));
   try {
-    const { grant, nodes } = remuda.setup.options;
+    const { grant, nodes, facts } = remuda.setup.options;
     const { lanes: granted, ...name } = describeGrant(verifier, grant);
     const { read, providerKey, isFast } = await readStream(verifier, nodes[0] ?? url, name, access.signal);
+    const claimed = `a ${isFast ? "fast" : "standard"} stream signed by ${providerKey}`;
+    const known = facts && `a ${facts.class} stream signed by ${facts.providerKey}`;
+    if (known && known !== claimed) {
+      const meaning = "The provider's registry disagrees with the stream's owner. Check the provider's data and key.";
+      const details = `the registry has ${claimed}; the owner has ${known}`;
+      throw new RemudaError({ code: "client/registry-mismatch", remedy: "retry", meaning, details });
+    }
     const [trust] = await root.check(name, providerKey, []);
     for (const { code, detail } of trust.mismatches) {
       throw new RemudaError({

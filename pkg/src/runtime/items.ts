@@ -18,7 +18,7 @@ export interface ItemSource<T extends Numbered = Item> {
   /** Undoes one `acquire`. */
   release(key: string): void;
   /** Committed items after one, ascending; none when there are none. */
-  read(key: string, after: bigint, maxBytes: number): Promise<T[]>;
+  read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<T[]>;
   /** Calls back at every change that could end a wait, until undone. */
   watch(key: string, changed: () => void): () => void;
   /** Why no more items will come, if so. */

@@ -36,7 +36,7 @@ export interface BatchRecord
 }
 
 /** A subscription that stores nothing. Its random `id` is its key. Without `after` it starts at the head. */
-export type FollowSpec = SubscriptionSpec & { id: string; after: Checkpoint | null };
+export type FollowSpec = SubscriptionSpec & { id: string; after: Omit<Checkpoint, "receipt"> | null };
 
 export interface FollowedEvent extends Batch {
   type: "followed";
@@ -44,6 +44,8 @@ export interface FollowedEvent extends Batch {
   /** The end of the previous batch; null for the first batch of a subscription from the head. */
   after: PlaceKey | null;
   firstSequence: bigint;
+  /** The payloads of its `lane-created` records. */
+  laneEvents: Uint8Array[];
 }
 
 export interface Permissions {

@@ -3,10 +3,12 @@ import { authorError } from "../authors/error.js";
 import { isSigned } from "../authors/magic.js";
 import { RemudaError } from "../common/error.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../snapshots/types.js";
+import { unpack } from "./content.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import type { Entry } from "./message.js";
 import { later } from "./place.js";
+import { readMarks } from "./proof-mark.js";
 import { GAP_ACCEPTED } from "./replica.js";
 import { backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
 import { applyAll, hasOrphans } from "./updates.js";
@@ -149,6 +151,7 @@ export class History {
       const updates = replica.hydrate(content, end);
       hub.noteGeneration(Number(generation));
       publisher.noteSnapshot(end.place, Number(generation));
+      publisher.awaitsProof = readMarks(unpack(content)).unproven !== null;
       this.document.showVerified(updates);
       if (replica.hasAcceptedGap) {
         // This browser may have what the snapshot's author gave up on.
@@ -159,7 +162,7 @@ export class History {
       return null;
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (/^(decode|verify|admission)\/|unexpected/.test(error.code)) {
+      if (/^(decode|verify|admission)\/|unexpected|author-rejected/.test(error.code)) {
         publisher.replace();
         // A signer is also unknown until the chain has been read for an earlier admin key.
         if (error.code !== "admission/snapshot-signer") this.document.report(error);
@@ -183,8 +186,7 @@ export class History {
         // Skipping a signed record would publish a snapshot without it.
         if (payload && !record.authorship && isSigned(payload)) unreadable = authorError("client/authors-off");
         else if (payload) entries.push([payload, Number(batch.committedAtMs), record]);
-        else if (problem)
-          unreadable = problem === "client/author-unknown" && unreadable ? unreadable : authorError(problem);
+        else if (problem) unreadable = authorError(problem);
         else if (!unreadable || sealed === "encryption/no-key") {
           const meaning = `A record of the document cannot be decrypted with a key of generation ${generation}.`;
           unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });

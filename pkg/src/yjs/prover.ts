@@ -4,8 +4,8 @@
  * A document that is far behind takes its batches from the index, which is quick and unsigned.
  * The prover then replays that stretch of the stream through range reads, and adds any update that the document lacks.
  */
-import type { SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { replay } from "../snapshots/replay.js";
 import type { FollowedEvent, PlaceKey } from "../snapshots/types.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
@@ -69,62 +69,49 @@ export class Prover {
       }
     }
     for (const document of documents.filter(({ isAttached }) => isAttached)) {
-      document.replica.compact();
+      const { replica, publisher } = document;
+      replica.compact();
+      if (publisher.awaitsProof && !replica.unproven) {
+        publisher.awaitsProof = false;
+        publisher.replace();
+      }
       document.showVerified([]);
     }
     this.wake();
   });
 
   /** Ends when every document is proven or closed, or the budget is used up. `documents` start with the earliest. */
-  async #replay(documents: Document[]): Promise<void> {
-    const { remuda } = this.hub;
-    const id = (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
-    const after = documents[0]?.replica.unproven?.after ?? null;
-    const lanes = [...new Set(documents.map(({ lane }) => lane))];
-    const spec: SubscriptionSpec & { from: "start" } = { lanes, verification: "scoped-proofs", from: "start" };
+  #replay(documents: Document[]): Promise<void> {
     let parts: Part[] = documents.map((document) => {
       const { place, rollbacks } = document.replica;
       return { document, through: place, rollbacks, joiner: new Joiner() };
     });
-    const end = new AbortController();
-    const options = { signal: end.signal };
-    try {
-      await new Promise<void>((resolve, reject) => {
-        const settle = (): void => {
-          parts = parts.filter(
-            ({ document, rollbacks }) => this.#isDue(document) && document.replica.rollbacks === rollbacks,
-          );
-          if (parts.length === 0) resolve();
-        };
-        const onBatch = ({ detail }: CustomEvent<FollowedEvent>): void => {
-          if (detail.key !== id) return;
-          this.#budget -= 1;
-          for (const part of parts) take(part, detail);
-          settle();
-        };
-        const onStatus = (): void => {
-          const status = remuda.status.subscriptions.find(({ key }) => key === id);
-          if (status?.state === "failed" && status.failure) reject(RemudaError.fromFailure(status.failure));
-          // Every record through the head has expired, so no batch comes.
-          if (status?.caughtUp) for (const { document } of parts) document.replica.prove(null, true);
-          settle();
-        };
-        remuda.addEventListener("followed", onBatch as EventListener, options);
-        remuda.addEventListener("status", onStatus, options);
-        this.signal.addEventListener("abort", () => reject(this.signal.reason), options);
-        remuda.worker.call("subscribe", [{ ...spec, id, after }]).catch(reject);
-      });
-    } finally {
-      end.abort();
-      if (remuda.status.connection !== "closed") await remuda.worker.call("unsubscribe", [id]);
-    }
+    return replay(this.hub.remuda, {
+      lanes: [...new Set(documents.map(({ lane }) => lane))],
+      after: documents[0]?.replica.unproven?.after ?? null,
+      signal: this.signal,
+      onBatch: (batch) => {
+        this.#budget -= 1;
+        for (const part of parts) take(part, batch);
+      },
+      onEnd: (place) => {
+        for (const { document, through } of parts)
+          if (document.replica.unproven && place >= through) document.replica.prove(null, true);
+      },
+      isDone: () => {
+        parts = parts.filter(
+          ({ document, rollbacks }) => this.#isDue(document) && document.replica.rollbacks === rollbacks,
+        );
+        return parts.length === 0;
+      },
+    });
   }
 }
 
 /** Takes the next batch of the stream. */
 function take({ document, through, joiner }: Part, { after, end, records, committedAtMs }: FollowedEvent): void {
   const { replica, lane } = document;
-  if (end.place <= startOf(document)) return;
+  if (!replica.unproven || end.place <= startOf(document)) return;
   const own = records.filter((record) => record.lane === lane && end.place <= through);
   const updates = own.flatMap(({ payload }) => (payload && joiner.take(payload, Number(committedAtMs))) ?? []);
   const missing: Entry[] = updates.filter((it) => isUpdate(it) && !contains(replica.doc, it)).map(updateEntry);
@@ -140,5 +127,6 @@ function take({ document, through, joiner }: Part, { after, end, records, commit
     );
   }
   // The replay passes expired batches. It then follows a floor that is later than the proven place.
-  replica.prove(end.place < through ? end : null, (after ?? "") > startOf(document));
+  const isPassed = (after ?? "") > startOf(document);
+  replica.prove(end.place < through ? end : null, isPassed || own.some(({ payload }) => !payload));
 }

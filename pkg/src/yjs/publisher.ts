@@ -25,6 +25,8 @@ export class Publisher {
   waiters = 0;
   /** The last batch that was taken with a record under an earlier key. A later member cannot read it. */
   lastOutdated: PlaceKey = "";
+  /** Whether the stored snapshot says that a proof is outstanding. It is replaced once that proof is made. */
+  awaitsProof = false;
   readonly #quiet: Alarm;
   readonly #deadline: Alarm;
   #generation = 0;
@@ -144,6 +146,8 @@ export class Publisher {
     const { lane, replica } = this.document;
     const { worker } = hub.remuda;
     const heads = await worker.call("heads", [{ lanes: [lane] }]);
+    // A generation that the provider has claimed before, and claims no longer, must not block snapshots.
+    if (heads.generation < hub.generation) hub.generation = Number((await worker.call("permissions", [])).generation);
     hub.noteGeneration(heads.generation);
     for (const head of heads.lanes) this.noteIndex(head);
     const [{ end }, { generation }] = [replica, hub];
@@ -151,6 +155,7 @@ export class Publisher {
     if (end && this.covered > end.place && this.#isDue)
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
     if (!end || !this.#isDue || !hub.canAppend) return;
+    this.awaitsProof = replica.unproven !== null;
     const file = await worker.call("sealSnapshot", [lane, end.receipt, replica.encode(), generation]);
     await this.withStore(hub, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
     this.noteSnapshot(end.place, generation);

@@ -6,6 +6,7 @@ import { pack, unpack } from "./content.js";
 import { hasDeletedContent } from "./history-mark.js";
 import { type Entry, encode, Joiner, UPDATE } from "./message.js";
 import { later } from "./place.js";
+import { markEntries, type ProofState, type ProvenEnd, readMarks, weaker } from "./proof-mark.js";
 import { type Row, rowId } from "./row-store.js";
 import { applyAll, isUpdate } from "./updates.js";
 
@@ -25,7 +26,7 @@ export class Replica {
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
   /** See `Row`. */
-  unproven: Row["unproven"] = null;
+  unproven: ProofState["unproven"] = null;
   isUnprovable = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
@@ -75,15 +76,14 @@ export class Replica {
       this.advance(row.end ?? null);
       this.last = later(this.last, row.last ?? "");
       this.imported ??= row.imported ?? null;
-      this.isUnprovable ||= row.isUnprovable ?? false;
-      if (row.unproven && (!this.unproven || (row.unproven.after?.place ?? "") < (this.unproven.after?.place ?? "")))
-        this.unproven = row.unproven;
+      this.#weaken({ unproven: row.unproven ?? null, isUnprovable: row.isUnprovable ?? false });
     }
     return updates;
   }
 
-  /** Takes the content of a verified snapshot and returns its updates. */
+  /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
+    this.#weaken(readMarks(unpack(content)));
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
       this.#doc.gc = false;
@@ -124,22 +124,26 @@ export class Replica {
   }
 
   /** No batch is left out through `end`, or through the replica's place if it is null. `hasGap` excepts expired batches. */
-  prove(end: Checkpoint | null, hasGap: boolean): void {
+  prove(end: ProvenEnd | null, hasGap: boolean): void {
     this.unproven = end && { after: end };
     this.isUnprovable ||= hasGap;
   }
 
-  /** The content of a snapshot. It includes the parts of updates that end after it. */
+  /** The content of a snapshot. It includes the parts of updates that end after it, and says what is not proven. */
   encode(): Uint8Array {
     const accepted = this.hasAcceptedGap ? [GAP_ACCEPTED] : [];
     const update = updateEntry(Y.encodeStateAsUpdate(this.doc));
-    return pack([update, ...this.joiner.unfinished(), ...accepted, ...tableOf(this.attribution)]);
+    return pack([update, ...this.joiner.unfinished(), ...accepted, ...markEntries(this), ...tableOf(this.attribution)]);
   }
 
   /** Replaces all rows by one, unless it would take more than `share` of their bytes. */
   compact(share = Infinity): void {
     const bytes = this.encode();
     if (bytes.length + ROW_BYTES <= share * this.storedBytes) this.rows = [this.#row(bytes)];
+  }
+
+  #weaken(other: ProofState): void {
+    Object.assign(this, weaker(this, other));
   }
 
   #row(bytes: Uint8Array): Row {

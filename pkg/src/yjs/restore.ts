@@ -126,6 +126,8 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   addBatches(whole, batches);
   // With this mark, members who have more of the document append it.
   whole.hasAcceptedGap = summary.hasGap;
+  // Only the provider's index lists the records that were merged, so readers prove them.
+  whole.unproven = { after: null };
   await archive.publish(whole.encode(), end);
   const current = await openVersion(archive);
   if (typeof current === "string" || !covers(Y.snapshot(readerOf(current).doc), restored))

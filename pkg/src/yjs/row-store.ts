@@ -5,6 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
 import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import type { ProofState } from "./proof-mark.js";
 
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
@@ -25,7 +26,7 @@ export interface Row {
   last?: PlaceKey;
   imported?: PlaceKey | null;
   /** The batches after this checkpoint, or from the start, were chosen by the provider's index and are not proven complete. */
-  unproven?: { after: Checkpoint | null } | null;
+  unproven?: ProofState["unproven"];
   /** Some of those batches expired before they were proven complete. */
   isUnprovable?: boolean;
 }

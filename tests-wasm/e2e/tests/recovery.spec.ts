@@ -106,9 +106,9 @@ test("a browser that missed two recoveries returns its text, but only for the ow
   await programs.start([PRODUCTION, "--data", "empty", "--listen", listen, "--origin", team.url]);
   const options = { ...team.owner, confirm: () => true };
   expect(await refusal(recoverStream(options))).toMatch(/^admin\/stream-lost.*--lost/);
-  // A server that restarts on the empty provider creates the stream again.
-  team.admin = await createStream(team.owner);
+  expect(await refusal(createStream(team.owner))).toMatch(/^admin\/stream-lost/);
   expect(await recoverStream({ ...options, lost: true })).toMatchObject({ members: ["alice"], documents: 0 });
+  team.admin = await createStream(team.owner);
   await recoverStream(options);
 
   await context.route("**/access", async (route) => {

@@ -6,6 +6,8 @@ use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
 use remuda_wire::chain::Purpose;
 use remuda_wire::preimage::signing_key_id;
+use remuda_wire::range::RangeStart;
+use remuda_wire::request::SubscriptionSource;
 use remuda_wire::request::{CloseSubscriptionRequest, RequestBody};
 use remuda_wire::Bytes32;
 
@@ -246,8 +248,12 @@ impl Engine {
         if matches!(subscription.spec, SubscriptionSpec::Group(_)) {
             self.channel.set_credit_target(subscription_id, subscription.consumer.credit(self.config.credit), now_ms);
         }
-        if let Some(recorder) = self.recorder_of(&key) {
-            recorder.subscription(&request);
+        let is_of_latest =
+            matches!((&range, &request.source), (Some(RangeStart::Last(_)), SubscriptionSource::StandardReplay(_)));
+        match self.recorder_of(&key) {
+            Some(recorder) if is_of_latest => recorder.subscription_of_latest(&request),
+            Some(recorder) => recorder.subscription(&request),
+            None => {}
         }
         if let Some(start) = range {
             self.routes.insert(subscription_id, key);

@@ -30,13 +30,14 @@ impl Engine {
 
     /// Answers at once with an [`Event::Archive`]. An unknown `view` is read for a later call.
     pub fn archive(&mut self, id: CommandId, view: Option<FinalizedView>) {
+        let is_admin_key = |key: &_| self.keys.is_admin_key(key, &self.config.grant);
         let archive = self.keys.stream().map(|stream| Archive {
             grant: self.config.grant.clone(),
             provider_key: stream.provider_signing_key,
-            admin_key: stream.admin_key,
-            earlier_admin_key: view.as_ref().and_then(|view| self.keys.admin_key_at(view)),
+            admin_key: Some(stream.admin_key).filter(is_admin_key),
+            earlier_admin_key: view.as_ref().and_then(|view| self.keys.admin_key_at(view)).filter(is_admin_key),
             encrypted: stream.encrypted,
-            generation: stream.encryption_generation,
+            generation: self.keys.encryption_generation(),
         });
         if view.as_ref().is_some_and(|view| !self.keys.knows(view)) {
             self.outputs.push_back(Output::ReadChain { view });

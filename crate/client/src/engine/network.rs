@@ -31,6 +31,8 @@ const MAX_WORK_BYTES: usize = 8 * 1024 * 1024;
 const MAX_WORK: usize = 4_096;
 /// The step of the backoff at which a wrong clock is checked again.
 const CLOCK_BACKOFF_STEP: u32 = 5;
+/// How often the chain is read while it names a key generation that the owner has not confirmed.
+const UNCONFIRMED_GENERATION_MS: u64 = 3_000;
 
 impl Engine {
     /// A whole response body.
@@ -122,10 +124,13 @@ impl Engine {
         self.reading.retain(|asked| Some(asked) != view);
         self.note_version(answer.unwrap_or_default());
         match answer {
-            Ok(bytes) => match self.check_pinned_key(bytes).and_then(|()| Ok(self.keys.handle_read(bytes, view)?)) {
+            Ok(bytes) => match self.check_pinned_key(bytes).and_then(|()| self.keys.handle_read(bytes, view)) {
                 Ok(()) => {
                     if view.is_none() {
-                        self.chain_reread = Reread::No;
+                        // The provider may take back a generation that the owner never activated.
+                        let again_at_ms = now_ms.saturating_add(UNCONFIRMED_GENERATION_MS);
+                        self.chain_reread =
+                            if self.keys.is_ahead_of_owner() { Reread::At(again_at_ms) } else { Reread::No };
                         self.tell(Event::ChainRead);
                         self.tell_stale();
                     } else if sealing(self) != sealing_before {
@@ -139,7 +144,8 @@ impl Engine {
                 }
                 Err(failure) => {
                     view.into_iter().for_each(|view| self.hydrations_unread(view, &failure, now_ms));
-                    self.chain_failed(view, failure, None, now_ms);
+                    let retry_at_ms = if self.is_claim() { self.chain_retry(now_ms) } else { None };
+                    self.chain_failed(view, failure, retry_at_ms, now_ms);
                 }
             },
             Err(error) => {
@@ -214,7 +220,8 @@ impl Engine {
             return;
         }
         let Some(transports) = self.transports() else {
-            self.chain_failed(None, Failure::no_endpoint(), None, now_ms);
+            let retry_at_ms = if self.is_claim() { self.chain_retry(now_ms) } else { None };
+            self.chain_failed(None, Failure::no_endpoint(), retry_at_ms, now_ms);
             return;
         };
         if !self.is_holder_proven() {
@@ -246,6 +253,10 @@ impl Engine {
             if view.is_none() && self.chain_reread != Reread::No {
                 let at_ms = retry_at_ms.or_else(|| self.chain_retry(now_ms)).unwrap_or(now_ms);
                 self.chain_reread = Reread::At(at_ms);
+            }
+            if failure.is_registry_mismatch() {
+                self.chain_attempts = self.chain_attempts.saturating_add(1);
+                self.fail(None, failure);
             }
             return;
         }

@@ -196,17 +196,15 @@ impl Engine {
         if self.probe_silence(now_ms) {
             return true;
         }
-        if self
-            .keys
-            .stream()
-            .is_some_and(|stream| stream.encrypted && self.outbox.hold_premature(stream.encryption_generation))
-        {
+        let generation = self.keys.encryption_generation();
+        if self.keys.stream().is_some_and(|stream| stream.encrypted && self.outbox.hold_premature(generation)) {
             self.read_chain();
         }
         let (can_send, is_idle, provider_ms) =
             (self.can_send_appends(), self.is_idle(), self.clock.provider_ms(now_ms));
         let Self { outbox, subscriptions, keys, config, .. } = self;
-        let check = |append: &_| match keys.stream().map(|stream| check_append(append, stream, provider_ms)) {
+        let check = |append: &_| match keys.stream().map(|stream| check_append(append, stream, generation, provider_ms))
+        {
             // Before a session the provider's clock may be unknown.
             Some(Err(failure)) if can_send || failure.code != CLOCK_WINDOW => Err(failure),
             _ => Ok(()),

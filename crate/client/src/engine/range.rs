@@ -307,11 +307,10 @@ impl Engine {
 
     /// A subscription is live in the session. Unless a range has just told it the head, it asks.
     pub(super) fn went_live(&mut self, key: PositionKey, now_ms: u64) {
-        let is_recorded = self.recorder_of(&key).is_some();
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
         it.is_newcomer = false;
         it.catch_up.reason = Reason::None;
-        let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient && !is_recorded;
+        let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient;
         if it.spec.has_ranges() && (wants_head || it.catch_up.lacks_cursor) {
             it.catch_up.probe_at_ms = Some(now_ms);
             self.probe_due(now_ms);
@@ -339,11 +338,17 @@ impl Engine {
     }
 
     fn probed(&mut self, key: PositionKey, id: Bytes32, page: &RangePage, now_ms: u64) {
+        let is_recorded = self.recorder_of(&key).is_some();
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         subscription.catch_up.failures = 0;
         subscription.catch_up.target = Target::At(page.head);
         let has_position = subscription.boundary.revision().is_some() || !subscription.spec.is_fast();
-        if page.end == RangeEnd::Diverged {
+        if is_recorded && !subscription.catch_up.lacks_cursor {
+            // A recording stays in the session, where a second history arrives with its signatures.
+            if page.end == RangeEnd::Diverged {
+                subscription.catch_up.target = Target::Unknown;
+            }
+        } else if page.end == RangeEnd::Diverged {
             self.work.push_back(Work::Ended(id, diverged(subscription.spec.is_fast())));
         } else if subscription.catch_up.lacks_cursor && page.head.next_sequence > 0 {
             self.catch_up(key, Reason::Position, now_ms);

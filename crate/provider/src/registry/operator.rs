@@ -154,7 +154,17 @@ async fn list(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Prob
 }
 
 async fn report(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<Json<Report>, Problem> {
-    registry.main_stream(&id).map(|(id, entry)| Json(Report::of(&id, entry)))
+    let missing = match registry.main_stream(&id) {
+        Ok((id, entry)) => return Ok(Json(Report::of(&id, entry))),
+        Err(missing) => missing,
+    };
+    let (id, clock) = (parse_id(&id)?, registry.options.clock.clone());
+    Err(match clock.write(move || registry.index.status(&id)).await? {
+        Some(Status::Deleted) => {
+            Problem::new(StatusCode::NOT_FOUND, "no-stream", format!("The stream {id} was deleted."))
+        }
+        _ => missing,
+    })
 }
 
 async fn delete(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<StatusCode, Problem> {

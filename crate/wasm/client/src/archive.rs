@@ -72,9 +72,9 @@ impl Client {
 
     /// Whether an Ed25519 signature passes strict verification. It works in every tab.
     #[wasm_bindgen(js_name = verifySignature)]
-    pub fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> bool {
-        let (Ok(key), Ok(signature)) = (object(key), object(signature)) else { return false };
-        remuda_verify::signature::verify_signature(&key, message, &signature).is_ok()
+    pub fn verify_signature(&self, key: &Uint8Array, message: &Uint8Array, signature: &Uint8Array) -> bool {
+        let (Ok(key), Ok(signature)) = (object(&key.to_vec()), object(&signature.to_vec())) else { return false };
+        remuda_verify::signature::verify_signature(&key, &message.to_vec(), &signature).is_ok()
     }
 
     /// Authenticates a checkpoint receipt.
@@ -82,8 +82,8 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyCheckpoint)]
-    pub async fn verify_checkpoint(&self, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
-        let receipt: CheckpointReceipt = object(&bytes)?;
+    pub async fn verify_checkpoint(&self, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+        let receipt: CheckpointReceipt = object(&bytes.to_vec())?;
         self.archive(None).await?.authenticate(receipt.into()).map_err(refused)?;
         Ok(checkpoint(&receipt))
     }
@@ -93,8 +93,8 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyTransition)]
-    pub async fn verify_transition(&self, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
-        let transition: BrokerEpochTransition = object(&bytes)?;
+    pub async fn verify_transition(&self, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+        let transition: BrokerEpochTransition = object(&bytes.to_vec())?;
         let digest = self.archive(None).await?.authenticate(transition.into()).map_err(refused)?.digest();
         let body = StoredItemBody::Transition(StoredTransition { digest, transition });
         Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None))
@@ -105,8 +105,8 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…`, `protocol/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyHistory)]
-    pub async fn verify_history(&self, lane: String, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
-        let page: HistoryPage = object(&bytes)?;
+    pub async fn verify_history(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+        let page: HistoryPage = object(&bytes.to_vec())?;
         self.archive(None).await?.verify_batches(digest(&lane, "lane")?, &page.batches).map_err(refused)?;
         let batches: Array = self.with_keyring(|keys| {
             page.batches.iter().map(|it| batch(&it.checkpoint.receipt, &mut it.records.iter(), keys).build()).collect()
@@ -120,10 +120,16 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…` or `encryption/…`.
     #[wasm_bindgen(js_name = sealSnapshot)]
-    pub async fn seal_snapshot(&self, lane: String, receipt: Vec<u8>, content: Vec<u8>) -> Result<JsValue, JsValue> {
-        let (archive, lane, receipt) = (self.archive(None).await?, digest(&lane, "lane")?, object(&receipt)?);
+    pub async fn seal_snapshot(
+        &self,
+        lane: String,
+        receipt: Uint8Array,
+        content: Uint8Array,
+    ) -> Result<JsValue, JsValue> {
+        let (archive, lane, receipt) = (self.archive(None).await?, digest(&lane, "lane")?, object(&receipt.to_vec())?);
         let nonce = Bytes24(random_bytes().map_err(|_| bad_argument("encryption needs `crypto.getRandomValues`"))?);
-        let file = self.with_keyring(|keys| archive.seal(lane, receipt, content, keys, nonce)).map_err(refused)?;
+        let file =
+            self.with_keyring(|keys| archive.seal(lane, receipt, content.to_vec(), keys, nonce)).map_err(refused)?;
         Ok(Builder::new().with("file", &file.to_bytes()[..]).with("digest", &file.manifest.digest().0[..]).build())
     }
 
@@ -132,8 +138,8 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…`, `admission/…` or `verify/…`, or `encryption/no-key`.
     #[wasm_bindgen(js_name = openSnapshot)]
-    pub async fn open_snapshot(&self, lane: String, bytes: Vec<u8>) -> Result<JsValue, JsValue> {
-        let (lane, file): (_, SnapshotFile) = (digest(&lane, "lane")?, object(&bytes)?);
+    pub async fn open_snapshot(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+        let (lane, file): (_, SnapshotFile) = (digest(&lane, "lane")?, object(&bytes.to_vec())?);
         let mut archive = self.archive(None).await?;
         if !archive.authorizes(&lane, &file) {
             // The admin key may have been rotated since.
@@ -151,8 +157,8 @@ impl Client {
     /// # Errors
     /// Throws `misuse/argument` or a `decode/…`.
     #[wasm_bindgen(js_name = draftSnapshotsAt)]
-    pub fn draft_snapshots_at(&self, receipt: &[u8], parts: &Array) -> Result<JsValue, JsValue> {
-        let receipt = object(receipt)?;
+    pub fn draft_snapshots_at(&self, receipt: &Uint8Array, parts: &Array) -> Result<JsValue, JsValue> {
+        let receipt = object(&receipt.to_vec())?;
         let parts = snapshots::list(parts, "parts", snapshots::part)?;
         let manifests = parts.iter().map(|part| Archive::manifest(&receipt, &part.as_part())).collect();
         snapshots::drafted(&Ok(SnapshotDraft { receipt: HeldObject::CheckpointReceipt(receipt), manifests }))
@@ -176,7 +182,10 @@ pub fn settled(outcome: &Result<Box<Archive>, Failure>) -> Result<JsValue, JsVal
 
 /// The `followed` event.
 pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Keyring>) -> JsValue {
-    batch(&followed.receipt, &mut followed.records.iter().map(DeliveredRecord::delivery), keyring)
+    let records = || followed.records.iter().map(DeliveredRecord::delivery);
+    let created = records().filter(|record| record.header.kind == RecordKind::LaneCreated);
+    batch(&followed.receipt, &mut records(), keyring)
+        .with_value("laneEvents", &created.map(|record| record.payload[..].to_js()).collect::<Array>())
         .with("type", "followed")
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))

@@ -1,9 +1,10 @@
 //! `Client`: one stream of one provider, with its database.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use js_sys::{Array, Uint8Array};
-use remuda::{Command, Outcome};
+use remuda::{AuthorVerifier, Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
 use remuda_position::outbox::AppendOrder;
 use remuda_position::{Boundary, Fence, PositionKey, Store};
@@ -24,9 +25,12 @@ use crate::options::{asked_for, data_key, digest, function, optional_text, text,
 use crate::thrown::{bad_argument, store_error, thrown};
 use crate::{archive, group, options, page, snapshots, to_js};
 
+/// A read of a few items loads this much for each. If they are larger, it returns fewer.
+const USUAL_ITEM_BYTES: usize = 1024;
+
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>);
+pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Option<AuthorVerifier>>);
 
 #[wasm_bindgen]
 impl Client {
@@ -38,7 +42,7 @@ impl Client {
         let observer = Rc::new(Observer::new(function(&options, "onEvent")?));
         let observing = Rc::clone(&observer);
         let client = remuda::Client::open(config(&options)?, move |client, notice| observing.notify(client, notice));
-        Ok(Self(client.await.map_err(|failure| thrown(&failure))?, observer))
+        Ok(Self(client.await.map_err(|failure| thrown(&failure))?, observer, RefCell::default()))
     }
 
     /// Takes the data keys that were kept, by this database's owner or by another life of this tab.
@@ -55,8 +59,8 @@ impl Client {
     /// # Errors
     /// Throws a `decode/…`, or a `misuse/…` for a grant of another stream or holder.
     #[wasm_bindgen(js_name = offerGrant)]
-    pub fn offer_grant(&self, grant: &[u8]) -> Result<(), JsValue> {
-        self.0.offer_grant(options::object(grant)?).map_err(|failure| thrown(&failure))
+    pub fn offer_grant(&self, grant: &js_sys::Uint8Array) -> Result<(), JsValue> {
+        self.0.offer_grant(options::object(&grant.to_vec())?).map_err(|failure| thrown(&failure))
     }
 
     /// Fences off the stream's previous leader. Returns the fence for [`Client::run`].
@@ -161,13 +165,23 @@ impl Client {
     }
 
     /// Committed items above `after_item`, ascending; about `max_bytes` of them, at least one where there is one.
+    /// With `max_items`, no more than that are decrypted and returned.
     ///
     /// # Errors
     /// Throws `misuse/argument`, a `store/…`.
-    pub async fn read(&self, key: String, after_item: u64, max_bytes: u32) -> Result<Array, JsValue> {
+    pub async fn read(
+        &self,
+        key: String,
+        after_item: u64,
+        max_bytes: u32,
+        max_items: Option<u32>,
+    ) -> Result<Array, JsValue> {
         let key = PositionKey(digest(&key, "key")?);
-        let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
-        let items = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
+        let [max_bytes, max_items] =
+            [max_bytes, max_items.unwrap_or(u32::MAX)].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
+        let max_bytes = max_bytes.min(max_items.saturating_mul(USUAL_ITEM_BYTES));
+        let mut items = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
+        items.truncate(max_items);
         let keyring = self.0.keyring();
         Ok(page::pack(&items, keyring.as_deref()))
     }

@@ -4,9 +4,10 @@ use std::future::Future;
 
 use js_sys::{Array, Function, Uint8Array};
 use remuda::{Addresses, Callback, ChainNodes, Config, Credentials, KeyBatch, KeyStream, Signer, Storage};
-use remuda_client::{ChainAnswer, ChainReadError, StalePolicy, VoidPolicy};
+use remuda_client::{ChainAnswer, ChainReadError, OwnerFacts, StalePolicy, VoidPolicy};
 use remuda_session::{Transport, TransportError};
 use remuda_wasm_js::source::{dialable, plain};
+use remuda_wire::chain::DeliveryClass;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::HpkePublicKey;
@@ -111,8 +112,19 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
     };
     let addresses = Addresses::new(nodes, texts(options, "endpoints")?, plain(options))
         .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?
-        .reading_early(flag(options, "readsEarly"));
+        .reading_early(flag(options, "readsEarly"))
+        .trusting(optional(options, "facts").as_ref().map(owner_facts).transpose()?);
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
+}
+
+fn owner_facts(facts: &JsValue) -> Result<OwnerFacts, JsValue> {
+    let admin_keys = || texts(facts, "adminKeys")?.iter().map(|key| digest(key, "adminKeys")).collect();
+    Ok(OwnerFacts {
+        provider_key: digest(&text(facts, "providerKey")?, "providerKey")?,
+        delivery_class: if text(facts, "class")? == "fast" { DeliveryClass::Fast } else { DeliveryClass::Standard },
+        rotation_key: optional_text(facts, "rotationKey")?.map(|key| digest(&key, "rotationKey")).transpose()?,
+        admin_keys: optional(facts, "adminKeys").map(|_| admin_keys()).transpose()?,
+    })
 }
 
 /// The package bounds the answer, reports what the function throws, and passes no bytes for a pruned block.

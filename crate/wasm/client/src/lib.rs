@@ -1,6 +1,7 @@
 //! The client's exports: every one converts, calls and converts. What they mean is in the crates that they call.
 
 mod archive;
+mod authors;
 mod client;
 mod config;
 mod group;

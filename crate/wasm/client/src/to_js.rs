@@ -16,7 +16,10 @@ use remuda_verify::response::AnsweredResult;
 use remuda_verify::retention::JustifiedRefusal;
 use remuda_web::clock::{date_ms, now_ms};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::lane::{LaneRecord, LaneStatus};
+use remuda_wire::lane::{LaneEvent, LaneRecord, LaneStatus};
+use remuda_wire::preimage::lane_event_message_id;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{RecordHeader, RecordId, RecordKind};
 use remuda_wire::snapshot::{SnapshotManifest, SnapshotScope};
 use remuda_wire::transition::TransitionKind;
@@ -153,6 +156,19 @@ fn place(id: &RecordId) -> JsValue {
         RecordId::Standard(_) => None,
     };
     Builder::new().with("brokerEpoch", &epoch).with("sequence", &id.sequence()).build()
+}
+
+/// CIP-39 accepts the receipt of any lane event in a response. Only that of this lane's creation shows where the stream ends.
+fn is_creation_of(lane: &LaneRecord, receipt: &AppendReceipt) -> bool {
+    let &LaneRecord { stream_id, lane_id, created_at_ms: occurred_at_ms, metadata_hash, .. } = lane;
+    let event = LaneEvent { stream_id, lane_id, status: LaneStatus::Active, metadata_hash, occurred_at_ms };
+    lane_event_message_id(&event) == receipt.client_message_id
+}
+
+/// The epoch and the sequence as 32 hexadecimal digits. A standard stream has only epoch zero.
+fn place_key(id: &RecordId) -> String {
+    let point = StreamPoint::before(*id);
+    format!("{:016x}{:016x}", point.broker_epoch, point.next_sequence)
 }
 
 fn snapshot_members(object: Builder, snapshot: &StoredSnapshot) -> Builder {
@@ -482,7 +498,11 @@ fn answer(answered: &AnsweredResult) -> JsValue {
     match answered {
         AnsweredResult::Provisional { record_id, .. } => place(&RecordId::Fast(*record_id)),
         AnsweredResult::Appended(receipt) => place(&receipt.record_id),
-        AnsweredResult::Lane { lane, receipt } => lane_members(lane).with("receipt", &receipt.digest()).build(),
+        AnsweredResult::Lane { lane, receipt } => lane_members(lane)
+            .with("receipt", &receipt.digest())
+            .with("place", place_key(&receipt.record_id).as_str())
+            .with("isCreation", &is_creation_of(lane, receipt))
+            .build(),
         AnsweredResult::Lanes(page) => Builder::new()
             .with_value("lanes", &page.lanes.iter().map(|lane| lane_members(lane).build()).collect::<Array>())
             .with("nextAfter", &page.next_after_lane_id)

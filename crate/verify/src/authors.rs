@@ -1,0 +1,298 @@
+//! Verified authors (`spec/AUTHORS.md`): which user signed a payload.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use remuda_wire::range::StreamPoint;
+use remuda_wire::verdict::VerifyError;
+use remuda_wire::{Bytes32, Signature};
+use sha2::{Digest, Sha256};
+
+use crate::signature::verify_signature;
+use crate::sorted::SortedMap;
+
+/// The first 16 bytes of the SHA-256 of a certificate's statement.
+pub type CertificateId = [u8; 16];
+
+/// Names the authority's own key in place of a certificate.
+pub const OWNER_ID: CertificateId = [0; 16];
+
+/// The start of a payload whose signature covers its content.
+const SIGNS_CONTENT: [u8; 3] = [0xa7, 0x52, 1];
+/// The start of a payload whose signature covers the digest of its content.
+const SIGNS_DIGEST: [u8; 3] = [0xa7, 0x44, 1];
+/// Writers sign content up to this size directly, so that readers of release 0.3.0 can check it.
+const MAX_DIRECTLY_SIGNED_BYTES: usize = 60 << 10;
+
+const RECORD: u8 = 0;
+const RELAYED: u8 = 1;
+const SNAPSHOT: u8 = 2;
+
+/// At least this many signatures are remembered, and at most twice as many.
+const REMEMBERED: usize = 50_000;
+/// Certificates are forgotten above this number. Callers admit the ones that they need before each check.
+const MAX_CERTIFICATES: usize = 20_000;
+
+/// The owner's statement that a user holds a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Certificate {
+    /// The user's id in the application.
+    pub user: String,
+    /// The device's Ed25519 key.
+    pub key: Bytes32,
+    /// How often the user was removed before.
+    pub tenure: u32,
+    /// The authority's signature of the statement.
+    pub signature: Signature,
+    /// After a removal: the point through which the key speaks for the user.
+    pub until: Option<StreamPoint>,
+}
+
+impl Certificate {
+    fn statement(&self, stream_id: &Bytes32) -> Vec<u8> {
+        let domain = b"remuda/author-certificate/v1\n";
+        [domain, &stream_id.0[..], &self.key.0, &self.tenure.to_be_bytes(), self.user.as_bytes()].concat()
+    }
+
+    /// The id by which payloads name it.
+    pub fn id(&self, stream_id: &Bytes32) -> CertificateId {
+        let mut id = OWNER_ID;
+        id.iter_mut().zip(Sha256::digest(self.statement(stream_id))).for_each(|(to, from)| *to = from);
+        id
+    }
+}
+
+/// The point after a place of 32 hexadecimal digits. The empty place gives the start of the stream.
+pub fn point_after(place: &str) -> Option<StreamPoint> {
+    if place.is_empty() {
+        return Some(StreamPoint::START);
+    }
+    let (epoch, sequence) = place.split_at_checked(16).filter(|(_, sequence)| sequence.len() == 16)?;
+    let number = |digits| u64::from_str_radix(digits, 16).ok();
+    Some(StreamPoint { broker_epoch: number(epoch)?, next_sequence: number(sequence)? }.next())
+}
+
+/// The lane and the message id that a signature covers. A snapshot's message id is zero.
+#[derive(Clone, Copy, Debug)]
+pub struct Binding {
+    /// The lane of the record or snapshot.
+    pub lane_id: Bytes32,
+    /// The record's client message id.
+    pub message_id: Bytes32,
+}
+
+/// A signed payload, taken apart but not verified.
+#[derive(Clone, Copy, Debug)]
+pub struct Envelope<'a> {
+    magic: [u8; 3],
+    kind: u8,
+    /// The certificate that it claims.
+    pub certificate_id: CertificateId,
+    signature: Signature,
+    /// The application's payload.
+    pub content: &'a [u8],
+}
+
+impl<'a> Envelope<'a> {
+    /// `None` for a payload that is not signed.
+    pub fn parse(payload: &'a [u8]) -> Option<Self> {
+        let (&magic, rest) = payload.split_first_chunk()?;
+        let (&kind, rest) = rest.split_first()?;
+        let (&certificate_id, rest) = rest.split_first_chunk()?;
+        let (&signature, content) = rest.split_first_chunk()?;
+        let envelope = Self { magic, kind, certificate_id, signature: Signature(signature), content };
+        matches!(magic, SIGNS_CONTENT | SIGNS_DIGEST).then_some(envelope)
+    }
+
+    fn message(&self, stream_id: &Bytes32, Binding { lane_id, message_id }: &Binding) -> Vec<u8> {
+        let digest = (self.magic == SIGNS_DIGEST).then(|| Sha256::digest(self.content));
+        let (domain, signed) = match &digest {
+            Some(digest) => (&b"remuda/authored-digest/v1\n"[..], &digest[..]),
+            None => (&b"remuda/authored-payload/v1\n"[..], self.content),
+        };
+        [domain, &stream_id.0[..], &lane_id.0, &message_id.0, &self.certificate_id, &[self.kind], signed].concat()
+    }
+}
+
+/// The payload of a record that the holder of a certificate has written. `sign` makes its Ed25519 signature.
+pub fn signed_payload(
+    stream_id: &Bytes32,
+    binding: &Binding,
+    certificate_id: CertificateId,
+    content: &[u8],
+    sign: impl FnOnce(&[u8]) -> Signature,
+) -> Vec<u8> {
+    let magic = if content.len() > MAX_DIRECTLY_SIGNED_BYTES { SIGNS_DIGEST } else { SIGNS_CONTENT };
+    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature: Signature::ZERO, content };
+    let signature = sign(&unsigned.message(stream_id, binding));
+    [&magic[..], &[RECORD], &certificate_id, &signature.0, content].concat()
+}
+
+/// Who wrote a payload. Only [`Self::User`] names a user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Authorship {
+    /// This user signed it for this stream, lane and message id.
+    User(String),
+    /// The stream's owner signed it.
+    Owner,
+    /// A member or the owner passed it on without claiming it.
+    Relayed,
+    /// It has no signature.
+    Unsigned,
+    /// Its signature is false, or belongs to another record.
+    Forged,
+    /// The same signed record was seen at another place.
+    Repeated,
+    /// It lies after its signer's removal.
+    Removed,
+    /// Its certificate was not admitted.
+    UnknownKey,
+}
+
+impl Authorship {
+    /// The verdict's name in `spec/AUTHORS.md`.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::User(_) => "verified",
+            Self::Owner => "owner",
+            Self::Relayed => "relayed",
+            Self::Unsigned => "unsigned",
+            Self::Forged => "forged",
+            Self::Repeated => "repeated",
+            Self::Removed => "removed",
+            Self::UnknownKey => "unknown-key",
+        }
+    }
+
+    /// The verified user.
+    pub fn author(&self) -> Option<&str> {
+        match self {
+            Self::User(user) => Some(user),
+            _ => None,
+        }
+    }
+}
+
+/// Where a payload was found. It decides the legal kinds, and the check for repeats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Carrier {
+    /// A durable record. Its signature is remembered.
+    Record,
+    /// A record that may still become void. It can be a repeat, but is not remembered.
+    ProvisionalRecord,
+    /// A record of a document. Applying it twice changes nothing, so repeats are not looked for.
+    DocumentRecord,
+    /// The content of a document's snapshot.
+    Snapshot,
+}
+
+/// A payload to judge.
+#[derive(Clone, Copy, Debug)]
+pub struct Subject<'a> {
+    /// What its signature must cover.
+    pub binding: Binding,
+    /// Where it was found.
+    pub carrier: Carrier,
+    /// The point after the record, after its batch, or after the snapshot's checkpoint.
+    pub end: StreamPoint,
+    /// The decrypted payload.
+    pub payload: &'a [u8],
+}
+
+/// The certificates of one stream, and the signatures that were seen in it.
+#[derive(Debug)]
+pub struct AuthorVerifier {
+    stream_id: Bytes32,
+    authority: Bytes32,
+    certificates: SortedMap<CertificateId, Certificate>,
+    /// The first place of each signature, by its first bytes: the recent ones, and those before them.
+    seen: [SortedMap<[u8; 16], StreamPoint>; 2],
+}
+
+impl AuthorVerifier {
+    /// `authority` is the key that the stream's access endpoint names.
+    pub const fn new(stream_id: Bytes32, authority: Bytes32) -> Self {
+        Self { stream_id, authority, certificates: SortedMap::new(), seen: [SortedMap::new(), SortedMap::new()] }
+    }
+
+    /// Adds certificates, or the removals of known ones. A removal is never taken back.
+    ///
+    /// # Errors
+    /// [`VerifyError::Signature`] for the first certificate that the authority did not sign.
+    pub fn admit(&mut self, certificates: Vec<Certificate>) -> Result<(), VerifyError> {
+        if self.certificates.len() > MAX_CERTIFICATES {
+            self.certificates = SortedMap::new();
+        }
+        for certificate in certificates {
+            let id = certificate.id(&self.stream_id);
+            if let Some(known) = self.certificates.get_mut(&id) {
+                known.until = known.until.or(certificate.until);
+            } else {
+                verify_signature(&self.authority, &certificate.statement(&self.stream_id), &certificate.signature)?;
+                self.certificates.insert(id, certificate);
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the table of verdicts in `spec/AUTHORS.md`.
+    pub fn judge(&mut self, subject: &Subject<'_>) -> Authorship {
+        let Some(envelope) = Envelope::parse(subject.payload) else { return Authorship::Unsigned };
+        let is_legal = match subject.carrier {
+            Carrier::Snapshot => envelope.kind == SNAPSHOT,
+            _ => matches!(envelope.kind, RECORD | RELAYED),
+        };
+        if !is_legal {
+            return Authorship::Forged;
+        }
+        let certificate = self.certificates.get(&envelope.certificate_id);
+        if certificate.is_none() && envelope.certificate_id != OWNER_ID {
+            return Authorship::UnknownKey;
+        }
+        let key = certificate.map_or(&self.authority, |it| &it.key);
+        if verify_signature(key, &envelope.message(&self.stream_id, &subject.binding), &envelope.signature).is_err() {
+            return Authorship::Forged;
+        }
+        if certificate.and_then(|it| it.until).is_some_and(|until| subject.end > until) {
+            return Authorship::Removed;
+        }
+        if envelope.kind == RELAYED {
+            return Authorship::Relayed;
+        }
+        let authentic = certificate.map_or(Authorship::Owner, |it| Authorship::User(it.user.clone()));
+        let first = match subject.carrier {
+            Carrier::Record => Some(self.see(&envelope, subject.end)),
+            Carrier::ProvisionalRecord => self.first_seen(&envelope),
+            Carrier::DocumentRecord | Carrier::Snapshot => None,
+        };
+        if first.is_some_and(|first| first != subject.end) {
+            return Authorship::Repeated;
+        }
+        authentic
+    }
+
+    /// Notes a stored record from before a reader's position without checking it, so that its repeats are noticed.
+    pub fn recall(&mut self, payload: &[u8], end: StreamPoint) {
+        if let Some(envelope) = Envelope::parse(payload) {
+            self.see(&envelope, end);
+        }
+    }
+
+    fn first_seen(&self, envelope: &Envelope<'_>) -> Option<StreamPoint> {
+        self.seen.iter().find_map(|seen| seen.get(envelope.signature.0.first_chunk()?).copied())
+    }
+
+    /// Returns the first place of the signature, which is `end` for a new one.
+    fn see(&mut self, envelope: &Envelope<'_>, end: StreamPoint) -> StreamPoint {
+        self.first_seen(envelope).unwrap_or_else(|| {
+            let [recent, older] = &mut self.seen;
+            if recent.len() >= REMEMBERED {
+                *older = core::mem::take(recent);
+            }
+            if let Some(prefix) = envelope.signature.0.first_chunk() {
+                recent.insert(*prefix, end);
+            }
+            end
+        })
+    }
+}

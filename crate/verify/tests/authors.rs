@@ -1,0 +1,102 @@
+//! The vectors of `spec/AUTHORS.md`, and the check for repeats.
+
+use ed25519_dalek::{Signer, SigningKey};
+use remuda_verify::authors::{
+    point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Subject,
+};
+use remuda_wire::range::StreamPoint;
+use remuda_wire::{Bytes32, Canonical, Signature};
+use serde_json::Value;
+
+fn file() -> Value {
+    serde_json::from_str(include_str!("../../../pkg/test/vectors/authors.json")).unwrap()
+}
+
+fn bytes(value: &Value) -> Vec<u8> {
+    hex::decode(value.as_str().unwrap()).unwrap()
+}
+
+fn id(value: &Value) -> Bytes32 {
+    Bytes32::from_bytes(&bytes(value)).unwrap()
+}
+
+fn certificate(value: &Value) -> Certificate {
+    Certificate {
+        user: value["user"].as_str().unwrap().into(),
+        key: id(&value["key"]),
+        tenure: value["tenure"].as_u64().unwrap().try_into().unwrap(),
+        signature: Signature::from_bytes(&bytes(&value["signature"])).unwrap(),
+        until: value["until"].as_str().and_then(point_after),
+    }
+}
+
+fn verifier(file: &Value) -> AuthorVerifier {
+    let mut verifier = AuthorVerifier::new(id(&file["streamId"]), id(&file["authority"]));
+    verifier.admit(file["certificates"].as_array().unwrap().iter().map(certificate).collect()).unwrap();
+    verifier
+}
+
+fn binding(file: &Value) -> Binding {
+    Binding { lane_id: id(&file["lane"]), message_id: id(&file["messageId"]) }
+}
+
+fn record<'a>(file: &Value, payload: &'a [u8], next_sequence: u64) -> Subject<'a> {
+    let end = StreamPoint { broker_epoch: 0, next_sequence };
+    Subject { binding: binding(file), carrier: Carrier::Record, end, payload }
+}
+
+#[test]
+fn each_vector_gets_its_verdict() {
+    let file = file();
+    for vector in file["vectors"].as_array().unwrap() {
+        let payload = bytes(&vector["payload"]);
+        let mut subject = record(&file, &payload, 0);
+        subject.end = point_after(vector["place"].as_str().unwrap()).unwrap();
+        if vector["isSnapshot"] == true {
+            (subject.carrier, subject.binding.message_id) = (Carrier::Snapshot, Bytes32::ZERO);
+        }
+        let verdict = verifier(&file).judge(&subject);
+        let expected = (vector["authorship"].as_str().unwrap(), vector["author"].as_str());
+        assert_eq!((verdict.name(), verdict.author()), expected, "{}", vector["name"]);
+    }
+}
+
+#[test]
+fn a_writer_signs_small_content_and_the_digest_of_large_content() {
+    let file = file();
+    let large: Value = serde_json::from_str(include_str!("../../../pkg/test/vectors/authors-digest.json")).unwrap();
+    let (stream_id, key) = (id(&file["streamId"]), SigningKey::from_bytes(&id(&file["signerSeed"]).0));
+    let own = certificate(&file["certificates"][0]).id(&stream_id);
+    let sign = |content: &[u8]| {
+        signed_payload(&stream_id, &binding(&file), own, content, |message| Signature(key.sign(message).to_bytes()))
+    };
+    assert_eq!(sign(b"hello"), bytes(&file["vectors"][0]["payload"]));
+    let mut payload = sign(&vec![b'x'; large["bytes"].as_u64().unwrap().try_into().unwrap()]);
+    assert!(payload.starts_with(&bytes(&large["header"])));
+    assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)).author(), Some("Zoë"));
+    payload.push(0);
+    assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)), Authorship::Forged);
+}
+
+#[test]
+fn a_signature_counts_only_at_its_first_durable_place() {
+    let (file, mut verifier) = (file(), verifier(&file()));
+    let payload = bytes(&file["vectors"][0]["payload"]);
+    let mut judge = |carrier, at| verifier.judge(&Subject { carrier, ..record(&file, &payload, at) }).name();
+    assert_eq!(
+        [judge(Carrier::ProvisionalRecord, 1), judge(Carrier::Record, 2), judge(Carrier::Record, 2)],
+        ["verified"; 3]
+    );
+    assert_eq!([judge(Carrier::Record, 3), judge(Carrier::ProvisionalRecord, 4)], ["repeated"; 2]);
+    assert_eq!(judge(Carrier::DocumentRecord, 5), "verified");
+}
+
+#[test]
+fn a_false_certificate_is_refused_and_a_removal_stays() {
+    let (file, mut verifier) = (file(), verifier(&file()));
+    assert!(verifier.admit(vec![certificate(&file["falseCertificate"])]).is_err());
+    verifier.admit(vec![Certificate { until: None, ..certificate(&file["certificates"][1]) }]).unwrap();
+    let removed = file["vectors"].as_array().unwrap().iter().find(|vector| vector["authorship"] == "removed").unwrap();
+    let (payload, end) = (bytes(&removed["payload"]), point_after(removed["place"].as_str().unwrap()).unwrap());
+    assert_eq!(verifier.judge(&Subject { end, ..record(&file, &payload, 0) }), Authorship::Removed);
+}

@@ -1,0 +1,69 @@
+/** Proves that the provider's lists leave out no retained record of a fast stream that is being copied. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { replay } from "../snapshots/replay.js";
+import type { PlaceKey } from "../snapshots/types.js";
+import { readMarks } from "../yjs/proof-mark.js";
+import type { LaneContent } from "./copy-document.js";
+import { adminError } from "./error.js";
+
+/** The retained batches of each lane, from a verified replay. */
+export class RetainedBatches {
+  readonly laneEvents: Uint8Array[] = [];
+  readonly #byLane = new Map<string, Set<PlaceKey>>();
+  /** The batches through this place have expired, so only the provider's index lists them. */
+  #floor: PlaceKey = "";
+
+  private constructor(
+    private readonly remuda: Remuda,
+    private readonly lanes: string[] | "all",
+    private readonly through: PlaceKey,
+  ) {}
+
+  static async read(remuda: Remuda, lanes: string[] | "all", through: PlaceKey): Promise<RetainedBatches> {
+    const found = new RetainedBatches(remuda, lanes, through);
+    found.#floor = await found.#replay(true);
+    return found;
+  }
+
+  requireListed(lanes: string[]): void {
+    const listed = new Set(lanes);
+    for (const lane of this.#byLane.keys())
+      if (!listed.has(lane)) throw adminError("admin/copy-incomplete", `lane ${lane} has records, but is not listed`);
+  }
+
+  async requireWhole(lane: string, { covered, places }: LaneContent): Promise<void> {
+    const lacking = [...(this.#byLane.get(lane) ?? [])].filter((place) => place > covered && !places.has(place)).at(-1);
+    // It may have expired since the replay.
+    if (lacking && lacking > (await this.#replay(false)))
+      throw adminError("admin/copy-incomplete", `the index of lane ${lane} lacks the batch ${lacking}`);
+  }
+
+  /** Whether signatures cover the lane's whole history, also the part in its snapshot. */
+  proves({ entries, covered }: LaneContent): boolean {
+    const { unproven, isUnprovable } = readMarks(entries);
+    return !unproven && !isUnprovable && covered >= this.#floor;
+  }
+
+  /** Returns the floor. Without `isWhole`, it stops at the first batch. */
+  async #replay(isWhole: boolean): Promise<PlaceKey> {
+    let floor: PlaceKey | undefined;
+    let reached = "";
+    await replay(this.remuda, {
+      lanes: this.lanes,
+      after: null,
+      onBatch: ({ after, end, records, laneEvents }) => {
+        floor ??= after ?? "";
+        reached = end.place;
+        if (!isWhole || end.place > this.through) return;
+        this.laneEvents.push(...laneEvents);
+        for (const { lane } of records) this.#byLane.set(lane, (this.#byLane.get(lane) ?? new Set()).add(end.place));
+      },
+      onEnd: (place) => {
+        floor ??= place;
+        reached = place;
+      },
+      isDone: () => reached >= this.through || (!isWhole && floor !== undefined),
+    });
+    return floor ?? "";
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * The owner's own record of what a stream is. A self-hosted provider is its own registry, so each of its answers is
+ * compared with this record, and clients get the record from the access endpoint.
+ */
+import { adminError } from "./error.js";
+import { isStale } from "./generation.js";
+import type { StreamState } from "./state.js";
+import type { StreamClass, StreamRecord } from "./types.js";
+
+export interface PinnedFacts {
+  context: string;
+  providerKey: string;
+  class: StreamClass;
+  encrypted: boolean;
+  /** The newest key generation that the owner has activated. */
+  keyGeneration: number;
+  adminKey: string;
+  /** The keys that `adminKey` has replaced. */
+  earlierAdminKeys: string[];
+  /** False if the admin key may have been replaced before these facts were stored. */
+  hasAllAdminKeys: boolean;
+}
+
+type Kind = Pick<PinnedFacts, "class" | "encrypted">;
+
+/** Takes the facts from the provider's first answer, as far as the state does not contradict it. Read `stream` before `state`. */
+export function pin(state: StreamState, context: string, stream: StreamRecord): void {
+  if (state.facts) return;
+  const hasKeys = state.published > 0 || state.members.some(({ memberKeys }) => memberKeys.length > 0);
+  if (hasKeys) agree(stream, "value of `encrypted`", true, stream.encrypted);
+  // No earlier answer exists that the provider could return to, so only the owner's confirmation ends this.
+  if (isStale(state, stream)) state.isStale = true;
+  const claimed = Number(stream.encryptionGeneration);
+  state.published = Math.max(state.published, claimed);
+  state.facts = {
+    context,
+    providerKey: stream.providerSigningKey,
+    class: stream.deliveryClass,
+    encrypted: stream.encrypted,
+    // A rotation that has ended has activated every key that it published.
+    keyGeneration: state.revoked || state.isStale ? claimed : state.published,
+    adminKey: stream.adminKey,
+    earlierAdminKeys: [],
+    hasAllAdminKeys: stream.authorizationGeneration === 1n,
+  };
+}
+
+/** Throws `admin/registry-mismatch` if the record differs in a fact that never changes. */
+export function requireFacts(facts: PinnedFacts, context: string, stream: StreamRecord): void {
+  agree(stream, "provider key", facts.providerKey, stream.providerSigningKey);
+  agree(stream, "context", facts.context, context);
+  requireKind(facts, stream);
+}
+
+export function requireKind(kind: Kind, stream: StreamRecord): void {
+  agree(stream, "class", kind.class, stream.deliveryClass);
+  agree(stream, "value of `encrypted`", kind.encrypted, stream.encrypted);
+}
+
+/** Stores a change of the admin key that the owner has asked for. */
+export function noteAdminKey({ facts }: StreamState, adminKey: string): void {
+  if (!facts) return;
+  facts.earlierAdminKeys = [...facts.earlierAdminKeys, facts.adminKey].filter((key) => key !== adminKey);
+  facts.adminKey = adminKey;
+}
+
+function agree<T>({ streamId }: StreamRecord, field: string, owners: T, claimed: T): void {
+  if (owners !== claimed)
+    throw adminError(
+      "admin/registry-mismatch",
+      `the ${field} of ${streamId} is ${owners}, but the provider says ${claimed}`,
+    );
+}

@@ -1,0 +1,58 @@
+/** The entry by which a snapshot says that part of its history rests on the provider's index (`spec/AUTHORS.md`). */
+import { concatenate } from "../common/concatenate.js";
+import { jsonObject } from "../common/http.js";
+import type { Checkpoint } from "../snapshots/types.js";
+import type { Entry } from "./message.js";
+import { placeKey } from "./place.js";
+
+const MARK = 253;
+
+/** The cursor of a replay. */
+export type ProvenEnd = Omit<Checkpoint, "receipt">;
+
+export interface ProofState {
+  /** The batches after this checkpoint, or after the start if it is null, are not proven yet. */
+  unproven: { after: ProvenEnd | null } | null;
+  /** Some batches expired before they were proven. */
+  isUnprovable: boolean;
+}
+
+export const PROVEN: ProofState = { unproven: null, isUnprovable: false };
+export const UNPROVABLE: ProofState = { unproven: null, isUnprovable: true };
+
+/** No entry for a proven history. */
+export function markEntries({ unproven, isUnprovable }: ProofState): Entry[] {
+  if (!unproven && !isUnprovable) return [];
+  const after = unproven && (unproven.after ? unproven.after.place + unproven.after.checkpoint : "");
+  const json = new TextEncoder().encode(JSON.stringify({ after, isUnprovable }));
+  return [[concatenate([Uint8Array.of(MARK), json]), 0]];
+}
+
+/** The weakest state of all marks. No record has the time zero, so a member cannot append a mark. */
+export function readMarks(entries: Entry[]): ProofState {
+  const marks = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === MARK);
+  return marks.map(([payload]) => readMark(payload)).reduce(weaker, PROVEN);
+}
+
+export function weaker(one: ProofState, other: ProofState): ProofState {
+  const start = ({ unproven }: ProofState): string => (unproven ? (unproven.after?.place ?? "") : "~");
+  return {
+    unproven: (start(other) < start(one) ? other : one).unproven,
+    isUnprovable: one.isUnprovable || other.isUnprovable,
+  };
+}
+
+/** Any member can publish a snapshot, so a malformed mark proves nothing. */
+function readMark(payload: Uint8Array): ProofState {
+  const { after, isUnprovable } = jsonObject(payload.subarray(1)) ?? {};
+  if (typeof isUnprovable !== "boolean") return UNPROVABLE;
+  if (after === null) return { unproven: null, isUnprovable };
+  if (after === "") return { unproven: { after: null }, isUnprovable };
+  const [, epoch, last, checkpoint] = /^([\da-f]{16})([\da-f]{16})([\da-f]{64})$/.exec(String(after)) ?? [];
+  if (!checkpoint) return UNPROVABLE;
+  const [brokerEpoch, sequence] = [BigInt(`0x${epoch}`), BigInt(`0x${last}`)];
+  return {
+    unproven: { after: { place: placeKey(brokerEpoch, sequence), brokerEpoch, sequence, checkpoint } },
+    isUnprovable,
+  };
+}
