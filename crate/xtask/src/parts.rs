@@ -7,7 +7,9 @@ use crate::suites::Suite;
 /// The starts of the end-to-end files' names, for each part that selects files.
 const DOCUMENTS: &str = "files|presence|snapshots|wiki|y-websocket|yjs";
 const SOURCES: &str = "bps|feed|grpc|mls|paid-feed|source|streaming|topics|watchtower";
-const HOSTING: &str = "cluster|dev\\.|hosting|kills|monitor|operations|owner|platform|recovery|release|restart|rollback";
+const HOSTING: &str =
+    "cluster|dev\\.|hosting|kills|monitor|operations|owner|platform|recovery|release|restart|rollback";
+const LIES: &str = "generated-lies";
 const SOAK: &str = "soak";
 const LIFECYCLE: &str = "lifecycle";
 
@@ -30,6 +32,8 @@ pub enum Part {
     Hosting,
     /// End to end: the files that no other part selects.
     Streams,
+    /// Every generated lie of the provider.
+    Lies,
     /// 200 soak seeds.
     Soak,
     /// The first half of the lifecycle seeds.
@@ -60,7 +64,10 @@ impl Part {
             Self::Documents => vec![files(DOCUMENTS)],
             Self::Sources => vec![files(SOURCES)],
             Self::Hosting => vec![files(HOSTING)],
-            Self::Streams => vec![files(&format!("?!{}", [DOCUMENTS, SOURCES, HOSTING, SOAK, LIFECYCLE].join("|")))],
+            Self::Streams => {
+                vec![files(&format!("?!{}", [DOCUMENTS, SOURCES, HOSTING, LIES, SOAK, LIFECYCLE].join("|")))]
+            }
+            Self::Lies => vec![files(LIES)],
             Self::Soak => vec![files(SOAK)],
             Self::Lifecycle1 => vec![files(LIFECYCLE), "--shard=1/2".into()],
             Self::Lifecycle2 => vec![files(LIFECYCLE), "--shard=2/2".into()],
