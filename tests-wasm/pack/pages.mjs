@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { chromium } from "playwright-core";
-import { LAUNCH_OPTIONS, Machine } from "../support/machine.mjs";
+import { SHELL_OPTIONS, Machine } from "../support/machine.mjs";
 
 /** What the package promises to work under; a provider on another port may be asked. */
 export const POLICY = "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'";
@@ -61,7 +61,7 @@ export async function show(address, node, holds, engine = "chromium") {
 
 /** The one that says what went wrong in it. */
 async function openChromium(url) {
-  const browser = await chromium.launch(LAUNCH_OPTIONS);
+  const browser = await chromium.launch(SHELL_OPTIONS);
   const said = [];
   const page = await browser.newPage();
   page.on("console", (message) => said.push(message.text()));

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { chromium } from "playwright-core";
-import { LAUNCH_OPTIONS } from "../support/machine.mjs";
+import { SHELL_OPTIONS } from "../support/machine.mjs";
 
 const run = promisify(execFile);
 
@@ -25,7 +25,7 @@ export async function quickstart(source) {
     stdio: ["pipe", "pipe", "inherit"],
   });
   const [closed, printed] = [once(dev, "close"), once(dev.stdout, "data")];
-  const browsers = await Promise.all([chromium.launch(LAUNCH_OPTIONS), chromium.launch(LAUNCH_OPTIONS)]);
+  const browsers = await Promise.all([chromium.launch(SHELL_OPTIONS), chromium.launch(SHELL_OPTIONS)]);
   try {
     const [url] = /http\S+/.exec(await Promise.race([printed, closed])) ?? assert.fail("remuda dev did not start");
     const pages = [];

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { expect } from "@playwright/test";
 import { chromium } from "playwright-core";
-import { LAUNCH_OPTIONS } from "../support/machine.mjs";
+import { SHELL_OPTIONS } from "../support/machine.mjs";
 
 /** @type {(...tarballs: string[]) => Promise<void>} */
 export async function tutorial(...tarballs) {
@@ -26,7 +26,7 @@ export async function tutorial(...tarballs) {
   shell.stdout.on("data", (text) => {
     output += text;
   });
-  const browser = await chromium.launch(LAUNCH_OPTIONS);
+  const browser = await chromium.launch(SHELL_OPTIONS);
   try {
     await expect.poll(() => output, { timeout: 180_000 }).toMatch(/bob: |^(npm )?\w*error/im);
     const [alice, bob] = [await browser.newPage(), await browser.newPage()];

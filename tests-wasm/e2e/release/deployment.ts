@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContext, chromium, type Page } from "@playwright/test";
-import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
+import { SHELL_OPTIONS } from "../../support/machine.mjs";
 import type { access } from "../pages/release/access.js";
 import type {} from "../pages/release/main.js";
 import type { signedActions } from "../pages/release/signed.js";
@@ -73,7 +73,7 @@ export class Deployment {
     this.port = await newPort();
     this.origin = loopback(this.port);
     this.providerUrl = hasHost ? loopback(await newPort()) : this.origin;
-    const args = [...LAUNCH_OPTIONS.args];
+    const args = [...SHELL_OPTIONS.args];
     if (from) {
       const { capturedAtMs, origin, provider } = manifest;
       this.offsetMs = capturedAtMs + laterMs - Date.now();
@@ -87,7 +87,7 @@ export class Deployment {
         if (entry.isDirectory()) restoreFolder(join(from, entry.name), join(this.programs.folder, entry.name));
       }
     }
-    this.#browser = await this.programs.own(chromium.launch({ ...LAUNCH_OPTIONS, args }));
+    this.#browser = await this.programs.own(chromium.launch({ ...SHELL_OPTIONS, args }));
     this.page = await this.#newPage();
     this.pages = await (from ? shiftClock(this.page, pages, this.offsetMs) : useTestKeys(this.page, pages));
     if (from) await restoreBrowser(from, this.page, this.origin);
