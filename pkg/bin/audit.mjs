@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 
 import { auditTogether, summarize } from "remuda/verify";
 
+import { addAuthors, authorLines } from "./audit-authors.mjs";
 import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
 import { assessmentLines, missingLine, printable, resultLine, signer } from "./audit-summary.mjs";
 import { auditText } from "./audit-text.mjs";
@@ -14,12 +15,13 @@ import { evidenceText, judgeEvidence } from "./evidence.mjs";
 
 /** @import { AuditProgress, JointReport } from "remuda/verify" */
 
-export const USAGE = `remuda audit FILE... [--strict] [--json] [--evidence DIR]
+export const USAGE = `remuda audit FILE... [--strict] [--json] [--evidence DIR] [--authors URL]
   Audits recordings, and finds forks between them.
   FILE                an audit file (plain, gzip, hex or base64), a folder, or - for standard input
 ${TRUST_USAGE}
   --strict            fail unless everything is verified against your trust root, with no hole
   --evidence DIR      save each fork as a small audit file
+  --authors URL       check who wrote each unencrypted record, with certificates from this access endpoint and REMUDA_TOKEN
   Exit codes: 0 consistent, 1 violations, 2 undecodable, 3 could not run, 4 not verified with --strict.`;
 
 const EXIT_CODES = { consistent: 0, violations: 1, undecodable: 2 };
@@ -32,7 +34,13 @@ export async function run(args) {
   const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
-    options: { ...TRUST_OPTIONS, json: { type: "boolean" }, strict: { type: "boolean" }, evidence: { type: "string" } },
+    options: {
+      ...TRUST_OPTIONS,
+      json: { type: "boolean" },
+      strict: { type: "boolean" },
+      evidence: { type: "string" },
+      authors: { type: "string" },
+    },
   });
   if (positionals.length === 0) throw new TypeError(USAGE);
   const trust = await trustRoot(values);
@@ -46,6 +54,7 @@ export async function run(args) {
       report.trust.errors.push(`${names[index]} is not about a CBQS stream, so the trust root cannot be applied`);
     Object.assign(report, await judgeEvidence(blobs[index]));
   }
+  if (values.authors) await addAuthors(values.authors, joint.files, blobs);
   Object.assign(joint, summarize(joint));
   // The shape of the output follows the arguments, not the number of files that a folder happens to hold.
   const isSingle = positionals.length === 1 && (positionals[0] === "-" || positionals[0] === names[0]);
@@ -67,6 +76,7 @@ function text({ files, forks, missing, notes, result }, names, skipped) {
     const own = [
       ...(report.file.format.endsWith("-evidence") ? evidenceText : auditText)(report).split("\n"),
       ...assessmentLines(report),
+      ...authorLines(report),
     ];
     return names.length > 0
       ? [`file: ${names[index]}`, ...[...own, resultLine(report.result)].map((line) => `  ${line}`)]

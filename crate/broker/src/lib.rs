@@ -8,12 +8,14 @@
 //! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
 //! | [`files`], [`presence`] | The file store (§10), and the relay of peers' states |
+//! | [`range`], [`claim`] | Range reads, and signed claims about heads |
 //! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
 
 pub mod batch;
 pub mod batches;
 pub mod broker;
 pub mod chain;
+pub mod claim;
 pub mod clock;
 mod deliver;
 pub mod documents;

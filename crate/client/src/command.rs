@@ -65,6 +65,8 @@ pub(crate) struct PendingRequest {
     pub(crate) request: RequestBody,
     /// Whether it was sent in a session that the provider had forgotten, and is on its way once more.
     pub(crate) sent_again: bool,
+    /// Its missing lane was asked for under the current grant.
+    pub(crate) has_awaited_lane: bool,
 }
 
 /// What came of a command.

@@ -20,6 +20,8 @@ pub enum RangeAsker {
     Reader(Bytes32),
     /// The live subscription of this id wants only the head.
     Probe(Bytes32),
+    /// A recording wants only the signed claim.
+    Recording,
     /// The application.
     Command(CommandId),
 }

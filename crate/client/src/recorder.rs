@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use remuda_verify::retention::CURSOR_TOO_OLD;
 use remuda_wire::audit::{AuditHead, AuditItem, AuditMagic, HeldObject};
 use remuda_wire::chain::BrokerState;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::codec::{ProviderEpoch, Text};
 use remuda_wire::context::SigningContext;
 use remuda_wire::error_frame::CbqsError;
@@ -13,6 +14,11 @@ use remuda_wire::frame::{ServerFrame, ServerMessage};
 use remuda_wire::record::StandardRecordId;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::{bound, Bytes, Bytes32, Canonical, List};
+
+use crate::CommandId;
+
+/// While records arrive, a recording asks this often where its lanes end.
+const CLAIM_INTERVAL_MS: u64 = 2_000;
 
 /// A recording that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +46,9 @@ pub(crate) struct Recorder {
     id: Option<Bytes32>,
     /// A replay whose start the provider chooses. It is recorded with the cursor before its first record.
     unplaced: Option<OpenSubscriptionRequest>,
+    /// The reads of earlier records that await their page.
+    pages: Vec<CommandId>,
+    next_claim_ms: u64,
 }
 
 impl Recorder {
@@ -55,6 +64,8 @@ impl Recorder {
             is_complete: true,
             id: None,
             unplaced: None,
+            pages: Vec::new(),
+            next_claim_ms: 0,
         }
     }
 
@@ -113,6 +124,35 @@ impl Recorder {
     /// A signed object of an answer.
     pub(crate) fn held(&mut self, object: HeldObject) {
         self.item(&AuditItem::Held(object));
+    }
+
+    /// A claim as it was received. The audit checks its signature.
+    pub(crate) fn claim(&mut self, claim: HeadClaim) {
+        if !self.has_ended {
+            self.item(&AuditItem::Claim(claim));
+        }
+    }
+
+    /// True at most once in each interval.
+    pub(crate) const fn is_claim_due(&mut self, now_ms: u64) -> bool {
+        let is_due = now_ms >= self.next_claim_ms && self.is_complete && !self.has_ended;
+        if is_due {
+            self.next_claim_ms = now_ms.saturating_add(CLAIM_INTERVAL_MS);
+        }
+        is_due
+    }
+
+    pub(crate) fn expect_page(&mut self, id: CommandId) {
+        self.pages.push(id);
+    }
+
+    /// Ends a read, and records its page if it was expected.
+    pub(crate) fn page(&mut self, id: CommandId, page: Option<&[u8]>) {
+        let Some(at) = self.pages.iter().position(|expected| *expected == id) else { return };
+        self.pages.swap_remove(at);
+        if let Some(Ok(bytes)) = page.map(|page| Bytes::new(page.to_vec())) {
+            self.item(&AuditItem::Page(bytes));
+        }
     }
 
     /// A chain read that was taken; of each view the first.

@@ -13,6 +13,7 @@ use axum::http::{header, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::Router;
+use remuda_wire::claim::CLAIM_HEADER;
 use remuda_wire::frame::ClientFrame;
 use remuda_wire::{Bytes32, Canonical};
 use serde::Deserialize;
@@ -49,7 +50,7 @@ pub fn cors() -> CorsLayer {
         .allow_origin(AllowOrigin::predicate(|origin, _| is_loopback(origin)))
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
         .allow_headers(AllowHeaders::mirror_request())
-        .expose_headers([header::ETAG, header::RETRY_AFTER, TIME])
+        .expose_headers([header::ETAG, header::RETRY_AFTER, TIME, header::HeaderName::from_static(CLAIM_HEADER)])
         .max_age(std::time::Duration::from_secs(86_400))
 }
 

@@ -59,7 +59,7 @@ fn of_group_frames_and_leased_records() {
 fn provider_objects(item: &AuditItem) -> Vec<Vec<u8>> {
     let held = |object: &HeldObject| object.to_bytes()[1..].to_vec();
     match item {
-        AuditItem::Subscription(_) => vec![],
+        AuditItem::Subscription(_) | AuditItem::Claim(_) | AuditItem::Page(_) => vec![],
         AuditItem::Held(object) => vec![held(object)],
         AuditItem::Snapshot(snapshot) => vec![held(&snapshot.receipt), snapshot.manifest.to_bytes()],
         AuditItem::ServerFrame(bytes) => match ServerFrame::from_bytes(bytes).expect("an accepted file").0 {

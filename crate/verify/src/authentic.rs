@@ -3,6 +3,7 @@
 use core::ops::Deref;
 
 use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::retention::StandardRetentionAnchor;
@@ -73,6 +74,14 @@ impl<T> Verified<T> {
 }
 
 impl Verified<HeldObject> {
+    /// The checkpoint, when it is one.
+    pub fn into_checkpoint(self) -> Option<Verified<CheckpointReceipt>> {
+        match self.object {
+            HeldObject::CheckpointReceipt(object) => Some(Verified { object, digest: self.digest }),
+            _ => None,
+        }
+    }
+
     /// The retention floor of a standard stream, when it is one.
     pub fn into_standard_anchor(self) -> Option<Verified<StandardRetentionAnchor>> {
         match self.object {

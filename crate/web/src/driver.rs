@@ -5,6 +5,8 @@ mod clock_watch;
 mod connections;
 mod ranges;
 
+pub use ranges::decode_claim;
+
 use std::cell::RefCell;
 use std::future::Future;
 use std::rc::Rc;
@@ -21,6 +23,7 @@ use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::OutboxEntry;
 use remuda_position::{commit, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::range::RangeQuery;
@@ -142,6 +145,8 @@ pub enum Command {
     SubscribeFrom(SubscriptionSpec, Start),
     /// Read one page of a range.
     ReadRange(CommandId, Box<RangeQuery>),
+    /// Add a signed claim of the snapshot store to the recording, if there is one.
+    RecordClaim(Box<HeadClaim>),
     /// Subscribe after a checkpoint, and store nothing.
     Follow(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
     /// As `Follow`, through range reads. Without a checkpoint it starts at the oldest retained record.
@@ -202,7 +207,7 @@ enum Input {
     Socket { socket: SocketId, event: SocketEvent },
     Signed { slot: Slot, digest: Bytes32, signature: Option<Signature> },
     Grant(Option<StreamGrant>),
-    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
+    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault>, claim: Option<Box<HeadClaim>> },
     Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
     ClockStep { is_forward: bool },
     Loaded { key: PositionKey, answer: Result<Opened, StoreError> },
@@ -396,7 +401,11 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 engine.subscribe_from(spec, start);
             }
             Input::Command(Command::ReadRange(id, query)) => engine.read_range(id, *query, now),
-            Input::Range { asker, answer } => {
+            Input::Command(Command::RecordClaim(claim)) => engine.handle_claim(*claim),
+            Input::Range { asker, answer, claim } => {
+                if let Some(claim) = claim {
+                    engine.handle_claim(*claim);
+                }
                 engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now)
             }
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),

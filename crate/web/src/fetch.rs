@@ -152,8 +152,19 @@ pub(crate) async fn get_timed(
     endpoint: &Endpoint,
     limits: ExchangeLimits,
 ) -> Result<(Vec<u8>, Option<u64>), HttpFault> {
-    let (answer, time_ms) = exchange(endpoint, None, &[], limits, &|| ()).await?;
-    Ok((answer.body, time_ms))
+    let (answer, headers) = exchange(endpoint, None, &[], limits, &|| ()).await?;
+    Ok((answer.body, headers.get("remuda-time").and_then(|time| time.parse().ok())))
+}
+
+/// As [`post`], with the value of one response header.
+pub(crate) async fn post_with_header(
+    endpoint: &Endpoint,
+    body: &[u8],
+    limits: ExchangeLimits,
+    name: &str,
+) -> Result<(Vec<u8>, Option<String>), HttpFault> {
+    let (answer, headers) = exchange(endpoint, Some(Upload::new(OCTETS, [], body)?), &[], limits, &|| ()).await?;
+    Ok((binary(answer.body)?, headers.get(name)))
 }
 
 /// The headers and body of a POST.
@@ -195,7 +206,7 @@ async fn exchange(
     refusals: &[u16],
     limits: ExchangeLimits,
     on_progress: &dyn Fn(),
-) -> Result<(Answer, Option<u64>), HttpFault> {
+) -> Result<(Answer, Headers), HttpFault> {
     let mut answer = OpenAnswer::to(endpoint, upload, limits.timeout_ms).await?;
     let status = answer.status();
     if !answer.response.ok() && !refusals.contains(&status) {
@@ -215,7 +226,7 @@ async fn exchange(
         body.extend_from_slice(&piece.to_vec());
         on_progress();
     }
-    Ok((Answer { status, body }, answer.header("remuda-time").and_then(|time| time.parse().ok())))
+    Ok((Answer { status, body }, answer.response.headers()))
 }
 
 /// An answer whose body is read piece by piece. Dropped before its end, it aborts the request.

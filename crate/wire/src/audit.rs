@@ -9,12 +9,14 @@ use crate::bound;
 use crate::bytes::Bytes32;
 use crate::chain::BrokerState;
 use crate::checkpoint::CheckpointReceipt;
+use crate::claim::HeadClaim;
 use crate::codec::{Bytes, Canonical, List};
 use crate::context::SigningContext;
 use crate::error::DecodeError;
 use crate::group::DeliveryStateReceipt;
 use crate::key::SigningPublicKey;
 use crate::key_batch::KeyBatchReceipt;
+use crate::range::MAX_ENCODED_PAGE_BYTES;
 use crate::reader::Reader;
 use crate::receipt::AppendReceipt;
 use crate::request::OpenSubscriptionRequest;
@@ -84,6 +86,10 @@ union! {
         ServerFrame(bytes: Bytes<{ bound::MAX_WIRE_FRAME_BYTES }>) = 2,
         Snapshot(snapshot: AuditSnapshot) = 3,
         Held(object: HeldObject) = 4,
+        /// Remuda's extensions have the tags from 129 on.
+        Claim(claim: HeadClaim) = 129,
+        /// A `RangePage` that no subscription has taken its frames from.
+        Page(bytes: Bytes<MAX_ENCODED_PAGE_BYTES>) = 130,
     }
 }
 

@@ -15,6 +15,7 @@
 //! | [`request`], [`response`], [`delivery`], [`frame`], [`error_frame`] | §13 transport |
 //! | [`receipt`], [`signed`], [`preimage`] | §14 receipts, the signing registry, every hash preimage |
 //! | [`retention`], [`snapshot`] | §15 retention anchors and snapshots |
+//! | [`claim`] | `CLAIMS.md`: the provider's signed word on where a stream ends |
 //! | [`audit`] | `RESOLUTIONS.md` §8: the audit file |
 //! | [`error`], [`verdict`], [`remedy`] | `VERDICTS.md`: every refusal, its code and what to do about it |
 //! | [`backoff`] | the delay of a [`Remedy::Retry`], the same for every protocol |
@@ -34,6 +35,7 @@ pub mod bound;
 pub mod bytes;
 pub mod chain;
 pub mod checkpoint;
+pub mod claim;
 pub mod codec;
 pub mod context;
 pub mod delivery;

@@ -54,6 +54,7 @@ verdicts! {
         BatchIncomplete = "batch-incomplete", "12.2", "a FullStream batch lacks a sequence of its range", Halt;
         GlobalChain = "global-chain", "14.1", "previous_global_receipt is not the global tail", Halt;
         LaneChain = "lane-chain", "14.1", "previous_lane_receipt is not the tail of the lane", Halt;
+        LaneWithheld = "lane-withheld", "CLAIMS", "a replay passed a record of its lanes that a signed claim names", Halt;
         RecordShape = "record-shape", "10, 9.3", "origin, kind and the fields they fix do not go together", Halt;
         LaneEvent = "lane-event", "8, 10", "a lane event's payload, status, stream or synthetic id does not fit its header", Halt;
         GroupChain = "group-chain", "14.2", "previous_group_receipt is not the tail of the group", Halt;
@@ -133,6 +134,8 @@ verdicts! {
         AnchorFork = "anchor-fork", "15", "two retention anchors with equal key and floor but different predecessors", Surface;
         AnchorContradictsReceipt = "anchor-contradicts-receipt", "15", "a retention anchor whose predecessor is not the receipt just before its floor", Surface;
         ViewConflict = "view-conflict", "17", "two objects served at one height but different block hashes", Surface;
+        FalseClaim = "false-claim", "CLAIMS", "a signed record of a lane where a signed claim says that it has none", Surface;
+        StaleHead = "stale-head", "CLAIMS", "a record after a claimed head was committed before the claim, or the signer's clock was set back", Surface;
     }
 }
 

@@ -29,7 +29,9 @@ fn every_verdict_is_documented_and_every_documented_code_is_a_verdict() {
 
 #[test]
 fn every_code_has_a_reject_vector() {
-    assert_refused_in_vectors(&ours());
+    // Signed claims are Remuda's extension. `testkit/tests/simulation/claims.rs` shows their codes.
+    let of_cip_39: Vec<_> = ours().into_iter().filter(|[_, section, ..]| section != "CLAIMS").collect();
+    assert_refused_in_vectors(&of_cip_39);
 }
 
 #[test]

@@ -22,7 +22,6 @@ test("every declared field of an answer is classified", () => {
 for (const kind of ["fast", "standard"] as const) {
   test(`an honest ${kind} provider is never refused or accused, and its JSON is classified`, async ({ programs }) => {
     const { shapes } = await runStory(programs, (await programs.host()).url, kind, null);
-    (await import("node:fs")).writeFileSync(`/tmp/shapes-${kind}.json`, JSON.stringify([...shapes]));
     const isJsonField = (field: string) => /^[a-z].*[.:]/.test(field);
     expect([...shapes.keys()].filter((field) => isJsonField(field) && !isClassified(field))).toEqual([]);
   });

@@ -1,6 +1,7 @@
 //! Where the stream and its lanes end. CIP-39 has no request for this, and a reader needs it to know that it has everything.
 
 use remuda_store::Read;
+use remuda_wire::bound::MAX_LANE_IDS_PER_GRANT;
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,9 @@ use super::versions::{DELETED, ROW_BYTES};
 use super::{parse_lane, require_lane, text, Denied};
 use crate::batches;
 use crate::broker::Broker;
+use crate::claim;
 use crate::epoch::Head;
+use crate::exchange::Exchange;
 use crate::grant::AdmittedGrant;
 use crate::lane_book;
 use crate::lane_index::{LaneState, Place, BATCHES, LANES};
@@ -41,6 +44,8 @@ pub struct Heads {
     transitions: Vec<String>,
     replay_from: String,
     lanes: Vec<LaneHead>,
+    /// A `HeadClaim` about these lanes.
+    claim: Option<String>,
 }
 
 /// Places are hexadecimal, so they compare as text. An absent one is empty.
@@ -53,12 +58,12 @@ struct LaneHead {
     generation: u64,
 }
 
-/// Answers a JSON query, and registers its documents.
+/// Answers a JSON query, and registers its documents. `request` is the digest that the caller has signed.
 ///
 /// # Errors
 /// For a malformed query or a lane outside the grant.
-pub fn read(broker: &Broker, caller: &AdmittedGrant, body: &[u8]) -> Result<Heads, Denied> {
-    let grant = &caller.grant;
+pub fn read(exchange: &Exchange, caller: &AdmittedGrant, request: Bytes32, body: &[u8]) -> Result<Heads, Denied> {
+    let (broker, grant) = (&exchange.broker, &caller.grant);
     let query: Query = serde_json::from_slice(body).map_err(Denied::malformed)?;
     let granted = |lanes: &[String]| -> Result<Vec<_>, Denied> {
         lanes.iter().map(|lane| parse_lane(lane).and_then(|lane| require_lane(grant, &lane).map(|()| lane))).collect()
@@ -68,7 +73,9 @@ pub fn read(broker: &Broker, caller: &AdmittedGrant, body: &[u8]) -> Result<Head
         register(broker, caller.member(), &documents)?;
     }
     let replay = if grant.verbs.contains(Verb::Replay) { query.replay } else { 0 };
-    Ok(heads(broker, &lanes, replay, query.epoch)?)
+    let claimed = lanes.get(..MAX_LANE_IDS_PER_GRANT).unwrap_or(&lanes);
+    let claim = claim::sign(exchange, request, claimed)?.map(|claim| hex::encode(claim.to_bytes()));
+    Ok(Heads { claim, ..heads(broker, &lanes, replay, query.epoch)? })
 }
 
 fn heads(broker: &Broker, lanes: &[Bytes32], replay: u64, known_epoch: Option<u64>) -> anyhow::Result<Heads> {
@@ -88,6 +95,7 @@ fn heads(broker: &Broker, lanes: &[Bytes32], replay: u64, known_epoch: Option<u6
         transitions: transitions.collect::<anyhow::Result<_>>()?,
         replay_from: text(Some(replay_from(broker, &head, replay)?)),
         lanes: lanes.iter().map(|lane| lane_head(store, lane, through)).collect::<anyhow::Result<_>>()?,
+        claim: None,
     })
 }
 

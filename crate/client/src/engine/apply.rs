@@ -71,6 +71,7 @@ impl Engine {
                 (Some(Work::Begin(key, beginning)), _) => self.begin(key, *beginning, now_ms),
                 (Some(work), Some((id, key))) => {
                     self.record_work(&key, &work);
+                    self.ask_for_claims(&key, now_ms);
                     let Err(failure) = self.apply(key, work, now_ms) else { continue };
                     // The good batches before a bad one are stored first.
                     match self.subscriptions.get_mut(&key).and_then(|it| it.passed.take_if(|it| it.passage.has_rows()))

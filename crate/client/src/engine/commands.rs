@@ -151,7 +151,7 @@ impl Engine {
             self.settle_refused(asker, Failure::no_session(), now_ms);
             return;
         }
-        let request = PendingRequest { asker, request, sent_again: false };
+        let request = PendingRequest { asker, request, sent_again: false, has_awaited_lane: false };
         if self.awaits_start() && !self.renewal.is_needed() {
             self.before_start.push(request);
             return;

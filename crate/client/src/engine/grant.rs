@@ -252,7 +252,7 @@ impl Engine {
     /// The conversation goes on: what the grant was refused for is asked once more.
     pub(super) fn resend_refused(&mut self, now_ms: u64) {
         for request in core::mem::take(&mut self.renewal.refused) {
-            self.send_request(PendingRequest { sent_again: true, ..request }, now_ms);
+            self.send_request(PendingRequest { sent_again: true, has_awaited_lane: false, ..request }, now_ms);
         }
     }
 

@@ -62,7 +62,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key).filter(|_| self.in_session) else { return };
         for (id, request) in subscription.consumer.take_unsent() {
             let asker = Asker::Lease(key, id);
-            self.send_request(PendingRequest { asker, request, sent_again: false }, now_ms);
+            self.send_request(PendingRequest { asker, request, sent_again: false, has_awaited_lane: false }, now_ms);
         }
         self.handle_channel(now_ms);
     }

@@ -22,7 +22,7 @@ impl Engine {
             RequestBody::CreateGroup(group) => group.config.lane_id,
             _ => return false,
         };
-        let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.sent_again;
+        let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.has_awaited_lane;
         let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
         if self.requests.values().any(|request| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
             return true;
@@ -30,7 +30,10 @@ impl Engine {
         // The metadata hash repeats the nonce, so that a migration can recreate the lane under the same name.
         let create = CreateLaneRequest { stream_id: self.config.stream_id, lane_nonce, metadata_hash: lane_nonce };
         let request = RequestBody::CreateLane(create);
-        self.send_request(PendingRequest { asker: Asker::Lane(lane), request, sent_again: false }, now_ms);
+        self.send_request(
+            PendingRequest { asker: Asker::Lane(lane), request, sent_again: false, has_awaited_lane: false },
+            now_ms,
+        );
         true
     }
 

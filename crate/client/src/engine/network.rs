@@ -432,7 +432,7 @@ impl Engine {
                 }
                 (Err(error), asker) if self.create_missing_lane(&request, &error, now_ms) => match asker {
                     Asker::Outbox(number) => self.append_not_taken(number, now_ms),
-                    _ => self.send_request(PendingRequest { sent_again: true, ..request }, now_ms),
+                    _ => self.send_request(PendingRequest { has_awaited_lane: true, ..request }, now_ms),
                 },
                 (Err(error), Asker::Lane(lane)) => self.lane_refused(&lane, &error, now_ms),
                 (Err(error), Asker::Outbox(number)) => self.append_refused(number, &error, now_ms),

@@ -223,7 +223,7 @@ impl Engine {
         let sends = !due.is_empty();
         for (number, request) in due {
             let (asker, request) = (Asker::Outbox(number), RequestBody::Append(request));
-            self.send_request(PendingRequest { asker, request, sent_again: false }, now_ms);
+            self.send_request(PendingRequest { asker, request, sent_again: false, has_awaited_lane: false }, now_ms);
         }
         sends
     }

@@ -60,6 +60,7 @@ impl Engine {
     /// Reads one page for the application, and answers with [`Event::Range`]. The page is not verified.
     pub fn read_range(&mut self, id: CommandId, query: RangeQuery, now_ms: u64) {
         if self.has_ranges(&query.scope) {
+            self.expect_page(id, &query.scope);
             self.request_range(RangeAsker::Command(id), query, now_ms);
         } else {
             self.tell(Event::Range { id, outcome: Err(RangeFault::Unsupported.into()) });
@@ -77,7 +78,9 @@ impl Engine {
         self.ranges.has_served |= matches!(page, Ok(Ok(_)));
         let id = match asker {
             RangeAsker::Reader(id) | RangeAsker::Probe(id) => id,
+            RangeAsker::Recording => return,
             RangeAsker::Command(id) => {
+                self.record_page(id, answer.ok().filter(|_| matches!(page, Ok(Ok(_)))));
                 let outcome = page.unwrap_or_else(|fault| Err(fault.into())).map(Rc::new);
                 return self.tell(Event::Range { id, outcome });
             }
@@ -105,7 +108,7 @@ impl Engine {
         self.open_due(now_ms);
     }
 
-    fn has_ranges(&self, scope: &LaneScope) -> bool {
+    pub(super) fn has_ranges(&self, scope: &LaneScope) -> bool {
         self.ranges.is_enabled
             && scope.lanes().is_none_or(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)
             && self.ranges.missing_in != Some(self.session_number())
@@ -132,7 +135,7 @@ impl Engine {
             && self.config.grant.lane_scope.covers(&it.spec.scope())
     }
 
-    fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
+    pub(super) fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
         let (grant, time_ms) = (self.config.grant.clone(), self.clock.provider_ms(now_ms));
         self.outputs.push_back(Output::ReadRange { asker, request: Box::new(RangeRequest { query, grant, time_ms }) });
     }
@@ -307,6 +310,7 @@ impl Engine {
 
     /// A subscription is live in the session. Unless a range has just told it the head, it asks.
     pub(super) fn went_live(&mut self, key: PositionKey, now_ms: u64) {
+        self.ask_for_claims(&key, now_ms);
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
         it.is_newcomer = false;
         it.catch_up.reason = Reason::None;

@@ -6,8 +6,12 @@
 
 use remuda_position::PositionKey;
 use remuda_wire::audit::HeldObject;
+use remuda_wire::claim::{HeadClaim, MAX_HEADER_LANES};
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::range::{RangeQuery, RangeStart};
 use remuda_wire::response::ResponseBody;
+use remuda_wire::scope::{LaneScope, LaneSet};
+use remuda_wire::VersionOne;
 
 use super::Engine;
 use crate::event::Event;
@@ -16,6 +20,7 @@ use crate::recorder::Recorder;
 use crate::subscription::{Load, SubscriptionState};
 use crate::verifier::Verifier;
 use crate::work::Work;
+use crate::{CommandId, RangeAsker};
 
 impl Engine {
     /// Begins a recording of at most `max_bytes` of what a subscription is sent. The one that is under way ends, told by
@@ -82,6 +87,50 @@ impl Engine {
             | Work::Begin(..)
             | Work::Answer(..) => return,
         });
+    }
+
+    /// Takes a signed claim from any answer. A recording keeps it if it is about the stream or one of the recorded lanes.
+    pub fn handle_claim(&mut self, claim: HeadClaim) {
+        let Some(scope) = self.recorded_scope() else { return };
+        let is_relevant = claim.lanes.is_empty() || claim.lanes.iter().any(|lane| scope.contains(&lane.lane_id));
+        if let Some((_, recorder)) = self.recorder.as_mut().filter(|_| is_relevant) {
+            recorder.claim(claim);
+        }
+    }
+
+    /// The receipts of a standard stream link each lane only to itself. A recording of several lanes therefore asks where
+    /// they end, so that a withheld lane leaves a trace.
+    pub(super) fn ask_for_claims(&mut self, key: &PositionKey, now_ms: u64) {
+        if !self.recorder_of(key).is_some_and(|recorder| recorder.is_claim_due(now_ms)) {
+            return;
+        }
+        let standard = self.subscriptions.get(key).filter(|it| !it.spec.is_fast());
+        let Some(scope) = standard.map(|it| it.spec.scope()).filter(|scope| self.has_ranges(scope)) else { return };
+        for lanes in scope.lanes().filter(|lanes| lanes.len() > 1).unwrap_or_default().chunks(MAX_HEADER_LANES) {
+            let Ok(Some(lanes)) = LaneSet::new(lanes.to_vec()) else { continue };
+            let (scope, start) = (LaneScope::Set(lanes), RangeStart::Last(0));
+            let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: 0 };
+            self.request_range(RangeAsker::Recording, query, now_ms);
+        }
+    }
+
+    /// Notes a page that the application reads, if it is of the recorded lanes.
+    pub(super) fn expect_page(&mut self, id: CommandId, scope: &LaneScope) {
+        let is_recorded = self.recorded_scope().as_ref() == Some(scope);
+        if let Some((_, recorder)) = self.recorder.as_mut().filter(|_| is_recorded) {
+            recorder.expect_page(id);
+        }
+    }
+
+    /// The answer to a read of the application. `None` if it failed.
+    pub(super) fn record_page(&mut self, id: CommandId, page: Option<&[u8]>) {
+        if let Some((_, recorder)) = &mut self.recorder {
+            recorder.page(id, page);
+        }
+    }
+
+    fn recorded_scope(&self) -> Option<LaneScope> {
+        Some(self.subscriptions.get(&self.recorder.as_ref()?.0)?.spec.scope())
     }
 
     /// Emits verified objects, so that an application can compare them with another client's.

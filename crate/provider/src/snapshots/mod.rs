@@ -20,11 +20,13 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
+use remuda_broker::claim;
 use remuda_broker::documents::{files as snapshots, heads, history, parse_lane, Place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
+use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
 use remuda_wire::grant::Verb;
 use remuda_wire::range::RangeQuery;
 use remuda_wire::Canonical;
@@ -80,8 +82,11 @@ async fn request(
 
 async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller) -> Result<Response, Denied> {
     let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
-    blocking(Arc::clone(endpoint.exchange()), move |_| {
-        Ok(endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(Denied::no_route)?.to_bytes().into_response())
+    blocking(Arc::clone(endpoint.exchange()), move |exchange| {
+        let page = endpoint.range(&caller.admitted.grant, &query)?.ok_or_else(Denied::no_route)?;
+        let lanes = query.scope.lanes().filter(|lanes| lanes.len() <= MAX_HEADER_LANES).unwrap_or_default();
+        let claim = claim::sign(exchange, caller.digest, lanes)?;
+        Ok((claim.map(|claim| [(CLAIM_HEADER, hex::encode(claim.to_bytes()))]), page.to_bytes()).into_response())
     })
     .await
 }
@@ -100,10 +105,10 @@ async fn group_request(exchange: Arc<Exchange>, mut caller: Caller) -> Result<Re
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
     caller.require(Verb::Consume, None)?;
     let body = caller.body(MAX_QUERY_BYTES).await?;
-    let admitted = caller.admitted;
-    blocking(exchange, move |Exchange { broker, .. }| match action.as_str() {
-        "heads" => Ok(Json(heads::read(broker, &admitted, &body)?).into_response()),
-        "due" => Ok(Json(heads::due(broker, &admitted.grant)?).into_response()),
+    let Caller { admitted, digest, .. } = caller;
+    blocking(exchange, move |exchange| match action.as_str() {
+        "heads" => Ok(Json(heads::read(exchange, &admitted, digest, &body)?).into_response()),
+        "due" => Ok(Json(heads::due(&exchange.broker, &admitted.grant)?).into_response()),
         _ => Err(Denied::no_route()),
     })
     .await

@@ -37,6 +37,8 @@ pub(super) struct Caller {
     pub(super) admitted: AdmittedGrant,
     /// The SHA-256 of the rest of the body. [`Self::body`] verifies it.
     pub(super) body_hash: Bytes32,
+    /// The digest that the holder signed. A claim names it.
+    pub(super) digest: Bytes32,
     incoming: Incoming,
 }
 
@@ -61,7 +63,7 @@ impl Caller {
         if stream != records.stream.stream_id.to_string() {
             return Err(Denied::new(StatusCode::NOT_FOUND, "no stream has this id"));
         }
-        Ok(Self { admitted, body_hash: proof.body_hash, incoming })
+        Ok(Self { admitted, body_hash: proof.body_hash, digest, incoming })
     }
 
     pub(super) fn require(&self, verb: Verb, lane: Option<&Bytes32>) -> Result<(), Denied> {

@@ -2,6 +2,7 @@
 
 mod appends;
 mod checks;
+mod claims;
 mod clocks;
 mod confirmation;
 mod consumer;

@@ -25,6 +25,7 @@ use remuda_provider::identity::{public_key, SEED};
 use remuda_provider::stream::Endpoint;
 use remuda_session::TransportError;
 use remuda_store::Store;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::frame::ClientFrame;
 use remuda_wire::grant::StreamGrant;
@@ -33,7 +34,7 @@ use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::{keccak256, key_stream_id};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::{Bytes, Bytes32, Canonical, ProviderEpoch, Signature};
+use remuda_wire::{Bytes, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -194,6 +195,17 @@ impl Provider {
         let running = self.running.as_ref().ok_or(RangeFault::Transport(TransportError::Offline))?;
         let page = running.wrapper.range(&request.grant, &request.query).expect("a permitted query");
         Ok(page.ok_or(RangeFault::Unsupported)?.to_bytes())
+    }
+
+    /// The claim that comes with a page.
+    pub fn claim(&self, request: &RangeRequest) -> Option<Box<HeadClaim>> {
+        let (exchange, lanes) = (self.running.as_ref()?.wrapper.exchange(), request.query.scope.lanes());
+        remuda_broker::claim::sign(exchange, request.digest(), lanes.unwrap_or_default()).unwrap().map(Box::new)
+    }
+
+    /// The provider's signature, also of a lie.
+    pub fn sign(&self, object: &impl Signed) -> Signature {
+        self.running.as_ref().unwrap().wrapper.exchange().env.sign(object)
     }
 
     /// Why a range read is refused, if it is.

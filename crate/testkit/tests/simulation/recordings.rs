@@ -11,14 +11,14 @@ use super::honest::three_lanes;
 use super::provider::settings;
 use super::world::{simulate, World};
 
-const ROOMY: usize = 8 << 20;
+pub const ROOMY: usize = 8 << 20;
 
-fn start(world: &mut World, client: usize, spec: &SubscriptionSpec, max_bytes: usize) {
+pub fn start(world: &mut World, client: usize, spec: &SubscriptionSpec, max_bytes: usize) {
     let key = spec.key(&world.provider.context(), &world.provider.stream_id());
     world.with_engine(client, |engine, now_ms| engine.start_recording(key, max_bytes, now_ms));
 }
 
-fn stop(world: &mut World, client: usize) -> Recording {
+pub fn stop(world: &mut World, client: usize) -> Recording {
     world.with_engine(client, |engine, _| engine.stop_recording());
     match world.clients[client].events.pop() {
         Some((_, Event::Recorded(Some(recording)))) => recording,

@@ -51,7 +51,7 @@ pub enum Input {
     Signed { slot: Slot, digest: Bytes32 },
     Grant(Option<Box<StreamGrant>>),
     Chain { view: Option<FinalizedView>, answer: Result<Vec<u8>, ChainReadError>, time: Option<TimeReading> },
-    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault> },
+    Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault>, claim: Option<Box<remuda_wire::claim::HeadClaim>> },
     Load(PositionKey),
     Apply(Box<Admission>),
     Committed(Box<Result<Committed, StoreError>>),
@@ -470,7 +470,10 @@ impl World {
                 let answer = answer.as_deref().map_err(|error| *error);
                 engine.handle_chain_read(view.as_ref(), answer, now_ms);
             }
-            Input::Range { asker, answer } => {
+            Input::Range { asker, answer, claim } => {
+                if let Some(claim) = claim {
+                    engine.handle_claim(*claim);
+                }
                 tab.page_bytes += answer.as_ref().map_or(0, Vec::len);
                 engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now_ms);
             }
@@ -597,7 +600,8 @@ impl World {
                     } else {
                         self.provider.read_range(&request)
                     };
-                    self.later(client, Input::Range { asker, answer });
+                    let claim = answer.as_ref().ok().and_then(|_| self.provider.claim(&request));
+                    self.later(client, Input::Range { asker, answer, claim });
                 }
                 Output::Load { key } => self.later(client, Input::Load(key)),
                 Output::Commit(admission) => {

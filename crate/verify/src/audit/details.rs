@@ -50,6 +50,8 @@ pub struct AuditDetails {
     pub has_unread_views: bool,
     /// A standard replay followed only some lanes.
     pub has_lane_replay: bool,
+    /// The file holds an authentic claim about the heads of lanes.
+    pub has_lane_claim: bool,
     /// The file holds a snapshot, and names its application key itself.
     pub has_snapshot: bool,
 }

@@ -9,8 +9,10 @@ use alloc::vec::Vec;
 use remuda_wire::audit::{AuditMagic, HeldObject};
 use remuda_wire::bound;
 use remuda_wire::chain::BrokerState;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;
+use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
 use remuda_wire::request::OpenSubscriptionRequest;
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::{Bytes32, Canonical, DecodeError, Reader};
@@ -25,6 +27,8 @@ pub(super) enum Item<'a> {
     ServerFrame(&'a [u8]),
     Snapshot { manifest: SnapshotManifest, receipt: HeldObject, bytes: &'a [u8], application_key: SigningPublicKey },
     Held(HeldObject),
+    Claim(HeadClaim),
+    Page(&'a [u8]),
 }
 
 /// Takes the parts of a file in order.
@@ -232,6 +236,8 @@ fn read_item<'a>(reader: &mut Reader<'a>, wanted: &mut usize) -> Item<'a> {
             bytes: long_bytes(reader, bound::MAX_AUDIT_SNAPSHOT_BYTES, SigningPublicKey::MIN_BYTES),
             application_key: Canonical::read(reader),
         },
+        129 => Item::Claim(Canonical::read(reader)),
+        130 => Item::Page(long_bytes(reader, MAX_ENCODED_PAGE_BYTES, 0)),
         tag => {
             reader.require(tag == 4, DecodeError::UnknownTag);
             Item::Held(Canonical::read(reader))

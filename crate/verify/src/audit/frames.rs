@@ -16,7 +16,7 @@ use super::groups::Followed;
 use super::judge::Judge;
 use super::provenance::Provenance;
 use super::report::Finding;
-use super::subscription::Verifier;
+use super::subscription::{LaneRecord, Verifier};
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
 use crate::record_shape::{check_record, StreamShape};
@@ -68,7 +68,10 @@ impl Judge {
         let judged = match &mut subscription.verifier {
             None => return,
             // Verified only under its checkpoint.
-            Some(Verifier::Fast(fast)) => fast.handle_delivery(delivery, ()).map(|()| 0).map_err(Failure::Subscription),
+            Some(Verifier::Fast(fast)) => {
+                let record = (delivery.header.lane_id, delivery.record_id.sequence());
+                fast.handle_delivery(delivery, record).map(|()| 0).map_err(Failure::Subscription)
+            }
             Some(Verifier::Replay(replay)) => {
                 replay_delivery(item, at, &subscription.request, delivery, replay, provenance)
                     .map(|()| 1)
@@ -238,7 +241,7 @@ fn close_batch(
     item: usize,
     subscription: usize,
     frame: &CheckpointFrame,
-    fast: &mut FastSubscription<()>,
+    fast: &mut FastSubscription<LaneRecord>,
     provenance: &mut Provenance,
 ) -> Result<usize, Refusal> {
     fast.admit_checkpoint(frame)?;
@@ -251,6 +254,11 @@ fn close_batch(
     })?;
     let range = [receipt.first_sequence, receipt.last_sequence];
     provenance.details.cover(subscription, Some(receipt.broker_epoch), range, frame.receipt.into());
+    // A claim that misses a record of a lane also misses its last one in the batch.
+    let mut later = None;
+    for record in batch.records().iter().rev().filter(|(lane, _)| later.replace(*lane) != Some(*lane)) {
+        provenance.batch_record(item, &receipt, *record);
+    }
     Ok(batch.records().len())
 }
 

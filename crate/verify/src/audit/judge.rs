@@ -12,6 +12,7 @@ use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{Bytes32, Canonical};
 
+use super::claims::Entries;
 use super::feed::Item;
 use super::groups::Groups;
 use super::provenance::Provenance;
@@ -54,6 +55,8 @@ pub(super) struct Judge {
     /// The latest subscription of each id.
     pub by_id: SortedMap<Bytes32, usize>,
     pub groups: Groups,
+    /// The heads that claims name for lanes with a retained record.
+    pub claimed: Entries,
     findings: Vec<Finding>,
     items: usize,
     pub records: usize,
@@ -68,6 +71,7 @@ impl Judge {
             open: Vec::new(),
             by_id: SortedMap::new(),
             groups: Groups::default(),
+            claimed: SortedMap::new(),
             findings: Vec::new(),
             items: 0,
             records: 0,
@@ -79,6 +83,7 @@ impl Judge {
     }
 
     pub fn take_details(&mut self) -> (AuditDetails, Comparison) {
+        self.find_withheld();
         let Provenance { context, stream_id, chain, details, comparison, .. } = &mut self.provenance;
         comparison.end_file(self.items);
         details.stream = Some((context.clone(), *stream_id));
@@ -136,6 +141,8 @@ impl Judge {
                     self.find(item, error);
                 }
             }
+            Item::Claim(claim) => self.claim(item, claim).unwrap_or_else(|refusal| self.find(item, refusal)),
+            Item::Page(bytes) => self.page(item, bytes).unwrap_or_else(|refusal| self.find(item, refusal)),
         }
     }
 
@@ -189,7 +196,7 @@ impl Judge {
                 None
             }
         };
-        self.subscriptions.push(Subscription::new(request, verifier));
+        self.subscriptions.push(Subscription::new(item, request, verifier));
     }
 
     #[inline(never)]

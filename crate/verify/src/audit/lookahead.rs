@@ -84,7 +84,7 @@ impl Sink for Work {
                 Ok(ServerMessage::Delivery(record)) => record.append_receipt.iter().for_each(|it| add(it, Vec::new())),
                 _ => {}
             },
-            Item::Subscription(_) | Item::Snapshot { .. } => {}
+            Item::Subscription(_) | Item::Snapshot { .. } | Item::Claim(_) | Item::Page(_) => {}
         }
     }
 }

@@ -9,6 +9,8 @@
 //! An item that fails ends its own subscription's judgement, never the audit's. What is kept is one item, the state of
 //! each subscription, and the comparable part of each provider object: the records themselves pass through.
 
+mod answers;
+mod claims;
 mod comparison;
 mod details;
 mod feed;

@@ -3,12 +3,18 @@
 use alloc::vec::Vec;
 
 use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::SigningContext;
 use remuda_wire::key_batch::KeyBatchReceipt;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
+use super::claims::{ClaimPool, Statement, STREAM};
+use super::comparison::Insert;
 use super::report::Evidence;
+use super::subscription::LaneRecord;
 use super::{AuditDetails, AuditOptions, Comparison};
 use crate::authentic::{Authority, KeySource, OneKey, Verified};
 use crate::evidence::{evident, AuthenticatedObject, EvidencePool, Evident};
@@ -22,6 +28,7 @@ pub(super) struct Provenance {
     pub stream_id: Bytes32,
     pub chain: TrustedChain,
     pub pool: EvidencePool,
+    pub claims: ClaimPool,
     pub evidence: Vec<Evidence>,
     pub signatures: usize,
     pub details: AuditDetails,
@@ -43,6 +50,7 @@ impl Provenance {
             context,
             stream_id,
             pool: EvidencePool::new(),
+            claims: ClaimPool::default(),
             evidence: Vec::new(),
             signatures: 0,
             lane_map_root: None,
@@ -84,21 +92,56 @@ impl Provenance {
     /// Authenticates a held item. One without a chain read fails, but can still prove a fork under the stream's key.
     pub fn hold(&mut self, item: usize, object: HeldObject) -> Result<(), VerifyError> {
         let judged = self.authenticate_held(item, object);
-        let signed = judged.or_else(|_| {
-            let keys = OneKey(self.chain.provider_key().cloned());
-            Authority::<dyn KeySource> { context: &self.context, stream_id: &self.stream_id, keys: &keys }
-                .authenticate_held(object)
-        });
+        let signed = judged.or_else(|_| self.with_one_key(|authority| authority.authenticate_held(object)));
         if let Ok(signed) = signed {
             self.compare(item, evident(&signed), signed.digest());
         }
         judged.map(drop)
     }
 
+    /// Authenticates an object of a range page. A recorder reads no chain record for those.
+    pub fn hold_at_any_view(&mut self, item: usize, object: HeldObject) -> Result<AuthenticatedObject, VerifyError> {
+        let object = self.with_one_key(|authority| authority.authenticate_held(object))?;
+        self.keep(item, evident(&object), object.digest());
+        Ok(object)
+    }
+
+    /// Authenticates a claim, and compares it with the signed records.
+    pub fn claim(&mut self, item: usize, claim: HeadClaim) -> Result<Verified<HeadClaim>, VerifyError> {
+        let claim = self.with_one_key(|authority| authority.authenticate(claim))?;
+        self.state(item, Statement::Claim(&claim));
+        Ok(claim)
+    }
+
+    /// Notes a record that a checkpoint has proven.
+    pub fn batch_record(&mut self, item: usize, receipt: &CheckpointReceipt, (lane, next_sequence): LaneRecord) {
+        let at = StreamPoint { broker_epoch: receipt.broker_epoch, next_sequence };
+        self.state(item, Statement::Record { lane, at, time_ms: receipt.committed_at_ms });
+    }
+
+    /// A stream has one provider key for all its life.
+    fn with_one_key<T>(&self, check: impl FnOnce(Authority<'_, dyn KeySource>) -> T) -> T {
+        let keys = OneKey(self.chain.provider_key().cloned());
+        check(Authority { context: &self.context, stream_id: &self.stream_id, keys: &keys })
+    }
+
+    #[inline(never)]
+    fn state(&mut self, item: usize, statement: Statement<'_>) {
+        let found = self.claims.add(item, statement);
+        self.evidence.extend(found.map(|(code, earlier)| Evidence { code, items: [earlier, item] }));
+        if self.comparison.spans_files() {
+            self.compare_with(item, &|(_, claims), number| claims.add(number, statement).into_iter().collect());
+        }
+    }
+
     fn compare(&mut self, item: usize, object: &dyn Evident, digest: Bytes32) {
+        self.compare_with(item, &|(pool, _), number| pool.insert_evident(number, object, digest));
+    }
+
+    fn compare_with(&mut self, item: usize, insert: Insert<'_>) {
         if let Some(key) = self.chain.provider_key() {
             let signer = (self.context.clone(), self.stream_id, key.bytes());
-            self.details.forks.extend(self.comparison.insert(signer, item, object, digest));
+            self.details.forks.extend(self.comparison.insert(signer, item, insert));
         }
     }
 
@@ -111,5 +154,8 @@ impl Provenance {
         }
         self.signatures += 1;
         self.evidence.extend(found.into_iter().map(|(code, earlier)| Evidence { code, items: [earlier, item] }));
+        if let Some((lane, at, time_ms)) = object.record() {
+            self.state(item, Statement::Record { lane: lane.unwrap_or(STREAM), at, time_ms });
+        }
     }
 }

@@ -11,11 +11,14 @@ use crate::standard::StandardReplay;
 /// A group within the stream: its lane and its id.
 pub(super) type GroupPlace = (Bytes32, Bytes32);
 
+/// A fast record that awaits its checkpoint: its lane and its sequence.
+pub(super) type LaneRecord = (Bytes32, u64);
+
 /// The verifier of an open subscription.
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant, reason = "one for each subscription")]
 pub(super) enum Verifier {
-    Fast(FastSubscription<()>),
+    Fast(FastSubscription<LaneRecord>),
     Replay(StandardReplay),
     Group { config: GroupSubscriptionConfig, place: GroupPlace },
     DeadLetters { place: GroupPlace },
@@ -36,13 +39,15 @@ pub(super) struct Subscription {
     pub request: OpenSubscriptionRequest,
     /// `None` once it ended, or when it could not be judged at all.
     pub verifier: Option<Verifier>,
+    /// The item that opened it.
+    pub item: usize,
     pub delivered: usize,
     pub verified: usize,
 }
 
 impl Subscription {
-    pub const fn new(request: OpenSubscriptionRequest, verifier: Option<Verifier>) -> Self {
-        Self { request, verifier, delivered: 0, verified: 0 }
+    pub const fn new(item: usize, request: OpenSubscriptionRequest, verifier: Option<Verifier>) -> Self {
+        Self { request, verifier, item, delivered: 0, verified: 0 }
     }
 
     pub const fn mode(&self) -> VerificationMode {

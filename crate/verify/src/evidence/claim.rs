@@ -6,6 +6,7 @@ use core::cmp::Ordering;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::group::DeliveryStateReceipt;
 use remuda_wire::key_batch::KeyBatchReceipt;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::RecordId;
 use remuda_wire::retention::{FastRetentionAnchor, GroupRetentionAnchor, StandardRetentionAnchor};
@@ -132,9 +133,18 @@ impl Claim {
 pub(crate) trait Evident: ProviderSigned {
     /// That part.
     fn body(&self) -> Body;
+
+    /// The last record that it signs: its lane if it names one, the point before it, and the time of its commit.
+    fn record(&self) -> Option<(Option<Bytes32>, StreamPoint, u64)> {
+        None
+    }
 }
 
 impl Evident for AppendReceipt {
+    fn record(&self) -> Option<(Option<Bytes32>, StreamPoint, u64)> {
+        Some((Some(self.lane_id), StreamPoint::before(self.record_id), self.committed_at_ms))
+    }
+
     fn body(&self) -> Body {
         Body::Append(Append {
             record_id: self.record_id,
@@ -146,6 +156,11 @@ impl Evident for AppendReceipt {
 }
 
 impl Evident for CheckpointReceipt {
+    fn record(&self) -> Option<(Option<Bytes32>, StreamPoint, u64)> {
+        let at = StreamPoint { broker_epoch: self.broker_epoch, next_sequence: self.last_sequence };
+        Some((None, at, self.committed_at_ms))
+    }
+
     fn body(&self) -> Body {
         Body::Checkpoint(Checkpoint {
             broker_epoch: self.broker_epoch,

@@ -48,6 +48,14 @@ impl Client {
         Ok(())
     }
 
+    /// Adds the signed claim of an index answer to the recording, if there is one.
+    #[wasm_bindgen(js_name = recordClaim)]
+    pub fn record_claim(&self, claim: &str) {
+        if let Some(claim) = remuda_web::driver::decode_claim(claim) {
+            self.send(Command::RecordClaim(claim));
+        }
+    }
+
     /// Reads the stream's chain record again.
     #[wasm_bindgen(js_name = readChain)]
     pub fn read_chain(&self) {

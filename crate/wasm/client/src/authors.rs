@@ -15,7 +15,7 @@ use crate::thrown::{bad_argument, thrown};
 
 #[wasm_bindgen]
 impl Client {
-    /// Takes an `AuthorCheck` of `pkg/src/authors/types.ts`, and returns `{ author, authorship }` for each subject.
+    /// Takes an `AuthorCheck` of `pkg/src/cbqs/author-types.ts`, and returns `{ author, authorship }` for each subject.
     ///
     /// # Errors
     /// Throws `client/access-invalid` for a false certificate, or `misuse/argument`.

@@ -1,8 +1,9 @@
 //! The exports of `remuda/inspect`: what an audit file (`RESOLUTIONS.md` §8) holds, as JSON for people to look at.
 //!
-//! Nothing here judges: the verifier does, and a page shows both. What is computed beside decoding are digests, the folding
-//! of lane proofs, and the two signed objects of an evidence, by the same functions that the verifier uses.
+//! Besides decoding, it computes digests, folds lane proofs, exports evidence and checks authors. It uses the verifier's
+//! functions for those.
 
+mod authors;
 mod cut;
 mod describe;
 mod json;
@@ -64,6 +65,29 @@ impl ItemPage {
     }
 
     /// The end: the items as JSON, those that came.
+    pub fn finish(self) -> String {
+        self.0.finish()
+    }
+}
+
+/// Checks who wrote the records of a file.
+#[wasm_bindgen]
+#[derive(Debug)]
+pub struct FileAuthors(authors::AuthorAudit);
+
+#[wasm_bindgen]
+impl FileAuthors {
+    /// `directory` is JSON with `stream`, `authority` and `certificates`. Returns `undefined` if a certificate is false.
+    pub fn under(directory: &str) -> Option<Self> {
+        authors::AuthorAudit::new(directory).map(Self)
+    }
+
+    /// Takes the next bytes of the file, however they are cut.
+    pub fn push(&mut self, chunk: &[u8]) {
+        self.0.push(chunk);
+    }
+
+    /// Ends the file, and returns JSON: the report, and the ids of the certificates that were missing.
     pub fn finish(self) -> String {
         self.0.finish()
     }

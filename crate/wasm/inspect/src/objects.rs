@@ -2,6 +2,7 @@
 
 use remuda_wire::audit::{AuditItem, HeldObject};
 use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::retention::{FastRetentionAnchor, GroupRetentionAnchor, StandardRetentionAnchor};
 use remuda_wire::Canonical;
@@ -9,13 +10,28 @@ use remuda_wire::Canonical;
 /// Every signed provider object in an item, in the order of its bytes.
 pub(crate) fn provider_objects(item: &AuditItem) -> Vec<HeldObject> {
     match item {
-        AuditItem::Subscription(_) => Vec::new(),
+        AuditItem::Subscription(_) | AuditItem::Claim(_) => Vec::new(),
+        AuditItem::Page(bytes) => RangePage::from_bytes(bytes).map_or_else(|_| Vec::new(), |page| of_page(&page)),
         AuditItem::Held(object) => vec![object.clone()],
         AuditItem::Snapshot(snapshot) => vec![snapshot.receipt.clone()],
         AuditItem::ServerFrame(bytes) => {
             ServerFrame::from_bytes(bytes).map_or_else(|_| Vec::new(), |frame| of_message(&frame.0))
         }
     }
+}
+
+fn of_page(page: &RangePage) -> Vec<HeldObject> {
+    let end = match page.end {
+        RangeEnd::Floor(object) | RangeEnd::Head(object) => Some(object),
+        _ => None,
+    };
+    let entries = page.entries.iter().filter_map(|entry| match entry {
+        RangeEntry::Record(record) => record.append_receipt.map(HeldObject::from),
+        RangeEntry::Checkpoint(frame) => Some(frame.receipt.into()),
+        RangeEntry::Transition(transition) => Some((*transition).into()),
+        RangeEntry::Link(receipt) => Some((*receipt).into()),
+    });
+    end.into_iter().chain(entries).collect()
 }
 
 /// Every signed provider object in a frame.

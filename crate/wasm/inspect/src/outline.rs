@@ -127,6 +127,7 @@ impl Facts {
     fn item(&mut self, item: u32, content: &AuditItem) {
         match content {
             AuditItem::Subscription(request) => self.subscriptions.push(|| subscription(item, request)),
+            AuditItem::Claim(_) | AuditItem::Page(_) => {}
             AuditItem::Held(object) => self.object(item, object, None),
             AuditItem::Snapshot(bundle) => {
                 self.snapshots.push(|| snapshot(item, bundle));

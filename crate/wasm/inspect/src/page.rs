@@ -46,6 +46,8 @@ pub(crate) fn kind(item: &AuditItem) -> &'static str {
     match item {
         AuditItem::Subscription(_) => "subscription",
         AuditItem::Snapshot(_) => "snapshot",
+        AuditItem::Claim(_) => "claim",
+        AuditItem::Page(_) => "page",
         AuditItem::Held(object) => held_kind(object),
         AuditItem::ServerFrame(bytes) => ServerFrame::from_bytes(bytes).map_or("undecodable", |frame| match frame.0 {
             ServerMessage::SessionChallenge(_) | ServerMessage::SessionOpened(_) => "session",

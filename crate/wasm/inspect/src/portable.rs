@@ -1,11 +1,15 @@
 //! Evidence on its own: the head of a file, and the two signed objects that contradict each other.
 
+use remuda_verify::audit::audit;
 use remuda_verify::authentic::{Authority, KeySource, OneKey};
 use remuda_verify::evidence::contradiction;
 use remuda_verify::signature::PublicKey;
 use remuda_verify::trusted_chain::TrustedChain;
 use remuda_wire::audit::{AuditHead, AuditItem, HeldObject};
-use remuda_wire::{Canonical, List, Reader};
+use remuda_wire::checkpoint::CheckpointFrame;
+use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, StreamPoint};
+use remuda_wire::{Bytes, Bytes32, Canonical, List, Reader, VersionOne};
 
 use crate::objects::provider_objects;
 
@@ -29,12 +33,17 @@ pub(crate) fn portable_evidence(heads: [&[u8]; 2], a: &[u8], b: &[u8]) -> Option
     let (mut head, other) = (usable(heads[0])?, usable(heads[1])?);
     let reads = [&head.chain[..], &other.chain[..]].concat();
     let first = reads.first()?;
+    let items = [AuditItem::from_bytes(a).ok()?, AuditItem::from_bytes(b).ok()?];
+    if items.iter().any(|item| matches!(item, AuditItem::Claim(_))) {
+        head.chain = List::new(vec![first.clone()]).ok()?;
+        let [a, b] = items.map(without_payloads);
+        let file = [head.to_bytes(), ITEMS.to_be_bytes().to_vec(), a?.to_bytes(), b?.to_bytes()].concat();
+        return (!audit(&file).evidence.is_empty()).then_some(file);
+    }
     let keys = OneKey(PublicKey::from_signing_key(&first.stream.as_ref()?.provider_signing_key));
     let authority = Authority::<dyn KeySource> { context: &head.context, stream_id: &head.stream_id, keys: &keys };
-    let objects = |item| AuditItem::from_bytes(item).map(|item| provider_objects(&item)).unwrap_or_default();
     let authentic = |object: HeldObject| authority.authenticate_held(object).ok();
-    let left: Vec<_> = objects(a).into_iter().filter_map(authentic).collect();
-    let right: Vec<_> = objects(b).into_iter().filter_map(authentic).collect();
+    let [left, right] = items.map(|item| provider_objects(&item).into_iter().filter_map(authentic).collect::<Vec<_>>());
     let pairs = left.iter().flat_map(|left| right.iter().map(move |right| (left, right)));
     let (left, right) = pairs.into_iter().find(|(left, right)| contradiction(left, right).is_some())?;
     let read_of = |object: &HeldObject| {
@@ -49,4 +58,36 @@ pub(crate) fn portable_evidence(heads: [&[u8]; 2], a: &[u8], b: &[u8]) -> Option
         file.extend(AuditItem::Held((**object).clone()).to_bytes());
     }
     Some(file)
+}
+
+/// A claim as it is. The receipts and lane proofs of any other item, as a page.
+fn without_payloads(item: AuditItem) -> Option<AuditItem> {
+    let entries = match item {
+        AuditItem::Claim(_) => return Some(item),
+        AuditItem::Page(bytes) => RangePage::from_bytes(&bytes).ok()?.entries.into_vec(),
+        AuditItem::ServerFrame(ref bytes) => match ServerFrame::from_bytes(bytes).ok()?.0 {
+            ServerMessage::Checkpoint(frame) => vec![RangeEntry::Checkpoint(frame)],
+            _ => provider_objects(&item).into_iter().filter_map(entry).collect(),
+        },
+        _ => provider_objects(&item).into_iter().filter_map(entry).collect(),
+    };
+    let signed = entries.into_iter().filter_map(|entry| match entry {
+        RangeEntry::Record(record) => record.append_receipt.map(RangeEntry::Link),
+        entry => Some(entry),
+    });
+    let (head, end, entries) = (StreamPoint::START, RangeEnd::Done, List::new(signed.collect()).ok()?);
+    let page = RangePage { version: VersionOne, head, backlog: 0, has_earlier: false, end, entries };
+    Some(AuditItem::Page(Bytes::new(page.to_bytes()).ok()?))
+}
+
+fn entry(object: HeldObject) -> Option<RangeEntry> {
+    match object {
+        HeldObject::AppendReceipt(receipt) => Some(RangeEntry::Link(receipt)),
+        HeldObject::CheckpointReceipt(receipt) => Some(RangeEntry::Checkpoint(CheckpointFrame {
+            subscription_id: Bytes32::ZERO,
+            receipt,
+            lanes: List::EMPTY,
+        })),
+        _ => None,
+    }
 }

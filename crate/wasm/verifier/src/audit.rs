@@ -116,6 +116,7 @@ fn write_details(json: &mut Json, details: &AuditDetails) {
     }
     json.flag("hasUnreadViews", details.has_unread_views);
     json.flag("hasLaneReplay", details.has_lane_replay);
+    json.flag("hasLaneClaim", details.has_lane_claim);
     json.flag("hasSnapshot", details.has_snapshot);
     json.next("signedFaults");
     json.list(&details.signed_faults, |json, item| json.number(*item));

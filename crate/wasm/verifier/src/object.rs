@@ -101,7 +101,7 @@ impl Bundle {
                 manifest: Some(it.manifest),
                 ..Self::of(it.receipt)
             }),
-            AuditItem::Subscription(_) => None,
+            AuditItem::Subscription(_) | AuditItem::Claim(_) | AuditItem::Page(_) => None,
         }
     }
 

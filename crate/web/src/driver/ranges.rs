@@ -6,7 +6,9 @@ use remuda_client::{RangeAsker, RangeFault, RangeRequest};
 use remuda_position::history::HistoryStore;
 use remuda_position::Store;
 use remuda_session::{Transport, TransportError};
+use remuda_wire::claim::{HeadClaim, CLAIM_HEADER};
 use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
+use remuda_wire::Canonical;
 
 use super::{transport_error, Driver, Holder, Input};
 use crate::dial::{Endpoint, PlainLoopback};
@@ -22,18 +24,31 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 Some(signature) => post(&nodes, &request.path(), &request.body(signature), plain).await,
                 None => Err(RangeFault::Transport(TransportError::Other)),
             };
-            Input::Range { asker, answer }
+            let claim = answer.as_ref().ok().and_then(|(_, claim)| decode_claim(claim.as_ref()?));
+            // An older claim would say nothing about this answer.
+            let claim = claim.filter(|claim| claim.request == request.digest());
+            Input::Range { asker, answer: answer.map(|(page, _)| page), claim }
         });
     }
 }
 
-/// Tries each node in turn. The route is missing only if no node might have it.
-async fn post(nodes: &[String], path: &str, body: &[u8], plain: PlainLoopback) -> Result<Vec<u8>, RangeFault> {
+/// Decodes a claim from hexadecimal. Other text counts as no claim, as from a provider that signs none.
+pub fn decode_claim(text: &str) -> Option<Box<HeadClaim>> {
+    HeadClaim::from_bytes(&hex::decode(text).ok()?).ok().map(Box::new)
+}
+
+/// Returns the page and its claim. Tries each node in turn. The route is missing only if no node might have it.
+async fn post(
+    nodes: &[String],
+    path: &str,
+    body: &[u8],
+    plain: PlainLoopback,
+) -> Result<(Vec<u8>, Option<String>), RangeFault> {
     let mut failure = RangeFault::Unsupported;
     for node in nodes {
         let uri = format!("{}{path}", node.trim_end_matches('/'));
         let Ok(endpoint) = Endpoint::admit(&uri, Transport::LongPoll, plain) else { continue };
-        match fetch::post(&endpoint, body, LIMITS, &|| ()).await.and_then(fetch::binary) {
+        match fetch::post_with_header(&endpoint, body, LIMITS, CLAIM_HEADER).await {
             Ok(page) => return Ok(page),
             Err(
                 HttpFault::Http { status: 400 | 403..=405 | 501 }
