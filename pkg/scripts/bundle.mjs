@@ -10,7 +10,7 @@ const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
 async function bundle(path, postBanner = "") {
   const made = await rolldown({ input: at(path), platform: "browser", logLevel: "warn" });
-  const options = { format: "esm", minify: true, codeSplitting: false, sourcemap: true, postBanner };
+  const options = { format: "esm", minify: true, comments: false, codeSplitting: false, sourcemap: true, postBanner };
   await made.write({ ...options, dir: dirname(at(path)), entryFileNames: basename(path) });
 }
 
@@ -41,6 +41,6 @@ embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });
 
 // A bundled server has none of the package's files, so it gets them as a module.
 const external = ["bufferutil", "utf-8-validate"];
-const thread = await rolldown({ input: at("dist/node/thread.js"), platform: "node", external, logLevel: "warn" });
+const thread = await rolldown({ input: at("dist/client/node-thread.js"), platform: "node", external, logLevel: "warn" });
 const { output } = await thread.generate({ format: "cjs", minify: true, codeSplitting: false });
 embed("node.js", { ADMIN_WASM: packed("admin/remuda_admin"), THREAD: output[0].code });

@@ -1,7 +1,7 @@
 /** Receives a CBQS stream, verifies it in WebAssembly, and keeps it durably in the browser with its position. */
-import { clientApi } from "./cbqs/entry.js";
+import { clientApi } from "./client/api.js";
 
-export * from "./cbqs/client-exports.js";
+export * from "./client/exports.js";
 
 export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(
   () => new URL("../generated/client/remuda_client_bg.wasm", import.meta.url),

@@ -1,9 +1,9 @@
 /** `remuda/inline`: the client in one file, worker and WebAssembly included, for where no bundler or server is to be told of either. */
 import { WASM, WORKER } from "../generated/inline/parts.js";
-import { clientApi } from "./cbqs/entry.js";
+import { clientApi } from "./client/api.js";
 import { unpackWasm } from "./common/packed.js";
 
-export * from "./cbqs/client-exports.js";
+export * from "./client/exports.js";
 
 let script: string | null = null;
 

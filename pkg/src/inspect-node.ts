@@ -5,10 +5,11 @@ import init, * as glue from "../generated/inspect/remuda_inspect.js";
 import { inspectApi } from "./inspect/inspect-api.js";
 
 export type { AuditSource } from "./verify/audit-core.js";
+export type { AuthorReport } from "./inspect/audit-authors.js";
 export type * from "./inspect/inspect-types.js";
 export { CommonError as RemudaError } from "./common/common-error.js";
 
-export const { outline, items, describe, portableEvidence, exportFork } = inspectApi(async () => {
+export const { outline, items, describe, portableEvidence, exportFork, auditAuthors } = inspectApi(async () => {
   await init({ module_or_path: await readFile(new URL("../generated/inspect/remuda_inspect_bg.wasm", import.meta.url)) });
   return glue;
 });

@@ -4,10 +4,11 @@ import { inspectApi } from "./inspect/inspect-api.js";
 import { compile } from "./common/wasm.js";
 
 export type { AuditSource } from "./verify/audit-core.js";
+export type { AuthorReport } from "./inspect/audit-authors.js";
 export type * from "./inspect/inspect-types.js";
 export { CommonError as RemudaError } from "./common/common-error.js";
 
-export const { outline, items, describe, portableEvidence, exportFork } = inspectApi(async () => {
+export const { outline, items, describe, portableEvidence, exportFork, auditAuthors } = inspectApi(async () => {
   await init({ module_or_path: await compile(new URL("../generated/inspect/remuda_inspect_bg.wasm", import.meta.url)) });
   return glue;
 });

@@ -1,7 +1,7 @@
 /** `remuda/slim`: the client without a reference to its WebAssembly, for whoever serves `remuda/client.wasm` in a way of their own. */
-import { clientApi } from "./cbqs/entry.js";
+import { clientApi } from "./client/api.js";
 
-export * from "./cbqs/client-exports.js";
+export * from "./client/exports.js";
 
 export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(
   null,

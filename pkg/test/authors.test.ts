@@ -15,9 +15,9 @@ import { Signer } from "../src/authors/signer.js";
 import { Verifier } from "../src/authors/verifier.js";
 import { RemudaError } from "../src/common/error.js";
 import { bytesToHex, hexToBytes } from "../src/common/hex.js";
-import { readTable, tableEntry } from "../src/yjs/author-table.js";
-import { pack } from "../src/yjs/content.js";
-import { encode, split, UPDATE } from "../src/yjs/message.js";
+import { readTable, tableEntry } from "../src/documents/author-table.js";
+import { pack } from "../src/documents/content.js";
+import { encode, split, UPDATE } from "../src/documents/message.js";
 import { Replica } from "../src/yjs/replica.js";
 import file from "./vectors/authors.json" with { type: "json" };
 

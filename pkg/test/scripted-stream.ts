@@ -1,7 +1,7 @@
 /** A fast stream and its snapshot store behind a fake client. The test decides what is answered, and when. */
 import { vi } from "vitest";
-import type { Batch, Checkpoint, FollowSpec, OpenedSnapshot } from "../src/snapshots/types.js";
-import { placeKey } from "../src/yjs/place.js";
+import type { Batch, Checkpoint, FollowSpec, OpenedSnapshot } from "../src/cbqs/store/types.js";
+import { placeKey } from "../src/common/place.js";
 import { type FakeClient, LANE, record, status } from "./fakes.js";
 
 export const AWARENESS = "aa".repeat(32);

@@ -11,8 +11,10 @@ const gzipped = (content: string | Uint8Array) => gzipSync(content, { level: 9 }
 async function script(entry: string): Promise<number> {
   // Otherwise code that a lazy module shares would move to a chunk of its own, and go uncounted.
   const bundle = await rolldown({ input: at(`../src/${entry}.ts`), platform: "browser", logLevel: "silent", preserveEntrySignatures: "allow-extension" });
-  const { output } = await bundle.generate({ format: "esm", minify: true });
-  return gzipped(output[0].code);
+  const { output } = await bundle.generate({ format: "esm", minify: true, comments: false });
+  // A chunk that the entry imports statically is downloaded with it.
+  const chunks = output.filter((it) => it.type === "chunk" && (it === output[0] || output[0].imports.includes(it.fileName)));
+  return chunks.reduce((sum, { code }) => sum + gzipped(code), 0);
 }
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));

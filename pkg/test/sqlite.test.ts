@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { indexedDB } from "fake-indexeddb";
 import { expect, onTestFinished, test } from "vitest";
+import { SentMessages } from "../src/client/sent-messages.js";
 import { DatabaseFile, fileName } from "../src/node/storage/file.js";
 import { decodeKey, encodeKey } from "../src/node/storage/keys.js";
-import { SentMessages } from "../src/node/storage/sent-messages.js";
 import { findDriver } from "../src/node/storage/sqlite.js";
 import { Transaction } from "../src/node/storage/transaction.js";
 

@@ -3,9 +3,9 @@ import { expect, test, vi } from "vitest";
 import { Awareness, applyAwarenessUpdate } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { RemudaError } from "../src/common/error.js";
+import { AWARENESS, decode } from "../src/documents/message.js";
 import { Hub } from "../src/yjs/hub.js";
 import { keepDocuments } from "../src/yjs/keeper.js";
-import { AWARENESS, decode } from "../src/yjs/message.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { b, open, poll, ROOM, stream, synced, written } from "./yjs-harness.js";
 

@@ -1,13 +1,13 @@
 /** A document that was written with `gc: false` keeps its deleted content, whoever publishes it. */
 import { expect, test } from "vitest";
 import * as Y from "yjs";
-import { pack, unpack } from "../src/yjs/content.js";
+import { pack, unpack } from "../src/documents/content.js";
+import { decode } from "../src/documents/message.js";
+import { readMarks } from "../src/documents/proof-mark.js";
+import { RowStore } from "../src/documents/row-store.js";
 import { Hub } from "../src/yjs/hub.js";
 import { MergedHistory } from "../src/yjs/merged-history.js";
-import { decode } from "../src/yjs/message.js";
-import { readMarks } from "../src/yjs/proof-mark.js";
 import { updateEntry } from "../src/yjs/replica.js";
-import { RowStore } from "../src/yjs/row-store.js";
 import { LANE } from "./fakes.js";
 import { append, b, newBrowser, poll, stream, synced, written } from "./yjs-harness.js";
 

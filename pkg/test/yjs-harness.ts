@@ -2,7 +2,7 @@
 import "fake-indexeddb/auto";
 import { afterEach, beforeEach, expect } from "vitest";
 import * as Y from "yjs";
-import { decode, encode, UPDATE } from "../src/yjs/message.js";
+import { decode, encode, UPDATE } from "../src/documents/message.js";
 import { type ProviderOptions, RemudaProvider } from "../src/yjs.js";
 import { Browser } from "./browser.js";
 import { CONNECT, LANE } from "./fakes.js";

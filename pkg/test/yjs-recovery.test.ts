@@ -1,10 +1,10 @@
 /** A provider recovers from a failed start and from failed storage, and says what it waits for. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import { documentTable } from "../src/cbqs/document-database.js";
 import type { Remuda } from "../src/cbqs/remuda.js";
 import { type ClientCode, RemudaError } from "../src/common/error.js";
 import { restartable } from "../src/common/restart.js";
+import { documentTable } from "../src/documents/table.js";
 import { LaneCreator } from "../src/yjs/lane-creator.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { append, b, open, poll, ROOM, stream, synced, textOf, watch } from "./yjs-harness.js";

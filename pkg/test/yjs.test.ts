@@ -5,10 +5,10 @@ import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import { documentTable } from "../src/cbqs/document-database.js";
+import { documentTable } from "../src/documents/table.js";
 import type { RecordItem } from "../src/cbqs/types.js";
-import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/yjs/message.js";
-import type { Row } from "../src/yjs/row-store.js";
+import { ANSWERED, Joiner, REQUEST, UPDATE, decode, encode, split } from "../src/documents/message.js";
+import type { Row } from "../src/documents/row-store.js";
 import { RemudaProvider } from "../src/yjs.js";
 import { CONNECT, FAILED, LANE, record, status } from "./fakes.js";
 import { AWARENESS } from "./scripted-stream.js";
@@ -268,14 +268,14 @@ test("a large update goes in parts, whatever comes between and twice", () => {
 });
 
 async function bundleOwnCode() {
-  const isOwn = (id: string) => /\/yjs(\.ts|\/)|snapshots\/|authors\//.test(id);
+  const isOwn = (id: string) => /\/yjs(\.ts|\/)|cbqs\/store\/|authors\/|documents\/(?!database|rescued|table)/.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   return (await bundle.generate({ format: "esm", minify: true })).output[0];
 }
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {
-  expect((await bundleOwnCode()).imports.filter((id) => !/^(cbqs|common|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+  expect((await bundleOwnCode()).imports.filter((id) => !/^(cbqs|common|documents|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
 });
 
 test("`remuda/yjs` has the size that docs/performance.md states", async () => {

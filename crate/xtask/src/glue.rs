@@ -36,6 +36,14 @@ pub enum Host {
 /// The package fetches and compiles by itself, and frees what it made, so what glue has for that is left out.
 const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,FinalizationRegistry:undefined";
 
+/// Replacements after which a bundler drops parts of the glue that the package never needs.
+const UNUSED: [(&str, &str); 3] = [
+    // Only the messages of libraries format a `JsValue`.
+    ("= debugString(arg1);", "= String(arg1);"),
+    ("if (!('encodeInto' in cachedTextEncoder))", "if (false)"),
+    ("console.warn('using deprecated parameters", "void ('"),
+];
+
 impl Host {
     fn arguments(self) -> &'static [&'static str] {
         match self {
@@ -90,7 +98,7 @@ impl Glue<'_> {
             Build::Dev => &[],
         };
         let host = self.host.arguments().join(" ").into_bytes();
-        let minifier = include_bytes!("import_names.rs").to_vec();
+        let minifier = format!("{}{UNUSED:?}", include_str!("import_names.rs")).into_bytes();
         let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier];
         let stamp = Stamp::new(out.join(".stamp"), &inputs);
         if stamp.is_current() && script.is_file() {
@@ -115,6 +123,11 @@ impl Glue<'_> {
         for flags in runs {
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
+        }
+        if self.build != Build::Dev {
+            let script = staged.join(self.name).with_extension("js");
+            let text = String::from_utf8(stamp::read(&script)?)?;
+            stamp::write(&script, &UNUSED.iter().fold(text, |text, (old, new)| text.replace(old, new)))?;
         }
         // The verifier's few imports stay readable, so that a test can show what it needs of its host.
         if self.build != Build::Dev && *name != "remuda_verifier" {

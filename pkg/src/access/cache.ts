@@ -20,6 +20,11 @@ export function setLastUser(database: string, keyName: string, user: string, pro
   return withVaultStore((store) => store.put(`${userPrefix(database, keyName)}user`, { version: 1, user }), profile);
 }
 
+/** The start of the rows that name a user's partitions. A partition stores the records of one access URL apart. */
+export function partitionPrefix(database: string, user: string): string {
+  return `${userPrefix(database, user)}partition:`;
+}
+
 /** The answers of one endpoint to one user. Signing out deletes them. */
 export class AccessCache {
   readonly #prefix: string;

@@ -1,10 +1,12 @@
 /** Moves a browser's stored documents to a successor stream, as edits. A document sends those that the stream lacks. */
-import { documentTableOf, ownerKey } from "../cbqs/document-database.js";
+
 import type { Remuda } from "../cbqs/remuda.js";
-import { rescued } from "../cbqs/rescued-edits.js";
-import { unpack } from "../yjs/content.js";
-import { Joiner } from "../yjs/message.js";
-import { type Row, RowStore, rowId } from "../yjs/row-store.js";
+import { unpack } from "../documents/content.js";
+import { ownerKey } from "../documents/database.js";
+import { Joiner } from "../documents/message.js";
+import { rescued } from "../documents/rescued-edits.js";
+import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { documentTableOf } from "../documents/table.js";
 import { DERIVED, laneId } from "./lineage.js";
 import type { AccessAnswer } from "./types.js";
 
@@ -15,8 +17,8 @@ export class StoredDocuments {
     private readonly remuda: Remuda,
     { context, streamId, dataKeys, keyGrant }: AccessAnswer,
   ) {
-    const { database, user } = remuda.setup.options;
-    const owner = ownerKey(database, user, `${context}:${streamId}`);
+    const { options, user } = remuda.setup;
+    const owner = ownerKey(options.database, user, `${context}:${streamId}`);
     this.#old = new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyGrant), remuda);
   }
 

@@ -1,14 +1,19 @@
 /** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
-import type { Endpoint } from "../authors/member.js";
-import type { ClientApi } from "../cbqs/entry.js";
+
 import type { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions, KeyEvent } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
+import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
+import type { KeyOptions } from "../common/profile.js";
+import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey, holderKey } from "../keys/holder-key.js";
-import { AccessCache, lastUser, setLastUser } from "./cache.js";
+import { withVaultStore } from "../keys/member-vault.js";
+import type { Endpoint } from "./authors.js";
+import { AccessCache, lastUser, partitionPrefix, setLastUser } from "./cache.js";
+import { credentialOf, digest } from "./credential.js";
 import { requestAccess } from "./endpoint.js";
 import { dataKeysOf, Renewal, requireNoRollback } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
@@ -17,8 +22,19 @@ const TIMEOUT_MS = 30_000;
 /** How long a start waits for the endpoint before it uses the cached answer. */
 const CACHED_TIMEOUT_MS = 3_000;
 const OUTAGE_MS = 20_000;
+/** The hexadecimal digits of a grant that hold its stream, generation and nonce. */
+const RENEWS = [82, 226];
+/** Those that hold its keys, verbs and scopes. */
+const RIGHTS = [226, -200];
 
-export async function connectThrough(api: ClientApi, given: string | URL, options: AccessOptions): Promise<Remuda> {
+/** The functions of an entry point that this module uses. */
+interface Client {
+  connect(options: ConnectOptions): Promise<Remuda>;
+  memberKey(name: string, options: KeyOptions): Promise<MemberKey>;
+  generateMemberKey(): Promise<MemberKey>;
+}
+
+export async function connectThrough(api: Client, given: string | URL, options: AccessOptions): Promise<Remuda> {
   const url = secureUrl(given, "url");
   if (url.pathname === "/") url.pathname = "/access";
   const { database = "remuda", user: keyName = "default", profile } = options;
@@ -36,15 +52,29 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
       : [generateHolderKey(), api.generateMemberKey(), null],
   );
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
-  const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
-    requestAccess(url, { ...keys, ...more }, options, timeoutMs);
+  const urlId = await digest(url.href);
+  const partition = `\n${urlId}`;
   const open = async (answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> => {
     const authors =
       answer.authors &&
-      (await import("../authors/member.js").catch((thrown: unknown) => {
+      (await import("./authors.js").catch((thrown: unknown) => {
         throw RemudaError.client("client/no-worker", String(thrown), thrown);
       }));
-    const remuda = await api.connect({ ...streamOptions(url, answer, options), signer: holder.privateKey, ...more });
+    const base = { ...streamOptions(url, answer, options), signer: holder.privateKey, keyName, ...more };
+    const row = partitionPrefix(database, base.user as string) + partition;
+    const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
+    const openShared = async (): Promise<Remuda> =>
+      api
+        .connect({ ...base, route: [answer.streamId, urlId, await digest(answer.grant.slice(...RIGHTS))] })
+        .catch(async (thrown) => {
+          if (thrown?.code !== "client/route-conflict") throw thrown;
+          await withVaultStore((store) => store.put(row, { version: 1 }), profile);
+          return openApart();
+        });
+    const isApart = isDurable && (await withVaultStore((store) => store.get(row), profile));
+    const remuda = await (isApart ? openApart() : isDurable && endpoint ? openShared() : api.connect(base));
+    // Every lock name includes the empty part, so a later worker of this client finds no conflict.
+    remuda.setup.options.route?.push("");
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
     return remuda;
   };
@@ -63,17 +93,15 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
   };
 
   if (options.offline) {
-    if (cached) return follow(await openOffline(cached), cached, null);
+    const { token } = options;
+    if (cached && (await ownership(cached, typeof token === "function" ? null : token, options)) !== "foreign")
+      return follow(await openOffline(cached), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
-  const answer = await abortable(options, () =>
-    request(cached ? CACHED_TIMEOUT_MS : TIMEOUT_MS)
-      .then((now) => requireNoRollback(cached, now))
-      .catch((error: RemudaError) => {
-        if (cached && error.code !== "client/access-denied" && error.code !== "client/invalid-argument") return cached;
-        throw error;
-      }),
-  );
+  const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached));
+  // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
+  const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
+    requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs);
 
   const user = options.user ?? answer.user ?? keyName;
   const cache = isDurable ? cacheOf(user) : null;
@@ -93,18 +121,77 @@ export async function connectThrough(api: ClientApi, given: string | URL, option
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
         }),
+      ...(!isConfirmed && {
+        undo: [],
+        signer: async (message: Uint8Array) => {
+          await opening;
+          await confirming;
+          return new Uint8Array(await crypto.subtle.sign("Ed25519", holder.privateKey, new Uint8Array(message)));
+        },
+      }),
     },
     { renewal, cache, request },
   );
   const remuda = await opening;
   const report = reporter(remuda);
+  // The caller cannot listen yet, so failures are emitted again once it can.
+  const early: Event[] = [];
+  const keep = (event: Event): number => early.push(event);
+  remuda.addEventListener("failure", keep);
+  const confirming = answer === cached && renewal.renew(remuda);
+  // This client cannot sign yet, but another tab of the cached user would send for it.
+  if (!isConfirmed)
+    remuda.worker.gate = () => remuda.role === "owner" || remuda.status.connection === "waiting" || confirming;
   watchForMove(remuda, answer, request);
-  if (answer === cached) renewal.renew(remuda).catch(report);
+  if (confirming) confirming.catch(report);
   else if (cache)
     await setLastUser(database, keyName, user, profile)
       .then(() => remember(cache, answer))
       .catch(report);
-  return follow(remuda, answer, cache);
+  await follow(remuda, answer, cache);
+  remuda.removeEventListener("failure", keep);
+  for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
+  return remuda;
+}
+
+/** Whose a cached answer is. With `user`, the application has said that any token is that user's. */
+async function ownership(
+  { credential }: AccessAnswer,
+  token: string | null | undefined,
+  { user }: AccessOptions,
+): Promise<"own" | "unconfirmed" | "foreign"> {
+  const now = await credentialOf(token);
+  if (!now || !credential) return "unconfirmed";
+  if (now[0] === credential[0]) return "own";
+  return now[1] === credential[1] || user ? "unconfirmed" : "foreign";
+}
+
+/** The endpoint's answer, or else the cached one. The flag says whether it is known to be this user's. */
+async function firstAnswer(
+  url: URL,
+  keys: object,
+  options: AccessOptions,
+  cached: AccessAnswer | null,
+): Promise<[AccessAnswer, isConfirmed: boolean]> {
+  const { unconfirmed = options.user ? "show" : "offline" } = options;
+  if (!/^(offline|show|hide)$/.test(unconfirmed)) throw invalid("unconfirmed", "offline, show or hide", unconfirmed);
+  let token: string | null | undefined;
+  const asked = requestAccess(url, keys, options, TIMEOUT_MS, (sent) => (token = sent)).then(
+    (now): [AccessAnswer, boolean] => [requireNoRollback(cached, now), true],
+  );
+  if (!cached) return asked;
+  const cachedOrAsked = async (mayShow: boolean): Promise<[AccessAnswer, boolean]> => {
+    const owner = await ownership(cached, token, options);
+    return owner === "own" || (owner === "unconfirmed" && mayShow) ? [cached, owner === "own"] : asked;
+  };
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const slow = new Promise((resolve) => (timer = setTimeout(resolve, CACHED_TIMEOUT_MS)));
+  const isEnded = await Promise.race([Promise.allSettled([asked]), slow]).finally(() => clearTimeout(timer));
+  return (isEnded ? asked : cachedOrAsked(unconfirmed === "show")).catch(({ code }: RemudaError) =>
+    code === "client/access-denied" || code === "client/invalid-argument"
+      ? asked
+      : cachedOrAsked(unconfirmed !== "hide"),
+  );
 }
 
 /** A lost provider never refuses a grant, so a client that cannot connect asks the endpoint from time to time. */

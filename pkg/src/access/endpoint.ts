@@ -3,6 +3,7 @@ import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, jsonObject, readBounded } from "../common/http.js";
+import { credentialOf } from "./credential.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 /** Above a grant of 16,384 lanes in hexadecimal. */
@@ -25,6 +26,7 @@ export async function requestAccess(
   keys: object,
   options: AccessOptions,
   timeoutMs: number,
+  onToken?: (token: string | null | undefined) => void,
 ): Promise<AccessAnswer> {
   const { token, credentials = "same-origin" } = options;
   const signal = AbortSignal.timeout(timeoutMs);
@@ -32,9 +34,11 @@ export async function requestAccess(
   const place = url.origin + url.pathname;
   let response: Response;
   let body: Record<string, unknown> | null;
+  let sent: string | null | undefined;
   try {
-    const authorization = bearer(typeof token === "function" ? await abortable({ signal }, token) : token);
-    const headers = { "content-type": "application/json", ...authorization };
+    sent = typeof token === "function" ? await abortable({ signal }, token) : token;
+    const headers = { "content-type": "application/json", ...bearer(sent) };
+    onToken?.(sent);
     response = await fetch(url.href, { method: "POST", headers, body: JSON.stringify(keys), credentials, signal });
     body = jsonObject(await readBounded(response, MAX_ANSWER_BYTES));
   } catch (thrown) {
@@ -52,7 +56,8 @@ export async function requestAccess(
   const dataKeys = body?.dataKeys ?? [];
   const hasValidKeys =
     Array.isArray(dataKeys) && dataKeys.every((it) => /^\d+$/.test(it?.generation) && ID.test(it.key));
-  if (ok && !wrong && hasValidKeys) return body as unknown as AccessAnswer;
+  if (ok && !wrong && hasValidKeys)
+    return { ...(body as unknown as AccessAnswer), credential: await credentialOf(sent) };
   throw RemudaError.client(
     "client/access-invalid",
     ok ? `${details} without a valid \`${wrong ?? "dataKeys"}\`` : details,

@@ -49,8 +49,15 @@ export class Renewal {
         if (remuda.status.connection === "closed") throw error;
         remuda.report(error);
         // After a 401 the user can still sign in again, for instance in another tab.
-        const isForbidden = error.code === "client/access-denied" && response?.status === 403;
-        if (isForbidden || error.code === "client/user-changed" || error.code === "client/stream-changed") {
+        const isDenied = error.code === "client/access-denied";
+        const undo = remuda.setup.undo ?? [];
+        // No other user has turned up, so the changes so far are the cached user's.
+        if (isDenied || error.code === "client/stream-changed") undo.length = 0;
+        if ((isDenied && response?.status === 403) || error.code.endsWith("-changed")) {
+          while (undo.length > 0)
+            await undo
+              .pop()?.()
+              .catch((failure) => remuda.report(failure));
           await remuda.halt(error);
           throw error;
         }
@@ -69,6 +76,7 @@ export class Renewal {
     const known = new Set(dataKeysOf(this.answer).map(({ generation }) => generation));
     for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
+    remuda.setup.undo = remuda.worker.gate = undefined;
     await this.cache?.put("current", answer).catch((thrown: unknown) => remuda.report(thrown));
     return answer;
   }

@@ -1,5 +1,7 @@
-import type { AuthorsAnswer } from "../authors/types.js";
-import type { ConnectOptions } from "../cbqs/types.js";
+import type { AuthorsAnswer } from "../cbqs/author-types.js";
+import type { ConnectOptions, OwnerFacts } from "../cbqs/types.js";
+
+export type { OwnerFacts };
 
 type Shared = "database" | "storage" | "profile" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
 
@@ -11,6 +13,15 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
   credentials?: "omit" | "same-origin" | "include";
   /** Whose keys and stored data to use. Defaults to the user that the endpoint names. */
   user?: string;
+  /**
+   * Whether the last user's stored copy shows before the endpoint has confirmed who is signed in. This matters with a cookie
+   * or a renewed token. Nothing is sent meanwhile, and changes are taken back if the endpoint names another user.
+   *
+   * - `offline`: only after a request has failed. This is the default.
+   * - `show`: also after three seconds without an answer. This is the default with `user`.
+   * - `hide`: never. An offline start then needs the token of the last visit.
+   */
+  unconfirmed?: "offline" | "show" | "hide";
   /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
   staleAppends?: "fail" | "reseal";
   /**
@@ -45,17 +56,12 @@ export interface AccessAnswer {
   authors?: AuthorsAnswer;
   /** Absent on a real chain, and in the answers of releases before 0.4.0. */
   facts?: OwnerFacts;
+  /** @internal The client adds the token that obtained this answer. */
+  credential?: Credential | undefined;
 }
 
-/** The owner's word on a stream. A client waits while the provider's record disagrees with it. */
-export interface OwnerFacts {
-  class: "fast" | "standard";
-  providerKey: string;
-  /** The key that signs key batches. Null if the stream is not encrypted. */
-  rotationKey: string | null;
-  /** Every admin key that the stream has had. Null if the owner does not know the earlier ones. */
-  adminKeys: string[] | null;
-}
+/** @internal The digests of a token and of the user whom it names. */
+export type Credential = [token: string, subject: string];
 
 /** The owner's statement that a stream succeeds others. Clients move their stored data only if it verifies. */
 export interface Redirection {

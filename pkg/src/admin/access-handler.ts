@@ -3,18 +3,28 @@ import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject, readBounded } from "../common/http.js";
 import { type Admission, checkAuthorIds } from "./access.js";
+import { adminError } from "./error.js";
 import { publicKeyHex } from "./keys.js";
 import type { StreamAdmin } from "./stream.js";
 
 const MAX_BODY_BYTES = 4_096;
+const MAX_SERVED = 100_000;
+/** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
+const RENEWS = /^([\da-f]{64})[\da-f]{32}([\da-f]{24})[\da-f]{24}$/;
 
-type Decision = Admission | null | undefined | false;
+type Decision = Admission | "forbidden" | null | undefined | false;
+
+/** The streams that a handler has served, by id. */
+type Served = Map<string, WeakRef<StreamAdmin>>;
 
 /** Options of `accessHandler`: the stream to serve, and the check that admits a caller. */
 export interface AccessHandlerOptions {
   /** The stream, or a function that picks it once the user is admitted. */
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
-  /** Identifies the caller by cookie or token, or returns null. It runs again at every renewal. */
+  /**
+   * Identifies the caller by cookie or token. It runs again at every renewal.
+   * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
+   */
   authorize(request: Request): Decision | Promise<Decision>;
   /** Other origins whose pages may call the endpoint, with cookies. */
   origins?: readonly string[];
@@ -31,6 +41,7 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
   if (!Array.isArray(origins) || !origins.every((it) => URL.canParse(it)))
     throw invalid("origins", "a list of URLs", origins);
   const allowed = origins.map((it) => new URL(it).origin);
+  const served: Served = new Map();
   return async (request) => {
     const origin = request.headers.get("origin") ?? "";
     const headers = {
@@ -43,7 +54,7 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
       }),
     };
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
-    const [status, body] = await reply(options, request).catch((thrown: unknown): Reply => {
+    const [status, body] = await reply(options, request, served).catch((thrown: unknown): Reply => {
       if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
       const { code, remedy } = RemudaError.from(thrown);
       if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
@@ -60,7 +71,7 @@ function refusal(status: number, code: string, message: string): Reply {
   return [status, { code, message }];
 }
 
-async function reply({ stream, authorize }: AccessHandlerOptions, request: Request): Promise<Reply> {
+async function reply({ stream, authorize }: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
   if (request.method !== "POST") return refusal(405, "method", "Pass this URL to connect(), which uses POST.");
   // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
   if (!request.headers.get("content-type")?.startsWith("application/json"))
@@ -68,10 +79,18 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   const admission = await authorize(request);
-  if (!admission) return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+  const body = jsonObject(bytes);
+  if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
+  if (!admission) {
+    const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
+    const known = typeof stream === "function" ? served.get(streamId)?.deref() : stream;
+    if (known?.streamId === streamId) await requireNotRemoved(known, tag);
+    return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+  }
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
-  const body = jsonObject(bytes);
+  if (served.size >= MAX_SERVED) served.clear();
+  served.set(admin.streamId, new WeakRef(admin));
   let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
@@ -88,4 +107,13 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     return refusal(400, "invalid-key", details ?? meaning);
   }
   return [200, await admin.access({ ...admission, ...keys, signal: request.signal })];
+}
+
+/** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */
+async function requireNotRemoved({ owner, state }: StreamAdmin, tag: string): Promise<void> {
+  const { members, isStale, isDoubted } = await state.load();
+  // Stale state may lack a readmission.
+  if (isStale || isDoubted) return;
+  const tags = await Promise.all(members.filter((it) => it.isRemoved).map(({ user }) => owner.memberTag(user)));
+  if (tags.includes(tag)) throw adminError("admin/member-removed");
 }

@@ -6,14 +6,14 @@
  * the next rotation. Such snapshots are first published again at a new checkpoint.
  */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Checkpoint, OpenedSnapshot } from "../cbqs/store/types.js";
 import { invalid } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Checkpoint, OpenedSnapshot } from "../snapshots/types.js";
-import { pack } from "../yjs/content.js";
-import type { Entry } from "../yjs/message.js";
-import { markEntries } from "../yjs/proof-mark.js";
+import { pack } from "../documents/content.js";
+import type { Entry } from "../documents/message.js";
+import { markEntries } from "../documents/proof-mark.js";
 import { LaneArchive } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";

@@ -1,10 +1,10 @@
 /** The owner's verified access to what the snapshot store holds of one lane. It does not interpret the content. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { request } from "../cbqs/store/http.js";
+import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { generateHolderKey } from "../keys/holder-key.js";
-import { request } from "../snapshots/http.js";
-import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../snapshots/types.js";
 import type { Owner } from "./owner.js";
 
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */

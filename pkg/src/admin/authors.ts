@@ -1,7 +1,7 @@
 /** The owner's side of verified authors: it issues certificates, stores them and looks them up. */
 import { COPY_TENURE, certificateId, certificateMessage, OWNER_ID, type Statement, sign } from "../authors/format.js";
 import { AuthorLayer } from "../authors/layer.js";
-import type { AuthorCertificate, AuthorsAnswer } from "../authors/types.js";
+import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";

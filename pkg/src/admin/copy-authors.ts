@@ -1,11 +1,12 @@
 /** Keeps the authors of records that the owner copies to another stream. */
-import { authorError } from "../authors/error.js";
+
 import { isSigned } from "../authors/magic.js";
-import type { AuthorFields } from "../authors/types.js";
+import { authorError } from "../cbqs/author-error.js";
+import type { AuthorFields } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
-import { readTable, tableEntry } from "../yjs/author-table.js";
-import { type Entry, PART_BYTES } from "../yjs/message.js";
+import { readTable, tableEntry } from "../documents/author-table.js";
+import { type Entry, PART_BYTES } from "../documents/message.js";
 
 /** A signature holds for one stream, so the owner signs the copy for the author whom it has verified. */
 export function signatureOf({ author = null, authorship }: AuthorFields): Pick<AppendRecord, "signAs"> {

@@ -1,13 +1,15 @@
 /** Copies the content of a lane of a fast stream, and reads it back verified. It needs no Yjs. */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
-import { isTable } from "../yjs/author-table.js";
-import { entriesOf, pack } from "../yjs/content.js";
-import { type Entry, encode, Joiner, split, UPDATE } from "../yjs/message.js";
+import { earlier } from "../common/place.js";
+import { isTable } from "../documents/author-table.js";
+import { entriesOf, pack } from "../documents/content.js";
+import { type Entry, encode, Joiner, split, UPDATE } from "../documents/message.js";
+import { readMarks } from "../documents/proof-mark.js";
 import type { LaneReader } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { requireChecked, tableRecords } from "./copy-authors.js";
@@ -23,7 +25,7 @@ export interface LaneContent {
   /** Whether records are gone or unreadable, and no readable snapshot covers them. */
   hasGap: boolean;
   end: Checkpoint | null;
-  /** The place of the readable snapshot. */
+  /** The place through which the readable snapshot is whole. It is the start of its unproven part, if it has one. */
   covered: PlaceKey;
   /** The later batches. */
   places: Set<PlaceKey>;
@@ -35,7 +37,10 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
   const snapshot = opened instanceof RemudaError ? null : opened;
   const base = snapshot && entriesOf(snapshot.content);
   const after = snapshot && base ? snapshot.end.place : "";
-  const { batches, expired, end, snapshot: indexed } = await reader.records(after);
+  // The snapshot's author may have lacked edits that the index hid, so its unproven part is read again.
+  const { unproven } = readMarks(base ?? []);
+  const covered = unproven ? earlier(after, unproven.after?.place ?? "") : after;
+  const { batches, expired, end, snapshot: indexed } = await reader.records(covered);
   if (indexed && !file)
     throw adminError("admin/copy-incomplete", `the snapshot of lane ${reader.lane} is listed, but not served`);
   const content = {
@@ -43,14 +48,14 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
     hasSnapshot: file !== null,
     hasGap: expired > after || Boolean(file && !base),
     end,
-    covered: after,
+    covered,
     places: new Set(batches.map(({ end }) => end.place)),
   };
-  for (const { records, committedAtMs } of batches) {
+  for (const { records, committedAtMs, end } of batches) {
     for (const record of records) {
       requireChecked(reader.remuda, record);
       if (record.payload) content.entries.push([record.payload, Number(committedAtMs), record]);
-      else content.hasGap = true;
+      else content.hasGap ||= end.place > after;
     }
   }
   return content;

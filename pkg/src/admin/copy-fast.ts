@@ -1,32 +1,26 @@
 /** Copies a fast stream: every document, and the retained records of its other lanes. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { pack } from "../yjs/content.js";
-import { ANSWERED, AWARENESS, decode, type Entry, PART, PART_BYTES, REQUEST, UPDATE } from "../yjs/message.js";
-import { markEntries, PROVEN, UNPROVABLE } from "../yjs/proof-mark.js";
+import { pack } from "../documents/content.js";
+import { ANSWERED, AWARENESS, decode, type Entry, PART, PART_BYTES, REQUEST, UPDATE } from "../documents/message.js";
+import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
 import { inParallel } from "../yjs/scheduling.js";
 import { LaneReader } from "./archive.js";
 import { copiesOf } from "./copy-authors.js";
 import { appendAll, copyDocument, type LaneContent, readLane } from "./copy-document.js";
-import { copyLanes, finishLanes, isEqual, requireListedAsCreated } from "./copy-lanes.js";
+import { copyLanes, finishLanes, isEqual, requireListedAsCreated, withinRate } from "./copy-lanes.js";
 import { RetainedBatches } from "./copy-proof.js";
-import { endPlace } from "./end-place.js";
+import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
 import type { MigrationResult } from "./state.js";
-import type { StreamRecord } from "./types.js";
 
 /** The header of a part, an author's signature, and the tag of an encrypted payload. */
 const PART_OVERHEAD_BYTES = 13 + 84 + 16;
 
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
-export async function copyFast(
-  source: Remuda,
-  stream: StreamRecord,
-  target: Remuda,
-  maxMessageBytes: number,
-): Promise<MigrationResult> {
+export async function copyFast(source: Remuda, target: Remuda, maxMessageBytes: number): Promise<MigrationResult> {
   const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
   const lanes = await copyLanes(source, target);
-  const end = await endPlace(source, stream);
+  const end = await withinRate(source, () => markEnd(source));
   const retained = await RetainedBatches.read(source, "all", end.place);
   retained.requireListed(lanes.map(({ from }) => from));
   requireListedAsCreated(lanes, retained.laneEvents);
@@ -43,7 +37,7 @@ export async function copyFast(
     const isProven = retained.proves(content);
     isExpired ||= !isProven;
     // The target's checkpoints can never prove what the source's have not.
-    const marks = markEntries(isProven && end.isSigned ? PROVEN : UNPROVABLE);
+    const marks = markEntries(isProven ? PROVEN : UNPROVABLE);
     const count = await (content.hasSnapshot
       ? copyDocument(content.entries, copy, { partBytes, marks })
       : copyInOrder(content, copy, isDocument ? marks : null));
@@ -52,7 +46,7 @@ export async function copyFast(
     if (isDocument) result.documents += 1;
     if (isDocument && content.hasGap) result.incomplete.push(to);
   });
-  const completeness = !end.isSigned ? "indexed" : isExpired ? "expired" : "proven";
+  const completeness = isExpired ? "expired" : "proven";
   return { ...result, completeness, lanes: await finishLanes(target, lanes) };
 }
 

@@ -1,8 +1,8 @@
 /** Proves that the provider's lists leave out no retained record of a fast stream that is being copied. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { replay } from "../snapshots/replay.js";
-import type { PlaceKey } from "../snapshots/types.js";
-import { readMarks } from "../yjs/proof-mark.js";
+import { replay } from "../cbqs/store/replay.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
+import { readMarks } from "../documents/proof-mark.js";
 import type { LaneContent } from "./copy-document.js";
 import { adminError } from "./error.js";
 
@@ -40,8 +40,7 @@ export class RetainedBatches {
 
   /** Whether signatures cover the lane's whole history, also the part in its snapshot. */
   proves({ entries, covered }: LaneContent): boolean {
-    const { unproven, isUnprovable } = readMarks(entries);
-    return !unproven && !isUnprovable && covered >= this.#floor;
+    return !readMarks(entries).isUnprovable && covered >= this.#floor;
   }
 
   /** Returns the floor. Without `isWhole`, it stops at the first batch. */

@@ -1,16 +1,10 @@
 /** Finds the end of a stream with a signature, because the protocol has no signed end marker. */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import type { PlaceKey } from "../snapshots/types.js";
-import { placeKey } from "../yjs/place.js";
+import { placeKey } from "../common/place.js";
 import { adminError } from "./error.js";
 import type { StreamRecord } from "./types.js";
-
-export interface EndPlace {
-  place: PlaceKey;
-  /** False if the provider refused the new lane, so that the place rests on its word. */
-  isSigned: boolean;
-}
 
 /** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */
 export async function markEnd(remuda: Remuda): Promise<{ place: PlaceKey; receipt: string }> {
@@ -19,13 +13,14 @@ export async function markEnd(remuda: Remuda): Promise<{ place: PlaceKey; receip
   return { place, receipt };
 }
 
-export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<EndPlace> {
+/** The place of a removal. If the provider refuses the new lane, it rests on the provider's word. */
+export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
   try {
-    return { place: (await markEnd(remuda)).place, isSigned: true };
+    return (await markEnd(remuda)).place;
   } catch (thrown) {
-    // A full stream must not prevent a removal or a recovery.
+    // A full stream must not prevent a removal.
     if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
-    return { place: await claimedEnd(remuda, stream), isSigned: false };
+    return claimedEnd(remuda, stream);
   }
 }
 

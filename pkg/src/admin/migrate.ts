@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
 import { enableAuthors } from "./authors.js";
 import { copyFast } from "./copy-fast.js";
 import { copyFiles } from "./copy-files.js";
@@ -26,6 +27,9 @@ export interface MigrateOptions extends Abortable {
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
 }
+
+/** The lanes that a copy creates to mark the ends of both streams. */
+const MARKER_LANES = 4;
 
 type Progress = NonNullable<StreamState["migration"]>;
 
@@ -109,9 +113,21 @@ async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<Mig
 export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: Abortable): Promise<MigrationResult> {
   const [{ stream }, { stream: successor }] = await Promise.all([from.read(), to.read()]);
   const { maxMessageBytes } = successor.config;
-  return withFiles(from, to, options, (source, target) =>
-    stream.deliveryClass === "fast" ? copyFast(source, stream, target, maxMessageBytes) : copyRecords(source, target),
-  );
+  const copy = (): Promise<MigrationResult> =>
+    withFiles(from, to, options, (source, target) =>
+      stream.deliveryClass === "fast" ? copyFast(source, target, maxMessageBytes) : copyRecords(source, target),
+    );
+  return copy().catch(async (thrown: unknown) => {
+    if (RemudaError.from(thrown).code !== "provider/lane-limit-exceeded") throw thrown;
+    // Only a new lane gives a stream a signed end, and nothing is closed without one.
+    for (const [admin, { config }] of [
+      [from, stream],
+      [to, successor],
+    ] as const)
+      if (config.maxLanes <= stream.config.maxLanes + MARKER_LANES)
+        await admin.configure({ maxLanes: stream.config.maxLanes + MARKER_LANES }, options);
+    return copy();
+  });
 }
 
 /** Runs `copy` with the owner's clients, and then copies the files. */

@@ -1,13 +1,13 @@
 /** Moving one document to a stream with other members and keys (§16.2). */
 import type { Remuda } from "../cbqs/remuda.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import type { PlaceKey } from "../snapshots/types.js";
+import { later } from "../common/place.js";
+import type { Entry } from "../documents/message.js";
+import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
 import { laneNonce, lanesOf } from "../yjs/lanes.js";
-import type { Entry } from "../yjs/message.js";
-import { later } from "../yjs/place.js";
-import { markEntries, PROVEN, UNPROVABLE } from "../yjs/proof-mark.js";
 import type { Room } from "../yjs/types.js";
 import { LaneReader } from "./archive.js";
 import { copyDocument, readLane, updateEntry } from "./copy-document.js";

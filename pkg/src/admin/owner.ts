@@ -150,7 +150,8 @@ export class Owner {
 
   /** The tag by which the provider knows a user of this stream. */
   memberTag(user: string): Promise<string> {
-    return memberTag(checkSecret(this.#keys.root, "root"), this.streamId, user);
+    const { root, adminSeed } = this.#keys;
+    return memberTag(checkSecret(root ?? adminSeed, root ? "root" : "adminSeed"), this.streamId, user);
   }
 
   async readKeyStream(): Promise<StreamRecord> {

@@ -1,6 +1,6 @@
 /** The parts of `remuda/admin` that differ between browsers and Node. */
 import type * as Wasm from "../../generated/admin/remuda_admin.js";
-import type { ClientApi } from "../cbqs/entry.js";
+import type { ClientApi } from "../client/api.js";
 import type { Use } from "../common/lazy.js";
 import type { StateStore } from "./state.js";
 

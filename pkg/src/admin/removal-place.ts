@@ -17,7 +17,7 @@ export async function placeRemovals(owner: Owner, change: Change, stream: Stream
   if (state.revoked || !lacksRemovalPlace(state)) return;
   const count = state.authors?.removals.length;
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const { place } = await owner.withClient((remuda) =>
+  const place = await owner.withClient((remuda) =>
     abortable({ signal }, () => endPlace(remuda, stream)).catch((thrown: unknown) => {
       throw signal.aborted ? adminError("admin/unreachable", "it did not name the stream's last record") : thrown;
     }),

@@ -85,9 +85,8 @@ export interface MigrationResult {
    *
    * - `proven`: they do.
    * - `expired`: they do for all retained records. Older ones rest on the provider's index.
-   * - `indexed`: the provider refused to sign the stream's end, so it may have withheld the latest records.
    */
-  completeness?: "proven" | "expired" | "indexed";
+  completeness?: "proven" | "expired";
 }
 
 /** Applies `mutate` to the stored state and stores the result. After a conflict it runs again on the newer state. */

@@ -5,6 +5,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { allowProxy } from "../common/proxy.js";
 import type { Admission, AuthorLookup } from "./access.js";
 import { Access } from "./access.js";
 import type { AdminKeyRotation } from "./admin-key.js";
@@ -46,6 +47,7 @@ export class StreamAdmin {
     readonly context: string,
     private readonly isEncrypted: boolean,
   ) {
+    allowProxy(this);
     this.streamId = owner.streamId;
     this.state = owner.state;
     this.#access = new Access(owner, owner.state, isEncrypted);

@@ -1,8 +1,9 @@
 /** A client's certificates. It fetches each one once, and again after a removal. */
+
+import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { certificateId, MAX_LOOKUP } from "./format.js";
-import type { AuthorCertificate, AuthorsAnswer } from "./types.js";
 
 /** A missing certificate is asked for again after this long, because its device may have returned. */
 const UNKNOWN_MS = 5_000;

@@ -1,13 +1,14 @@
 /** Checks the authors of the batches and snapshots that documents are built from. */
+
+import { authorError } from "../cbqs/author-error.js";
+import type { Authorship } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Batch, BatchRecord, OpenedSnapshot } from "../snapshots/types.js";
-import { isTable, readTable, tableEntry } from "../yjs/author-table.js";
-import { entriesOf, pack } from "../yjs/content.js";
-import type { Entry } from "../yjs/message.js";
+import type { Batch, BatchRecord, OpenedSnapshot } from "../cbqs/store/types.js";
+import { isTable, readTable, tableEntry } from "../documents/author-table.js";
+import { entriesOf, pack } from "../documents/content.js";
+import type { Entry } from "../documents/message.js";
 import type { CertificateSource } from "./directory.js";
-import { authorError } from "./error.js";
 import { NO_MESSAGE_ID } from "./format.js";
-import type { Authorship } from "./types.js";
 import type { Subject, Verdict, Verifier } from "./verifier.js";
 
 /** One rule for records and snapshots, so that all readers apply the same edits. */

@@ -1,8 +1,9 @@
 /** The bytes of certificates and signed payloads, as `spec/AUTHORS.md` defines them. */
+
+import type { AuthorCertificate } from "../cbqs/author-types.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isSigned, SIGNS_CONTENT, SIGNS_DIGEST } from "./magic.js";
-import type { AuthorCertificate } from "./types.js";
 
 export const RECORD = 0;
 export const RELAYED = 1;

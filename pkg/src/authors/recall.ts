@@ -1,12 +1,13 @@
 /** Shows the verifier the stored records from before a reader's start, so that it notices their repeats. */
+
+import type { AuthorCheck } from "../cbqs/author-types.js";
 import { unpack } from "../cbqs/page.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
+import { placeKey } from "../common/place.js";
 import { PAGE_BYTES } from "../runtime/items.js";
-import type { PlaceKey } from "../snapshots/types.js";
-import { placeKey } from "../yjs/place.js";
 import { HEADER_BYTES } from "./format.js";
-import type { AuthorCheck } from "./types.js";
 import type { Verifier } from "./verifier.js";
 
 /** A reader that resumes first looks at this many stored items before its start, or at this many bytes of them. */

@@ -1,8 +1,9 @@
 /** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
+
+import type { AuthorCheck, AuthorFields, AuthorSubject } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type CertificateSource, Directory } from "./directory.js";
 import { decodeEnvelope, OWNER_ID } from "./format.js";
-import type { AuthorCheck, AuthorFields, AuthorSubject } from "./types.js";
 
 /** A null payload is still sealed. */
 export type Subject = Omit<AuthorSubject, "payload"> & { payload: Uint8Array | null };
@@ -22,7 +23,7 @@ export class Verifier {
 
   constructor(
     private readonly remuda: Remuda,
-    private readonly source: CertificateSource,
+    readonly source: CertificateSource,
   ) {
     this.#directory = new Directory(remuda, source);
   }

@@ -8,7 +8,7 @@ import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Spawn, Supervisor } from "../runtime/supervisor.js";
 import { spawnWorker } from "../feeds/spawn.js";
-import type { PublisherMethods, SubscriberMethods } from "./methods.js";
+import type { PublisherMethods, SubscriberMethods } from "../feeds/bps-methods.js";
 import type { CommonStatus, ItemsOptions } from "../runtime/source-types.js";
 
 class CohortSource<Status extends CommonStatus> extends Source<Status, SourceEvents<Status>> {

@@ -1,6 +1,5 @@
 /** The handler form of a consumer group. */
 import type { Abortable } from "../common/abort.js";
-import { RemudaError } from "../common/error.js";
 import type { Delivery } from "./group.js";
 import type { GroupName } from "./group-types.js";
 
@@ -26,7 +25,8 @@ export async function handle(
   let isRunning = true;
   // An ended lease shows in the delivery's signal, and a handler may have made its own decision.
   const report = (thrown: unknown): void => {
-    if (!signal.aborted && !RemudaError.from(thrown).code.startsWith("group/")) onError(thrown, delivery);
+    if (!signal.aborted && !(thrown as { code?: string } | null)?.code?.startsWith?.("group/"))
+      onError(thrown, delivery);
   };
   const keepLease = async (): Promise<void> => {
     // Extending after a third of the lease leaves time for a late timer and a slow network.

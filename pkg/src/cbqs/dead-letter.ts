@@ -1,3 +1,4 @@
+import { allowProxy } from "../common/proxy.js";
 import type { DeadLetterRecord, GroupName, Redrive, Redriven } from "./group-types.js";
 import type { ItemSource } from "../runtime/items.js";
 import { decodeReason } from "./reason.js";
@@ -15,6 +16,7 @@ export class DeadLetter {
 
   /** @internal Use `Remuda.deadLetters`. */
   constructor(record: DeadLetterRecord, redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>) {
+    allowProxy(this);
     this.record = record;
     this.#redrive = redrive;
   }

@@ -11,17 +11,18 @@ import { accelerate } from "../common/simd.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { agree } from "../keys/agreement.js";
 import type { Vault } from "../keys/member-vault.js";
-import { openVault, transferKey } from "../keys/member-vault.js";
+import { FORGETFUL, vault } from "../keys/member-vault.js";
 import type { ServiceContext } from "../runtime/service.js";
+import { pageStore } from "./page-store.js";
 
 export interface Environment {
   load(context: ServiceContext): Promise<Pick<typeof Client, "open" | "removeUser">>;
   networkChanged(): void;
   sign(key: CryptoKey, digest: Uint8Array): Promise<Uint8Array>;
   agree(key: MemberKey, publicKey: Uint8Array): Promise<Uint8Array>;
-  vault(name: string): Promise<Vault>;
+  vault(name: string, context: ServiceContext): Promise<Vault>;
   /** Wraps data keys on their way to other tabs. */
-  transferKey(): Promise<CryptoKey>;
+  transferKey(context: ServiceContext): Promise<CryptoKey>;
 }
 
 export const workerEnvironment: Environment = {
@@ -34,6 +35,11 @@ export const workerEnvironment: Environment = {
   networkChanged,
   sign: async (key, digest) => new Uint8Array(await crypto.subtle.sign("Ed25519", key, new Uint8Array(digest))),
   agree: (key, publicKey) => agree(key, publicKey, async () => ({ x25519, x25519PublicKey })),
-  vault: openVault,
-  transferKey,
+  vault: (name, context) =>
+    context.callPage<CryptoKey>("transferKey").then(
+      (key) => vault(pageStore(context), key, name),
+      // This browser stores no key, so every start follows the key stream again.
+      () => FORGETFUL,
+    ),
+  transferKey: (context) => context.callPage("transferKey"),
 };

@@ -1,9 +1,9 @@
 /** What a stream's worker tells its page and the workers of other tabs. */
 import type { Wrapped } from "../keys/wrapping.js";
-import type { FollowedEvent } from "../snapshots/types.js";
 import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
+import type { FollowedEvent } from "./store/types.js";
 import type {
   AppendEvent,
   BatchEvent,

@@ -3,9 +3,9 @@ import type { Client } from "../../generated/client/remuda_client.js";
 import { toId } from "../common/arguments.js";
 import { hexToBytes } from "../common/hex.js";
 import { WorkerError } from "../common/worker-error.js";
-import { request, type StoreAccess } from "../snapshots/http.js";
 import type { GroupMutation, GroupName, GroupSettings, GroupStatus, NewGroup } from "./group-types.js";
 import type { Names } from "./names.js";
+import { request, type StoreAccess } from "./store/http.js";
 
 /** The provider's answer also has the settings of the group's creation, and the digest of that receipt. */
 type Answer = GroupStatus & { created: NewGroup; receipt: string };

@@ -1,6 +1,7 @@
 import type { PushSource } from "../runtime/pushed.js";
 import { PushIterator } from "../runtime/pushed.js";
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
 import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord, GroupSettings } from "./group-types.js";
 import type { Wanted } from "./demand.js";
 import { encodeReason } from "./reason.js";
@@ -40,6 +41,7 @@ export class Delivery {
 
   /** @internal */
   constructor(record: LeasedRecord, decide: (decision: Decision, signal?: AbortSignal) => Promise<DeliveryState>, leaseMs = Infinity, receivedAtMs = 0) {
+    allowProxy(this);
     this.record = record;
     this.leaseMs = leaseMs;
     this.endsAtMs = receivedAtMs + leaseMs;

@@ -3,7 +3,6 @@ import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
-import { snapshotMethods } from "../snapshots/methods.js";
 import type { Enqueued } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
@@ -11,6 +10,7 @@ import type { AnySpec } from "./options.js";
 import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
+import { snapshotMethods } from "./store/methods.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {

@@ -1,10 +1,11 @@
 /** Lanes and groups by name. A named lane is created by the first append that finds it missing. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import { isName } from "../common/arguments.js";
-import { userPrefix, withVaultStore } from "../keys/member-vault.js";
+import { userPrefix } from "../keys/member-vault.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { TabMessage } from "./events.js";
 import type { WorkerOptions } from "./options.js";
+import { pageStore } from "./page-store.js";
 
 interface Target {
   lane?: string;
@@ -48,7 +49,7 @@ export class Names {
     if (!this.#prefix) return append();
     const stored = this.#turn.then(async () => {
       if (!isName(lane) || this.#stored.has(lane)) return;
-      await withVaultStore((store) => store.put(this.#prefix + lane, { version: 1 }));
+      await pageStore(this.context).put(this.#prefix + lane, { version: 1 });
       this.#stored.add(lane);
       this.context.broadcast({ type: "lane-named", lane } satisfies TabMessage);
     });
@@ -58,6 +59,6 @@ export class Names {
 
   async restore(): Promise<void> {
     const prefix = this.#prefix;
-    if (prefix) for (const name of await withVaultStore((store) => store.names(prefix))) this.lane(name);
+    if (prefix) for (const name of await pageStore(this.context).names(prefix)) this.lane(name);
   }
 }

@@ -1,12 +1,12 @@
 /** What a stream's worker opens with. */
-import type { OwnerFacts } from "../access/types.js";
 import type { MemberKey } from "../keys/agreement.js";
-import type { FollowSpec } from "../snapshots/types.js";
+import type { ServiceOptions } from "../runtime/service.js";
 import type { GroupSpec } from "./group-types.js";
-import type { DataKey, Status, SubscriptionSpec, TailSpec } from "./types.js";
+import type { FollowSpec } from "./store/types.js";
+import type { DataKey, OwnerFacts, Status, SubscriptionSpec, TailSpec } from "./types.js";
 
 /** What the worker opens. A signer that is no key stays in the page, as does what renews grants: both are asked by messages. */
-export interface WorkerOptions {
+export interface WorkerOptions extends ServiceOptions {
   database: string;
   storage: "durable" | "memory";
   user: string;

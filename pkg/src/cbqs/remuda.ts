@@ -13,7 +13,7 @@ import { ReadableGenerator } from "../runtime/readable.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
-import { type ConsumeOptions, handle } from "./consume.js";
+import type { ConsumeOptions } from "./consume.js";
 import { DEFAULT_GROUP, Delivery, GroupIterator, Groups } from "./group.js";
 import type {
   DeadLetterRecord,
@@ -36,7 +36,7 @@ import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
-import { VoidAppends } from "./void.js";
+import type { VoidAppends, VoidHandler } from "./void.js";
 import type { StreamMethods } from "./methods.js";
 import { invalid, toBytes, toCount, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
@@ -131,7 +131,8 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
   readonly #groups = new Groups((key, wanted) => {
     this.#worker.call("want", [key, wanted]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
   });
-  readonly #void: VoidAppends | null;
+  readonly #onVoid: VoidHandler | null;
+  #void: VoidAppends | undefined;
   /** How to end the iterators over groups, by key. */
   readonly #groupEnds = new Map<string, Set<(error: RemudaError | null) => void>>();
   /** Aborted when the client closes or halts: for what waits for an event. */
@@ -165,11 +166,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
         this.#holdings.wake();
       },
     });
-    this.#void = onVoid && new VoidAppends(onVoid, {
-      resend: (entry) => this.#worker.call("resend", [entry]),
-      dismiss: (entry) => this.dismiss(entry),
-      failed: (thrown) => this.#fail(null, thrown),
-    });
+    this.#onVoid = onVoid;
     this.#holdings = new Holdings({
       subscribe: (spec) => this.#worker.call("subscribe", [spec]),
       unsubscribe: (key) => this.#worker.call("unsubscribe", [key]),
@@ -186,6 +183,12 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
     return this.#status;
   }
 
+  /** @internal Whether the user was signed out, or turned out to be another. Views must then show nothing. */
+  get hasLostUser(): boolean {
+    const code = this.#status.halted?.code;
+    return code === "client/signed-out" || (code === "client/user-changed" && this.setup.undo !== undefined);
+  }
+
   /** @internal */
   get worker(): Supervisor<StreamMethods> {
     return this.#worker;
@@ -199,6 +202,13 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
   /** @internal */
   async open(): Promise<void> {
     try {
+      // Only an application with `onVoid` downloads this.
+      if (this.#onVoid)
+        this.#void = new (await import("./void.js")).VoidAppends(this.#onVoid, {
+          resend: (entry) => this.#worker.call("resend", [entry]),
+          dismiss: (entry) => this.dismiss(entry),
+          failed: (thrown) => this.#fail(null, thrown),
+        });
       await this.#worker.open();
     } catch (thrown) {
       await this.close();
@@ -312,7 +322,10 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
     const { concurrency = 1, onError = (error: unknown) => console.error(error) } = toOptions(options);
     if (typeof handler !== "function") throw invalid("handler", "a function", handler);
     const { lane, group, signal } = options;
-    const loops = Array.from({ length: toCount(concurrency, "concurrency", 1) }, async () => {
+    const length = toCount(concurrency, "concurrency", 1);
+    // Only a worker of a queue downloads this.
+    const { handle } = await import("./consume.js");
+    const loops = Array.from({ length }, async () => {
       for await (const delivery of this.group({ lane, group, ...(signal && { signal }) })) await handle(delivery, handler, (ms) => this.wait(ms), onError);
     });
     await Promise.allSettled(loops);
@@ -413,6 +426,10 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
+    this.setup.undo?.push(async () => {
+      // The ticket changes once the withdrawal is stored.
+      for (; ticket.state === "queued"; await this.wait(20)) await this.dismiss(entry);
+    });
     return ticket;
   }
 

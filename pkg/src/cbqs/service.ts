@@ -4,7 +4,6 @@ import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { EVICTED, pageReader } from "../runtime/service.js";
-import type { StoreAccess } from "../snapshots/http.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { streamMethods } from "./methods.js";
@@ -15,6 +14,7 @@ import { OwnAppends } from "./own-appends.js";
 import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
+import type { StoreAccess } from "./store/http.js";
 import type { AppendRecord, Status } from "./types.js";
 
 /** How often a leader retries its fence while the database is full. */
@@ -46,7 +46,7 @@ export function streamService(environment: Environment): OpenService {
     });
     const service = new StreamService(client, context, options, environment);
     if (keyStream && options.storage !== "memory") {
-      vault = await environment.vault(vaultName(options, client.isAdopted));
+      vault = await environment.vault(vaultName(options, client.isAdopted), context);
       await client.restoreKeys();
     }
     return service;
@@ -79,7 +79,7 @@ export class StreamService implements Service {
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
     this.appends = new OwnAppends(client, context, expectsKeys);
-    this.dataKeys = new SharedKeys(client, environment, isShared ? (message) => context.broadcast(message) : null);
+    this.dataKeys = new SharedKeys(client, environment, context, isShared);
     this.storeAccess = {
       nodes: options.nodes,
       streamId: options.streamId,

@@ -1,6 +1,7 @@
 import { invalid, isName, toBytes, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
 import type { Profile } from "../common/profile.js";
 import { holderOrigin } from "../keys/holder-key.js";
+import { transferKey, withVaultStore } from "../keys/member-vault.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
 import { readBrokerState } from "./chain-reader.js";
@@ -12,6 +13,10 @@ export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
   readonly profile: Profile;
+  /** Whose documents and files these are. `options.user` differs if this client's records are stored apart. */
+  readonly user: string;
+  /** Until the endpoint has confirmed the user: how to take back each change, oldest first. */
+  undo: (() => Promise<unknown>)[] | undefined;
   readonly #class: ConnectOptions["class"];
   readonly #renewGrant: ConnectOptions["renewGrant"];
 
@@ -44,6 +49,8 @@ export class Setup {
       readsChain: Boolean(readChain),
       readsEarly: given.readsEarly,
       facts: given.facts,
+      keyName: given.keyName,
+      route: given.route,
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,
@@ -59,8 +66,14 @@ export class Setup {
       (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> =>
         (target.grant = await renew());
     this.options = options;
+    this.user = options.user;
+    this.undo = given.undo;
+    options.user += given.partition ?? "";
     this.methods = {
       wasm,
+      transferKey: () => transferKey(this.profile),
+      keyStore: (method: "get" | "put" | "names", name: string, value: unknown) =>
+        withVaultStore<unknown>((store) => store[method](name, value), this.profile),
       ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),
       ...(typeof signer === "function" && { sign: signer }),
       ...(renewGrant && { renewGrant: renewal(options, renewGrant) }),

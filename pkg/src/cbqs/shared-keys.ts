@@ -2,6 +2,7 @@
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
+import type { ServiceContext } from "../runtime/service.js";
 import type { Environment } from "./environment.js";
 import type { TabMessage } from "./events.js";
 import type { DataKey, KeyBatch } from "./types.js";
@@ -11,17 +12,20 @@ const PURPOSE = "remuda/data-key-transfer";
 export class SharedKeys {
   readonly #client: Client;
   readonly #environment: Environment;
-  readonly #broadcast: ((message: TabMessage) => void) | null;
+  readonly #context: ServiceContext;
+  readonly #isShared: boolean;
 
-  /** `broadcast` is null for a client that shares nothing with other tabs. */
-  constructor(client: Client, environment: Environment, broadcast: ((message: TabMessage) => void) | null) {
+  /** A client in memory shares nothing with other tabs. */
+  constructor(client: Client, environment: Environment, context: ServiceContext, isShared: boolean) {
     this.#client = client;
     this.#environment = environment;
-    this.#broadcast = broadcast;
+    this.#context = context;
+    this.#isShared = isShared;
   }
 
   async share({ generation, key }: DataKey): Promise<void> {
-    this.#broadcast?.({ type: "data-key", generation, wrapped: await this.wrap(key) });
+    if (this.#isShared)
+      this.#context.broadcast({ type: "data-key", generation, wrapped: await this.wrap(key) } satisfies TabMessage);
   }
 
   receive(generation: bigint, wrapped: Wrapped): Promise<void> {
@@ -40,11 +44,11 @@ export class SharedKeys {
   }
 
   async wrap(key: Uint8Array): Promise<Wrapped> {
-    return wrap(await this.#environment.transferKey(), key, PURPOSE);
+    return wrap(await this.#environment.transferKey(this.#context), key, PURPOSE);
   }
 
   async #withKey<T>(wrapped: Wrapped, use: (key: Uint8Array) => Promise<T>): Promise<T> {
-    const key = await unwrap(await this.#environment.transferKey(), wrapped, PURPOSE);
+    const key = await unwrap(await this.#environment.transferKey(this.#context), wrapped, PURPOSE);
     return use(key).finally(() => key.fill(0));
   }
 }

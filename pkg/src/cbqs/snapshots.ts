@@ -1,5 +1,5 @@
 import { RemudaError } from "../common/error.js";
-import type { Checkpoint } from "../snapshots/types.js";
+import type { Checkpoint } from "./store/types.js";
 
 /** Where a record is: by lineage and sequence in a fast stream, by sequence in a standard one. */
 export interface Place {

@@ -4,6 +4,7 @@ import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
 import { ItemIterator } from "../runtime/items.js";
 import { unpack } from "./page.js";
 import type { Pager } from "./pager.js";
@@ -39,6 +40,7 @@ export class Subscription implements AsyncIterable<Item> {
     after: bigint | number,
     signal: AbortSignal | undefined,
   ) {
+    allowProxy(this);
     this.#source = source;
     this.#owner = owner;
     this.#worker = owner.worker as Supervisor<StreamMethods>;

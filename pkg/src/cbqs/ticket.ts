@@ -1,4 +1,5 @@
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
 import type { AppendEvent, AppendState, DurableAppend, ProvisionalAppend } from "./types.js";
 
 /**
@@ -23,6 +24,7 @@ export class AppendTicket {
 
   /** @internal */
   constructor(entry: bigint, messageId: string) {
+    allowProxy(this);
     this.entry = entry;
     this.messageId = messageId;
     this.#provisional = settlement();

@@ -1,15 +1,15 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
-import type { OwnerFacts } from "../access/types.js";
-import type { AuthorFields } from "../authors/types.js";
+import type { AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
 
 import type { ChainReader } from "./chain-reader.js";
 import type { Place } from "./snapshots.js";
 import type { VoidHandler } from "./void.js";
+import type { Failure, Remedy } from "../common/failure.js";
+import type { Role } from "../runtime/service.js";
 
-/** What a caller should do about an error (CIP-39 §17 separates codes by remedy). */
-export type Remedy = "halt" | "retry" | "re-enter-at-boundary" | "split-scope" | "fix-request" | "surface";
+export type { Failure, Remedy, Role };
 
 /**
  * What was really verified about an item, never more than its subscription's mode allows.
@@ -249,17 +249,6 @@ export interface DataKey {
   key: Uint8Array;
 }
 
-/** A refusal, as data. */
-export interface Failure {
-  /** `plane/reason`, stable. */
-  code: string;
-  remedy: string;
-  /** Where the rule is written, for instance `CIP-39 §12.2.1`. */
-  rule: string;
-  meaning: string;
-  atMs: number;
-}
-
 /** The state and progress of one subscription in `Status.subscriptions`. */
 export interface SubscriptionStatus {
   key: string;
@@ -426,9 +415,6 @@ export interface KeyEvent {
   failure: Failure | null;
 }
 
-/** `owner`: this tab holds the connection. `follower`: another one of this origin does, and this one reads the same database. */
-export type Role = "owner" | "follower";
-
 /** Signs 32-byte digests as the holder of the grant: a non-extractable WebCrypto key, or a function of your own. */
 export type Signer = CryptoKey | ((digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>);
 
@@ -462,6 +448,14 @@ export interface ConnectOptions {
   readsEarly?: boolean;
   /** @internal The owner's facts. Chain reads must agree with them, and each of `dataKeys` counts as activated. */
   facts?: OwnerFacts | undefined;
+  /** @internal The name of the keys. Signing it out ends a client in memory. */
+  keyName?: string;
+  /** @internal See `ServiceOptions`. */
+  route?: string[];
+  /** @internal Added to `user` for everything but documents and files. */
+  partition?: string;
+  /** @internal Present until the endpoint has confirmed the user. */
+  undo?: (() => Promise<unknown>)[];
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** `CbqsSigningContextV1` in hex: which chain this is about. */
@@ -516,4 +510,14 @@ export interface ConnectOptions {
   worker?: () => Worker;
   /** Ends the opening with its reason. */
   signal?: AbortSignal;
+}
+
+/** The owner's word on a stream. A client waits while the provider's record disagrees with it. */
+export interface OwnerFacts {
+  class: "fast" | "standard";
+  providerKey: string;
+  /** The key that signs key batches. Null if the stream is not encrypted. */
+  rotationKey: string | null;
+  /** Every admin key that the stream has had. Null if the owner does not know the earlier ones. */
+  adminKeys: string[] | null;
 }

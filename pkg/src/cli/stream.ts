@@ -209,7 +209,7 @@ async function restore(values: Values, name: string, document: string): Promise<
   await import("yjs").catch((cause) => {
     throw new Error("restoring a document needs Yjs: run `npm install yjs`", { cause });
   });
-  const { restoreDocument } = await import("../yjs/restore.js");
+  const { restoreDocument } = await import("../admin/restore-document.js");
   const result = await restoreDocument(await open(values, name), documentOf(values, document));
   printJson(result);
   if (!result.hasGap) return 0;

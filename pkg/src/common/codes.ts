@@ -70,11 +70,13 @@ export interface Verdicts {
   "evidence/anchor-fork": "surface";
   "evidence/append-fork": "surface";
   "evidence/checkpoint-fork": "surface";
+  "evidence/false-claim": "surface";
   "evidence/floor-regression": "surface";
   "evidence/global-fork": "surface";
   "evidence/group-fork": "surface";
   "evidence/key-batch-fork": "surface";
   "evidence/lane-fork": "surface";
+  "evidence/stale-head": "surface";
   "evidence/transition-contradicts-checkpoint": "surface";
   "evidence/transition-fork": "surface";
   "evidence/view-conflict": "surface";
@@ -146,6 +148,7 @@ export interface Verdicts {
   "verify/lane-event": "halt";
   "verify/lane-range": "halt";
   "verify/lane-root": "halt";
+  "verify/lane-withheld": "halt";
   "verify/membership-digest": "halt";
   "verify/presence-empty-leaf": "halt";
   "verify/proof-disagreement": "halt";
@@ -252,6 +255,7 @@ export type FailureCode =
   | "client/clock"
   | "client/clock-window"
   | "client/closed"
+  | "client/data-lost"
   | "client/document-store"
   | "client/file-cache"
   | "client/file-changed"
@@ -302,6 +306,7 @@ export type FailureCode =
   | "client/range-read"
   | "client/reader-failed"
   | "client/registry-mismatch"
+  | "client/route-conflict"
   | "client/signed-out"
   | "client/snapshot-place"
   | "client/snapshot-refused"

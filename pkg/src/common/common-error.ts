@@ -1,17 +1,30 @@
 import type { FailureCode, Verdicts } from "./codes.js";
-import type { Failure, Remedy } from "../cbqs/types.js";
+import type { Failure, Remedy } from "./failure.js";
+
+const CRASHES = {
+  "client/trap": ["retry", "The WebAssembly code crashed. Try again, and report it if it repeats."],
+  "client/unexpected": ["surface", "An unexpected error occurred. See its `cause`."],
+} as const;
 
 /** What any entry can fail with by itself. Errors of the wire, the verifier and the database keep the codes that the client gives them. */
-export const COMMON = {
+export const COMMON = /* @__PURE__ */ (() => ({
+  ...CRASHES,
   "client/invalid-argument": ["fix-request", "An argument is invalid."],
   "client/no-wasm": ["surface", "WebAssembly is unavailable. Enable it, or use a current browser."],
-  "client/trap": ["retry", "The WebAssembly code crashed. Try again, and report it if it repeats."],
-  "client/wasm-forbidden": ["fix-request", "The content security policy forbids WebAssembly: `script-src` needs 'wasm-unsafe-eval'."],
-  "client/wasm-invalid": ["fix-request", "The WebAssembly file does not compile. Serve it unchanged, and use a current browser."],
-  "client/wasm-missing": ["fix-request", "The WebAssembly file was not found. Have the bundler emit it, or pass its URL to `init`."],
+  "client/wasm-forbidden": [
+    "fix-request",
+    "The content security policy forbids WebAssembly: `script-src` needs 'wasm-unsafe-eval'.",
+  ],
+  "client/wasm-invalid": [
+    "fix-request",
+    "The WebAssembly file does not compile. Serve it unchanged, and use a current browser.",
+  ],
+  "client/wasm-missing": [
+    "fix-request",
+    "The WebAssembly file was not found. Have the bundler emit it, or pass its URL to `init`.",
+  ],
   "client/wasm-unreachable": ["retry", "The WebAssembly file did not load. Check the network and `connect-src`."],
-  "client/unexpected": ["surface", "An unexpected error occurred. See its `cause`."],
-} as const satisfies Record<string, readonly [Remedy, string]>;
+}) as const satisfies Record<string, readonly [Remedy, string]>)();
 
 /** Every code that an error of this package has. */
 export type ErrorCode = keyof Verdicts | FailureCode;
@@ -33,8 +46,8 @@ export interface ErrorData {
   details?: string;
 }
 
-/** Every error that this package throws, abortion by the caller's own signal aside. */
-export class CommonError extends Error {
+/** The fields of every error. A worker's errors extend it, so that a worker does not carry the messages of {@link COMMON}. */
+export class BaseError extends Error {
   override readonly name = "RemudaError";
   /** `plane/reason`, stable: what a program should look at. */
   readonly code: ErrorCode;
@@ -59,20 +72,20 @@ export class CommonError extends Error {
 
   /** Whether something that was thrown is an error of this package: then its `code` tells which. */
   static is(thrown: unknown): thrown is KnownError {
-    return thrown instanceof CommonError;
-  }
-
-  /** An error of this package itself. */
-  static client(code: keyof typeof COMMON, details?: string, cause?: unknown): CommonError {
-    const [remedy, meaning] = COMMON[code];
-    return new CommonError({ code, remedy, meaning, ...(details && { details }) }, cause === undefined ? undefined : { cause });
+    return Object.prototype.isPrototypeOf.call(BaseError.prototype, thrown as object);
   }
 
   /** Whatever was thrown, as an error with a code. Nothing is lost: what has no code becomes `client/unexpected`, or `client/trap`. */
   static from(thrown: unknown): CommonError {
-    if (thrown instanceof CommonError) return thrown;
-    if (isTrap(thrown)) return CommonError.client("client/trap", describe(thrown), thrown);
-    return CommonError.client("client/unexpected", describe(thrown), thrown);
+    if (BaseError.is(thrown)) return thrown;
+    const code = isTrap(thrown) ? "client/trap" : "client/unexpected";
+    const [remedy, meaning] = CRASHES[code];
+    return new BaseError({ code, remedy, meaning, details: describe(thrown) }, thrown === undefined ? {} : { cause: thrown });
+  }
+
+  /** The errors of every entry are errors of this package. */
+  static override [Symbol.hasInstance](thrown: unknown): boolean {
+    return BaseError.is(thrown);
   }
 
   /** As a failure of now. */
@@ -84,6 +97,15 @@ export class CommonError extends Error {
       meaning: this.details ? `${this.meaning} (${this.details})` : this.meaning,
       atMs: Date.now(),
     };
+  }
+}
+
+/** Every error that this package throws, abortion by the caller's own signal aside. */
+export class CommonError extends BaseError {
+  /** An error of this package itself. */
+  static client(code: keyof typeof COMMON, details?: string, cause?: unknown): CommonError {
+    const [remedy, meaning] = COMMON[code];
+    return new CommonError({ code, remedy, meaning, ...(details && { details }) }, cause === undefined ? undefined : { cause });
   }
 }
 

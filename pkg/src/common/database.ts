@@ -6,6 +6,9 @@ const TICK_MS = 1_000;
 const MIN_TICKS = 5;
 const MAX_TICKS = 80;
 
+/** Why the browser has deleted databases. The next client that opens reports it. */
+export const losses: string[] = [];
+
 export class Database {
   /** Rises when the stored rows may have been deleted from outside. */
   generation = 0;
@@ -98,7 +101,9 @@ export class Database {
   #open(): Promise<IDBDatabase> {
     const opening = new Promise<IDBDatabase>((resolve, reject) => {
       const request = this.profile.indexedDB.open(this.name, 1);
-      request.onupgradeneeded = () => {
+      request.onupgradeneeded = (event: Event & { dataLoss?: string; dataLossMessage?: string }) => {
+        // Chromium deletes the damaged databases of an origin, and says so only here.
+        if (event.dataLoss === "total") losses.push(`${event.dataLossMessage}`);
         if (this.#wasOpen) this.generation += 1;
         request.result.createObjectStore(this.store);
       };

@@ -1,6 +1,6 @@
-import type { CommonError } from "./common-error.js";
+import { COMMON, type CommonError } from "./common-error.js";
 import { asRemedy, MESSAGES, WorkerError } from "./worker-error.js";
-import type { Failure, Remedy } from "../cbqs/types.js";
+import type { Failure, Remedy } from "./failure.js";
 
 export { isTrap } from "./common-error.js";
 export { errorData } from "./worker-error.js";
@@ -11,6 +11,8 @@ const CLIENT_CODES = {
   "client/access-denied": ["surface", "The access endpoint refused this user. Sign in, or ask for access."],
   "client/access-invalid": ["fix-request", "The URL did not answer as an access endpoint. Check its path."],
   "client/access-unreachable": ["retry", "The access endpoint did not answer. Check that it is running and allows this page's origin."],
+  "client/data-lost": ["surface", "The browser deleted the stored data, with any unsent changes. Records are fetched again."],
+  "client/route-conflict": ["retry", "Another tab has other rights from another access URL. Close it, or connect again."],
   "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],
   "client/stream-changed": ["surface", "The access endpoint now names another stream. Connect again; `offline: 'previous'` opens the old stream's unsent appends."],
   "client/user-changed": ["surface", "The access endpoint now names another user. Connect again; the first user's unsent appends stay stored."],
@@ -45,7 +47,7 @@ const CLIENT_CODES = {
   "client/stopped": ["retry", "The network loop stopped unexpectedly. The worker restarts by itself."],
 } as const satisfies Record<string, readonly [Remedy, string]>;
 
-Object.assign(MESSAGES, CLIENT_CODES);
+Object.assign(MESSAGES, COMMON, CLIENT_CODES);
 
 /** The codes that begin with `client/`. */
 export type ClientCode = keyof typeof CLIENT_CODES | Parameters<typeof CommonError.client>[0];

@@ -24,8 +24,8 @@ export function bearer(token: string | null | undefined): Record<string, string>
   return { authorization: `Bearer ${token.trim()}` };
 }
 
-/** Reads a body. Returns null as soon as it exceeds `maxBytes`. */
-export async function readBounded({ body }: Body, maxBytes: number): Promise<Uint8Array | null> {
+/** Reads a body. Returns null as soon as it exceeds `maxBytes`. `onBytes` is called as its parts arrive. */
+export async function readBounded({ body }: Body, maxBytes: number, onBytes?: () => void): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   const reader = body?.getReader();
   let length = 0;
@@ -36,6 +36,7 @@ export async function readBounded({ body }: Body, maxBytes: number): Promise<Uin
       return null;
     }
     chunks.push(next.value);
+    onBytes?.();
   }
   return concatenate(chunks);
 }

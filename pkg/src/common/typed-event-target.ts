@@ -1,3 +1,5 @@
+import { allowProxy } from "./proxy.js";
+
 /** An `EventTarget` whose listeners get the event type that `Events` has under their name. */
 export interface TypedEventTarget<Events> extends EventTarget {
   /** Adds a listener. Events from before this call are not repeated. */
@@ -13,5 +15,10 @@ export interface TypedEventTarget<Events> extends EventTarget {
   ): void;
 }
 
-/** At run time it is `EventTarget` itself. */
-export const TypedEventTarget = EventTarget as new <Events>() => TypedEventTarget<Events>;
+/** At run time it is an `EventTarget` that works inside a `Proxy`. */
+export const TypedEventTarget = class extends EventTarget {
+  constructor() {
+    super();
+    allowProxy(this);
+  }
+} as new <Events>() => TypedEventTarget<Events>;

@@ -2,29 +2,25 @@
  * `RemudaError` without the messages of its `client/` codes. Code that runs in the client's worker uses this class, so a page downloads
  * the messages once. The worker sends a code, and the page adds its remedy and message.
  */
-import type { Remedy } from "../cbqs/types.js";
-import type { ErrorData } from "./common-error.js";
-import { COMMON, CommonError, describe } from "./common-error.js";
+
+import type { CommonError, ErrorData } from "./common-error.js";
+import { BaseError, describe } from "./common-error.js";
 import type { ClientCode } from "./error.js";
+import type { Remedy } from "./failure.js";
 
 /** Remedies and messages by code. `error.ts` adds its own in every bundle that has it. */
-export const MESSAGES: Record<string, readonly [Remedy, string]> = { ...COMMON };
+export const MESSAGES: Record<string, readonly [Remedy, string]> = {};
 
 const REMEDIES: readonly string[] = ["halt", "retry", "re-enter-at-boundary", "split-scope", "fix-request", "surface"];
 
-export class WorkerError extends CommonError {
+export class WorkerError extends BaseError {
   constructor(data: ErrorData, options?: ErrorOptions) {
     const [remedy, meaning] = (!data.meaning && MESSAGES[data.code]) || [data.remedy, data.meaning];
     super({ ...data, remedy, meaning }, options);
   }
 
-  /** The errors of entries without the client are errors of this package too. */
-  static override [Symbol.hasInstance](thrown: unknown): boolean {
-    return CommonError.is(thrown);
-  }
-
   /** An error of this package itself. */
-  static override client(code: ClientCode, details?: string, cause?: unknown): CommonError {
+  static client(code: ClientCode, details?: string, cause?: unknown): CommonError {
     const data: ErrorData = { code, remedy: "surface", meaning: "", ...(details && { details }) };
     return new WorkerError(data, cause === undefined ? undefined : { cause });
   }
@@ -32,7 +28,7 @@ export class WorkerError extends CommonError {
   /** Converts any thrown value to an error with a code. A value that has a code keeps it. */
   static override from(thrown: unknown): CommonError {
     const { code, remedy, meaning, rule } = (thrown ?? {}) as Record<string, unknown>;
-    if (CommonError.is(thrown) || typeof code !== "string") return CommonError.from(thrown);
+    if (BaseError.is(thrown) || typeof code !== "string") return BaseError.from(thrown);
     const data = { code, remedy: asRemedy(remedy), meaning: typeof meaning === "string" ? meaning : describe(thrown) };
     return new WorkerError(typeof rule === "string" ? { ...data, rule } : data, { cause: thrown });
   }

@@ -1,10 +1,10 @@
 /** Watchtower and BPS share one WebAssembly module and one worker script. */
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
-import { publisherMethods, subscriberMethods } from "../bps/methods.js";
 import type { OpenService, ServiceContext } from "../runtime/service.js";
 import { pageReader } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
-import { feedMethods } from "../watchtower/methods.js";
+import { publisherMethods, subscriberMethods } from "./bps-methods.js";
+import { feedMethods } from "./feed-methods.js";
 
 export function feedsService(load: (context: ServiceContext) => Promise<typeof Wasm>): OpenService {
   return async (options: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean }, context) => {

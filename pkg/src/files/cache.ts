@@ -1,6 +1,7 @@
 /** A bounded cache of encrypted chunks. The least recently used files leave first. Readers verify what it returns. */
-import type { Change, RowKey } from "../cbqs/document-database.js";
-import type { RowStore } from "../yjs/row-store.js";
+
+import type { RowStore } from "../documents/row-store.js";
+import type { Change, RowKey } from "../documents/table.js";
 import { chunkIndexes, type FileId } from "./format.js";
 import type { LocalStore } from "./local.js";
 

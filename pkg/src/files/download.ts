@@ -1,6 +1,6 @@
 /** Reading a file. Each chunk is verified against the reference before any of its bytes is returned. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { endOf } from "../snapshots/page-request.js";
+import { endOf } from "../cbqs/store/page-request.js";
 import { CachedFile } from "./cache.js";
 import { ChunkCipher, chunkIndexes, type FileReference, Manifest, toReference } from "./format.js";
 import { LocalStore } from "./local.js";

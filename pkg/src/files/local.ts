@@ -1,9 +1,10 @@
 /** Where a client stores cached files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
-import { ownerKey } from "../cbqs/document-database.js";
+
 import type { Remuda } from "../cbqs/remuda.js";
+import { endOf } from "../cbqs/store/page-request.js";
 import { describe } from "../common/common-error.js";
-import { endOf } from "../snapshots/page-request.js";
-import { RowStore } from "../yjs/row-store.js";
+import { ownerKey } from "../documents/database.js";
+import { RowStore } from "../documents/row-store.js";
 import { fileError } from "./error.js";
 
 const stores = new WeakMap<Remuda, RowStore>();
@@ -35,6 +36,6 @@ export class LocalStore {
 /** The rows belong to no stream, so they outlive a recovery as references do. */
 function open(remuda: Remuda): RowStore {
   const { table, isEncrypted } = RowStore.of(remuda);
-  const { database, user } = remuda.setup.options;
-  return new RowStore(table, ownerKey(database, user, "files"), isEncrypted, remuda);
+  const { options, user } = remuda.setup;
+  return new RowStore(table, ownerKey(options.database, user, "files"), isEncrypted, remuda);
 }

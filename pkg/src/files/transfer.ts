@@ -1,8 +1,8 @@
 /** The requests of one call to the provider's file store. They are repeated during an outage, and end together. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { post } from "../cbqs/store/page-request.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
-import { post } from "../snapshots/page-request.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
 import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
 
@@ -35,8 +35,6 @@ export const WINDOW = 3;
 const NOTHING = new Uint8Array();
 const MAX_JSON_BYTES = 128 << 10;
 const TIMEOUT_MS = 20_000;
-/** A request also gets the time that its bytes need at this rate. */
-const SLOWEST_BYTES_PER_MS = 8;
 const MAX_DELAY_MS = 2_000;
 /** Uploads that are started again because the provider has lost chunks. */
 const MAX_ROUNDS = 3;
@@ -161,9 +159,8 @@ export class Transfer {
 
   async request(route: string, body: Uint8Array, maxBytes: number, onConflict?: () => unknown): Promise<Uint8Array> {
     const { remuda, signal } = this;
-    const timeoutMs = TIMEOUT_MS + Math.max(body.length, maxBytes) / SLOWEST_BYTES_PER_MS;
     for (let [delayMs, endMs] = [50, 0]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
-      const { status, bytes, cause } = await post(remuda, route, body, { signal, maxBytes, timeoutMs });
+      const { status, bytes, cause } = await post(remuda, route, body, { signal, maxBytes, timeoutMs: TIMEOUT_MS });
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
         await onConflict();

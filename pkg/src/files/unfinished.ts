@@ -1,7 +1,7 @@
 /** The keys of unfinished uploads, by which a later `putFile` of the same data resumes. */
 import { jsonObject } from "../common/http.js";
+import { type Row, rowId } from "../documents/row-store.js";
 import { hold, lockName, untilAborted } from "../runtime/locks.js";
-import { type Row, rowId } from "../yjs/row-store.js";
 import type { LocalStore } from "./local.js";
 
 /** The provider deletes an upload a day after its last chunk. */

@@ -1,11 +1,11 @@
 /** Uploading a file. The data is read twice: once for the manifest, and once for the chunks that the provider lacks. */
 import { keccak256 } from "../access/keccak.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { endOf } from "../cbqs/store/page-request.js";
 import { invalid, isName, toBytes, toHex } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import { endOf } from "../snapshots/page-request.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError } from "./error.js";
 import {

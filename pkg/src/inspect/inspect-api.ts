@@ -1,7 +1,9 @@
 /** The functions of `remuda/inspect` over a way to load its WebAssembly. */
+import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { type AuditSource, consume } from "../verify/audit-core.js";
 import type { DecodeOptions } from "../verify/file-decoding.js";
+import { type AuthorReport, auditAuthors } from "./audit-authors.js";
 import { exportFork, type ForkPlace } from "./export-fork.js";
 import type { InspectModule } from "./inspect-glue.js";
 import type { Description, ItemRow, Outline, OutlineOptions } from "./inspect-types.js";
@@ -48,6 +50,14 @@ export interface InspectApi {
    * @throws `client/invalid-argument` when those items of these files do not contradict each other; the signal's reason.
    */
   exportFork(files: readonly (Blob | Uint8Array)[], fork: ForkPlace, options?: DecodeOptions): Promise<Uint8Array>;
+
+  /**
+   * Checks who wrote the unencrypted records of a recording. `remuda` is a client of the recorded stream, and fetches the
+   * certificates. Use `audit` too, because only that shows that the records are the stream's.
+   *
+   * @throws `client/invalid-argument` for a damaged file, another stream, or a stream without `authors`; the signal's reason.
+   */
+  auditAuthors(file: Blob | Uint8Array, remuda: Remuda, options?: DecodeOptions): Promise<AuthorReport>;
 }
 
 /** Every `u64` comes as digits with an `n`. What is in a text of the file is none. */
@@ -96,6 +106,7 @@ export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
       }, options),
     portableEvidence: ({ head, a, b, headOfB = head }, options) => use((module) => module.portableEvidence(head, a, b, headOfB) ?? null, options),
     exportFork: (files, fork, options = {}) => exportFork(api, files, fork, options),
+    auditAuthors: (file, remuda, options = {}) => use((module) => auditAuthors(module, file, remuda, options), options),
   };
   return api;
 }

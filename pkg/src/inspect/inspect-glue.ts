@@ -1,4 +1,6 @@
 /** The shape of the generated WebAssembly, `generated/inspect/remuda_inspect.js`. */
+import type { Sink } from "../verify/audit-core.js";
+
 export interface WasmOutline {
   push(chunk: Uint8Array): void;
   items(): number;
@@ -17,6 +19,7 @@ export interface WasmItemPage {
 export interface InspectModule {
   FileOutline: new () => WasmOutline;
   ItemPage: new (at: number, first: number, count: number) => WasmItemPage;
+  FileAuthors: { under(directory: string): Sink | undefined };
   describeItem(item: Uint8Array): string | undefined;
   portableEvidence(head: Uint8Array, a: Uint8Array, b: Uint8Array, headOfB: Uint8Array): Uint8Array | undefined;
 }

@@ -17,6 +17,8 @@ export type ItemKind =
   | "error"
   | "group"
   | "snapshot"
+  | "claim"
+  | "page"
   | "undecodable"
   | "held-receipt"
   | "held-checkpoint"

@@ -62,7 +62,7 @@ export async function transferKey(profile?: Profile): Promise<CryptoKey> {
   return key;
 }
 
-function vault(store: KeyStore, key: CryptoKey, name: string): Vault {
+export function vault(store: Pick<KeyStore, "get" | "put">, key: CryptoKey, name: string): Vault {
   const entry = `stream:${name}`;
   return {
     load: async () => {

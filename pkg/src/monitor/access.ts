@@ -1,8 +1,8 @@
 /** Opens a stream for reading, by the user's own grant or through an access endpoint. Nothing is stored. */
 
-import type { ClientApi } from "../cbqs/entry.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Signer, SubscriptionSpec } from "../cbqs/types.js";
+import type { ClientApi } from "../client/api.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { described, type Verifier } from "../verify/audit-glue.js";

@@ -5,6 +5,7 @@ import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { Use } from "../common/lazy.js";
+import { allowProxy } from "../common/proxy.js";
 import type { Verifier } from "../verify/audit-glue.js";
 import { base64, invalid, unbase64 } from "../verify/bytes.js";
 import { CHECKPOINT_PREFIX, objectBytes } from "../verify/objects.js";
@@ -77,6 +78,7 @@ export class CheckpointExchange extends EventTarget {
   /** @internal Use `checkpointExchange`. */
   constructor(remuda: Remuda, use: Use<Verifier>, { state }: ExchangeOptions) {
     super();
+    allowProxy(this);
     [this.#remuda, this.#use, this.#state] = [remuda, use, state];
     this.#stateKey = `checkpoints-${remuda.setup.options.streamId}`;
     this.#restored = this.#restore().catch(this.#report);

@@ -55,7 +55,7 @@ export class ClientThread {
 
   #start(): Promise<Worker> {
     const starting = this.#stopped.then(async () => {
-      const path = installedPath("dist/node/thread.js");
+      const path = installedPath("dist/client/node-thread.js");
       const source = path ?? (await import("../../generated/inline/node.js")).THREAD;
       // Flags such as `--input-type` would stop the thread from loading its file.
       const started = new Worker(source, { execArgv: [], eval: !path, workerData: this.location });

@@ -2,6 +2,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendTicket } from "../cbqs/ticket.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions, toPayload } from "../common/arguments.js";
+import { allowProxy } from "../common/proxy.js";
 import { HEADER_BYTES, LENGTH_BYTES, pack } from "./format.js";
 
 /** Options of a `Packer`. */
@@ -32,6 +33,7 @@ export class Packer {
 
   /** Throws `client/invalid-argument`. */
   constructor(remuda: Remuda, options: PackerOptions) {
+    allowProxy(this);
     if (typeof remuda?.append !== "function") throw invalid("remuda", "the result of `await connect()`", remuda);
     const { lane, maxBytes = 65_536, maxDelayMs = 250 } = toOptions(options);
     for (const [name, value] of Object.entries({ maxBytes, maxDelayMs }))

@@ -1,9 +1,9 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
 import type { AuthorLayer } from "../authors/layer.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { endOf, permissionsOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import { endOf, permissionsOf } from "../snapshots/page-request.js";
 import { encode } from "./codec.js";
 import type { PresenceKeys } from "./keys.js";
 import type { Changes, StreamFacts } from "./poller.js";

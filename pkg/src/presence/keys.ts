@@ -1,10 +1,10 @@
 /** The keys of presence on an encrypted stream. Each derives from the data key of one generation. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { renew } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { openKeyStore } from "../keys/key-store.js";
 import { openVault, vaultName } from "../keys/member-vault.js";
-import { renew } from "../snapshots/page-request.js";
 
 /** A stored key is its generation and 32 bytes. */
 const STORED_KEY_BYTES = 40;

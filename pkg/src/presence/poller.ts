@@ -1,9 +1,9 @@
 /** One long poll for all the lanes that a client watches. It is also the heartbeat of the client's own states. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { endOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { hold, lockName, untilAborted } from "../runtime/locks.js";
-import { endOf } from "../snapshots/page-request.js";
 import { PresenceKeys } from "./keys.js";
 import { delayAfter, PACE_MS, pause, presenceError, REFUSED_DELAY_MS, request } from "./request.js";
 

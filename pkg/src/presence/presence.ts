@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
 import { Announcer } from "./announcer.js";
 import { decode, toJson } from "./codec.js";
 import { type Changes, Poller, type StreamFacts, type Watcher } from "./poller.js";
@@ -65,6 +66,7 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
   /** @internal Use `presence`. */
   constructor(remuda: Remuda, options: PresenceOptions<State>) {
     super();
+    allowProxy(this);
     if (!remuda?.setup) throw invalid("remuda", "the result of `await connect(…)`", remuda);
     const { lane, state = null, signal } = toOptions(options);
     remuda.setup.lane(lane);

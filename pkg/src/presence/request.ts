@@ -1,7 +1,7 @@
 /** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { post, type RequestLimits, readChain } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
-import { post, type RequestLimits, readChain } from "../snapshots/page-request.js";
 
 const CODES = {
   "client/presence-denied": [

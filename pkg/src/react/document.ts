@@ -30,7 +30,7 @@ const EVENTS = ["status", "synced", "sync-status", "assurance"] as const;
  * `useDocument(() => new RemudaProvider(remuda, page, new Y.Doc()), [remuda, page])`.
  */
 export function useDocument(make: () => RemudaProvider, dependencies: DependencyList): DocumentState {
-  const { value: provider, error } = useOpened(make, (made) => made.destroy(), dependencies);
+  const { value: provider, error } = useOpened(make, (made) => made.release(), dependencies);
   const store = useMemo(() => stateStore(provider, error), [provider, error]);
   return useSyncExternalStore(store.subscribe, store.read, () => NOTHING);
 }

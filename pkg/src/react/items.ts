@@ -36,11 +36,13 @@ const DEFAULT_LIMIT = 1_000;
 const MAX_COUNT = 10_000;
 
 /** Subscribes while the component is mounted, and lists the newest items. Pass null while the client is not open yet. */
-export function useItems(remuda: Remuda | null, { limit = DEFAULT_LIMIT, after = 0n, ...rest }: ItemsOptions): Items {
+export function useItems(remuda: Remuda | null, options: ItemsOptions): Items {
+  // A list has no way to call `acceptGap`, so it shows a gap item and continues.
+  const { limit = DEFAULT_LIMIT, after = 0n, onGap = "accept", ...rest } = options;
   // Options that are written anew in each render are the same options.
-  const name = JSON.stringify([rest.lanes, rest.verification, rest.from, rest.onGap]);
+  const name = JSON.stringify([rest.lanes, rest.verification, rest.from, onGap]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: `name` stands for `rest`, and a new limit keeps the list.
-  const list = useMemo(() => new ItemList(remuda, { ...rest, after }, limit), [remuda, name, after]);
+  const list = useMemo(() => new ItemList(remuda, { ...rest, onGap, after }, limit), [remuda, name, after]);
   useEffect(() => list.setLimit(limit), [list, limit]);
   return useSyncExternalStore(list.subscribe, list.read, () => NOTHING);
 }
@@ -49,6 +51,8 @@ class ItemList {
   #state: Items = NOTHING;
   /** How many items `loadEarlier` has added beyond the limit. */
   #extra = 0;
+  /** While earlier items load, new ones push none out, so that the list has no hole. */
+  #loads = 0;
   #open: { subscription: Subscription; signal: AbortSignal; changed(): void } | null = null;
   #turn: Promise<void> = Promise.resolve();
 
@@ -76,7 +80,8 @@ class ItemList {
 
   #show(change: Partial<Items>): void {
     const next = { ...this.#state, ...change };
-    const items = next.items.slice(-(this.limit + this.#extra));
+    const length = this.#loads > 0 ? next.items.length : this.limit + this.#extra;
+    const items = this.remuda?.hasLostUser ? [] : next.items.slice(-length);
     this.#state = { ...next, items, hasEarlier: next.hasEarlier || items.length < next.items.length };
     this.#open?.changed();
   }
@@ -92,6 +97,7 @@ class ItemList {
     try {
       const subscription = remuda.subscribe({ ...(this.options as SubscriptionSpec), signal });
       this.#open = { subscription, signal, changed };
+      remuda.addEventListener("status", () => remuda.hasLostUser && show(), { signal });
       const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
       subscription.caughtUp({ signal }).then((caughtUp) => show({ caughtUp }), onError);
       for await (const item of subscription) if (fresh.push(item) === 1) setTimeout(show);
@@ -107,12 +113,13 @@ class ItemList {
       if (!open || open.signal.aborted) return;
       const { subscription, signal } = open;
       const before = this.#state.items[0]?.item;
+      this.#loads += 1;
       try {
-        const loaded = await subscription.loadEarlier(count, { signal, ...(before !== undefined && { before }) });
+        const loaded = await subscription
+          .loadEarlier(count, { signal, ...(before !== undefined && { before }) })
+          .finally(() => this.#loads--);
         if (signal.aborted) return;
         const { items, error } = this.#state;
-        // New items may have pushed the first one out meanwhile, and the list must have no hole.
-        if (before !== undefined && items[0]?.item !== before) return;
         const { after = 0n } = this.options;
         const earlier = loaded.filter(({ item }) => (!after || item > after) && item < (items[0]?.item ?? item + 1n));
         if (isBeyondLimit) this.#extra = Math.max(this.#extra, items.length + earlier.length - this.limit);

@@ -27,7 +27,8 @@ export function usePresence<State = unknown>(
   const store = useMemo(() => new PresenceStore<State>(lane), [lane]);
   useEffect(() => (remuda ? store.join(remuda) : undefined), [store, remuda]);
   useEffect(() => store.offer(state));
-  return useSyncExternalStore(store.subscribe, store.read, store.read);
+  const read = (): PresenceView<State> => store.read(remuda);
+  return useSyncExternalStore(store.subscribe, read, read);
 }
 
 class PresenceStore<State> {
@@ -39,10 +40,15 @@ class PresenceStore<State> {
   #joinError: RemudaError | null = null;
   #stateError: RemudaError | null = null;
   #view: PresenceView<State> = { peers: [], isConnected: false, error: null, set: (state) => this.#set(state) };
+  readonly #empty: PresenceView<State> = this.#view;
+  #remuda: Remuda | null = null;
 
   constructor(private readonly lane: string) {}
 
-  readonly read = (): PresenceView<State> => this.#view;
+  /** The render with another client comes before the effect that leaves the previous one. */
+  read(remuda: Remuda | null): PresenceView<State> {
+    return this.#remuda && this.#remuda !== remuda ? this.#empty : this.#view;
+  }
 
   readonly subscribe = (changed: () => void): (() => void) => {
     this.#listeners.add(changed);
@@ -51,6 +57,7 @@ class PresenceStore<State> {
 
   /** Returns the function that leaves. */
   join(remuda: Remuda): () => void {
+    this.#remuda = remuda;
     try {
       this.#joined = presence(remuda, { lane: this.lane, state: this.#state });
       this.#joined.addEventListener("change", () => this.#show());
@@ -60,7 +67,7 @@ class PresenceStore<State> {
     this.#show();
     return () => {
       void this.#joined?.leave();
-      [this.#joined, this.#joinError] = [null, null];
+      [this.#joined, this.#joinError, this.#remuda] = [null, null, null];
       this.#show();
     };
   }

@@ -19,9 +19,11 @@ export function useStatus(remuda: Remuda | null): Status {
   );
 }
 
+const NO_ENTRIES: readonly OutboxEntry[] = [];
+
 /** What was appended and where each stands, read again whenever one moves: of every tab, and of earlier lives of the page. */
 export function useOutbox(remuda: Remuda | null): readonly OutboxEntry[] {
-  const [entries, setEntries] = useState<readonly OutboxEntry[]>([]);
+  const [shown, setShown] = useState<{ remuda: Remuda; entries: readonly OutboxEntry[] } | null>(null);
   useEffect(() => {
     if (!remuda) return;
     const end = new AbortController();
@@ -35,16 +37,16 @@ export function useOutbox(remuda: Remuda | null): readonly OutboxEntry[] {
         isStale = false;
         const found: OutboxEntry[] = [];
         for await (const entry of remuda.outbox()) found.push(entry);
-        if (!end.signal.aborted) setEntries(found);
+        if (!end.signal.aborted) setShown({ remuda, entries: found });
       }
       isReading = false;
     };
     // A client that is closed meanwhile has no entries to show.
-    const look = () => void read().catch(() => undefined);
+    const look = () => (remuda.hasLostUser ? setShown(null) : void read().catch(() => undefined));
     remuda.addEventListener("append", look, { signal: end.signal });
     remuda.addEventListener("status", look, { signal: end.signal });
     look();
     return () => end.abort();
   }, [remuda]);
-  return entries;
+  return shown?.remuda === remuda && !remuda.hasLostUser ? shown.entries : NO_ENTRIES;
 }

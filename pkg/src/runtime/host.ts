@@ -128,18 +128,26 @@ export class Host implements ServiceContext {
 
   /** Returns the names of the idempotent methods. */
   async #start(options: ServiceOptions): Promise<string[]> {
-    const { database, storage, user } = options;
-    if (storage !== "memory" && user !== null) {
-      const untilTerminated = new Promise<void>(() => undefined);
-      const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
-      for (const name of Object.values(userLocks(database, user))) {
-        await hold(this.#origin.locks, name, { mode: "shared" }, untilTerminated, signedOut).catch(
-          (thrown: unknown) => {
-            throw WorkerError.client("client/no-locks", String(thrown), thrown);
-          },
-        );
-      }
+    const { database, storage, user, keyName, route } = options;
+    const { locks, isBrowser } = this.#origin;
+    const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
+    const holdForLife = (name: string): Promise<unknown> =>
+      hold(locks, name, { mode: "shared" }, new Promise(() => undefined), signedOut).catch((thrown: unknown) => {
+        throw WorkerError.client("client/no-locks", String(thrown), thrown);
+      });
+    const hasSession = storage !== "memory" && user !== null;
+    if (hasSession) for (const name of Object.values(userLocks(database, user))) await holdForLife(name);
+    else if (isBrowser)
+      for (const name of [user, keyName]) if (name) await holdForLife(userLocks(database, name).session);
+    if (route) {
+      const [stream = "", ...parts] = route;
+      const prefix = lockName(database, user, stream, "route");
+      await holdForLife(prefix + parts);
+      const { held = [] } = await locks.query();
+      if (held.some(({ name }) => name?.startsWith(prefix) && !parts.some((part) => name.includes(part))))
+        throw WorkerError.client("client/route-conflict");
     }
+    if (hasSession && isBrowser) await this.callPage("checkSession");
     const service = await this.#open(options as never, this);
     this.#service = service;
     // Other tabs cannot read this worker's memory, so it shares nothing with them.
@@ -203,7 +211,7 @@ export function currentOrigin(): Origin {
 
 /** Serves one protocol in this dedicated worker. */
 export function serve(open: OpenService): void {
-  const host = new Host(open, currentOrigin(), (message) => self.postMessage(message));
+  const host = new Host(open, { ...currentOrigin(), isBrowser: true }, (message) => self.postMessage(message));
   const uncaught = (event: Event, thrown: unknown): void => {
     event.preventDefault();
     host.report(thrown);

@@ -1,7 +1,9 @@
 import { toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { ReadableIterator } from "./readable.js";
-import type { Failure, Item } from "../cbqs/types.js";
+// biome-ignore lint/style/noRestrictedImports: `Item` is the released default of a type parameter.
+import type { Item } from "../cbqs/types.js";
+import type { Failure } from "../common/failure.js";
 
 /** How many bytes of payload are read from the database at a time. */
 export const PAGE_BYTES = 1024 * 1024;

@@ -1,8 +1,14 @@
+import { allowProxy } from "../common/proxy.js";
+
 /** An iterator that is a `ReadableStream` too, and ends with its scope. Calls of `next` that overlap are answered one after the other. */
 export abstract class ReadableIterator<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   #turn: Promise<unknown> = Promise.resolve();
   readonly #asking = new Set<(result: IteratorResult<T, undefined>) => void>();
   #isReturned = false;
+
+  constructor() {
+    allowProxy(this);
+  }
 
   [Symbol.asyncIterator](): this {
     return this;

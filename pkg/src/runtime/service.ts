@@ -1,7 +1,9 @@
 /** The contract between the runtime and a protocol. */
-import type { Role } from "../cbqs/types.js";
 import type { ErrorData } from "../common/error.js";
 import type { Call, Methods, Reply } from "./rpc.js";
+
+/** `owner`: this tab holds the connection. `follower`: another one of this origin does, and this one reads the same database. */
+export type Role = "owner" | "follower";
 
 /** What every protocol opens with. */
 export interface ServiceOptions {
@@ -9,6 +11,10 @@ export interface ServiceOptions {
   storage: "durable" | "memory";
   /** Null for data that belongs to no user. */
   user: string | null;
+  /** Another name under which signing out ends the client. */
+  keyName?: string | undefined;
+  /** A stream, and digests of its access URL and of the rights that this grants. Clients that differ in both cannot share a grant. */
+  route?: string[] | undefined;
 }
 
 /** A protocol's methods, by where they run and whether they may run twice. */

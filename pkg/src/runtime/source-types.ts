@@ -1,5 +1,5 @@
 /** What every source beside the streams shares. Every u64 is a `bigint`, every id lower-case hex, every time in milliseconds. */
-import type { Failure } from "../cbqs/types.js";
+import type { Failure } from "../common/failure.js";
 import type { StoragePath } from "../common/profile.js";
 
 /** Where the items of a source are kept. */

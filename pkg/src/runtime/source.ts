@@ -1,14 +1,15 @@
 /** The base class of feeds, broadcasts and topics: their status, events and iterators in the page. */
-import type { Failure, Role } from "../cbqs/types.js";
+
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { toUrl } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import type { Failure } from "../common/failure.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
 import type { Numbered } from "./items.js";
 import { ItemIterator } from "./items.js";
 import type { Methods } from "./rpc.js";
-import type { ServiceOptions } from "./service.js";
+import type { Role, ServiceOptions } from "./service.js";
 import type { CommonStatus, DialOptions, ItemsOptions, SourceStanding, StorageOptions } from "./source-types.js";
 import type { Spawn } from "./supervisor.js";
 import { Supervisor } from "./supervisor.js";

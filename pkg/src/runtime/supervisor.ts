@@ -1,5 +1,4 @@
 /** The page's side of the runtime. It calls one worker, and replaces it when it breaks or the page was suspended. */
-import type { Role } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -7,7 +6,8 @@ import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
 import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
-import type { FromWorker, ServiceOptions, ToWorker } from "./service.js";
+import type { FromWorker, Role, ServiceOptions, ToWorker } from "./service.js";
+import { Session } from "./session.js";
 
 /** The part of `Worker` that is used. */
 export interface WorkerLike {
@@ -59,6 +59,8 @@ const LOAD_ERRORS = /^client\/(no-worker|unexpected|wasm-)/;
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
 const PATIENT_CALLS = /^(read|replay|standing|boundary|(un)?subscribe|key|lane|laneId|watch|wait|halt|addDataKey)$/;
 
+const WRITES = /^(append|send|create|close|delete|update|put|redrive|decide|publish)/;
+
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
   if (typeof Worker === "undefined") throw RemudaError.client("client/no-worker");
@@ -73,6 +75,8 @@ export class Supervisor<Table extends Methods = Methods> {
   /** Rises whenever a worker ends. */
   generation = 0;
   layer?: Layer;
+  /** Delays the calls that change something. */
+  gate?: (() => unknown) | undefined;
   readonly #spawn: Spawn;
   readonly #facade: Facade;
   readonly #files: RetainedFiles;
@@ -90,6 +94,8 @@ export class Supervisor<Table extends Methods = Methods> {
   #isSuspended = false;
   #awaitsRestart = false;
   #restarts = 0;
+  /** Present once a worker has asked for it. */
+  #session: Session | undefined;
   #startedAtMs = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -97,7 +103,11 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#spawn = spawn;
     this.#facade = facade;
     this.#files = RetainedFiles.of(spawn.factory ?? spawn);
-    this.#methods = { ...facade.methods, module: this.#files.module, ping: () => undefined };
+    const checkSession = (): Promise<void> => {
+      this.#session ??= new Session(facade.options);
+      return this.#session.check();
+    };
+    this.#methods = { ...facade.methods, checkSession, module: this.#files.module, ping: () => undefined };
   }
 
   /** Starts the first worker. */
@@ -120,7 +130,8 @@ export class Supervisor<Table extends Methods = Methods> {
     name: Name,
     args: Parameters<Table[Name]>,
   ): Promise<Awaited<ReturnType<Table[Name]>>> {
-    return abortable({}, () => {
+    return abortable<never>({}, async () => {
+      if (this.gate && WRITES.test(name)) await this.gate();
       if (this.isClosed) throw RemudaError.client("client/closed");
       this.#end.signal.throwIfAborted();
       return this.#calls.call(name, plain(args));
@@ -203,8 +214,11 @@ export class Supervisor<Table extends Methods = Methods> {
       if (this.#worker === worker) this.#broke(RemudaError.client("client/no-worker", event.message));
     };
     this.#idempotent = await this.#calls.call("open", [plain(this.#facade.options)]);
+    const loss = await this.#session?.join();
     this.#isOpen = this.#worker === worker;
     this.#calls.resend();
+    // The caller of `connect` adds its listeners first.
+    if (loss) setTimeout(() => this.#facade.failure(loss));
   }
 
   #receive(worker: WorkerLike, message: FromWorker): void {
@@ -251,6 +265,7 @@ export class Supervisor<Table extends Methods = Methods> {
   }
 
   #recover(error: RemudaError): void {
+    if (this.#session) this.#session.isEvicted ||= error.code === "store/evicted";
     if (error.code === "store/evicted" && this.#isOpen) {
       this.#calls.reject(error, (call) => {
         const losses = (this.#losses.get(call) ?? 0) + 1;

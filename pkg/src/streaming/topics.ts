@@ -3,7 +3,7 @@ import type { Abortable } from "../common/abort.js";
 import { invalid, toBytes, toHex, toLimit, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Failure } from "../cbqs/types.js";
+import type { Failure } from "../common/failure.js";
 import type { Methods } from "../runtime/rpc.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";

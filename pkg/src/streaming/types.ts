@@ -1,5 +1,5 @@
 /** What an application sees of topics. Every u64 is a `bigint`, every id lower-case hex, every time in milliseconds. */
-import type { Failure } from "../cbqs/types.js";
+import type { Failure } from "../common/failure.js";
 import type { FailureCode } from "../common/codes.js";
 import type { CommonStatus, DialOptions, StorageOptions } from "../runtime/source-types.js";
 

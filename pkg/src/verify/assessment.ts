@@ -47,7 +47,7 @@ export async function assess(
   const { context, stream, providerKey } = details;
   const name = context && stream ? { context, stream } : null;
   let trust: TrustReport = { confirmed_by: [], mismatches: [], errors: [], notes: [] };
-  if (name) [trust] = await root.check(name, providerKey, root.describe(name, details.reads));
+  if (name) [trust] = await root.check(name, providerKey, details.reads);
   if (details.hasUnreadViews)
     trust.notes.push(
       "some objects name blocks that the file has no chain read for. They were checked with the stream's key",
@@ -92,10 +92,11 @@ function resultWithoutViolations({ signatures, records, assurance }: AuditReport
   return trust.confirmed_by.length > 0 ? "verified" : "unconfirmed";
 }
 
-function limits({ assurance }: AuditReport, { hasLaneReplay, hasSnapshot }: FileDetails): string[] {
+function limits({ assurance }: AuditReport, { hasLaneReplay, hasLaneClaim, hasSnapshot }: FileDetails): string[] {
   return [
     ...(assurance.some(({ mode }) => mode === "scoped") ? SCOPED_LIMITS : []),
     hasLaneReplay && "breaks in the receipt chain of the whole stream, because only some lanes were replayed",
+    hasLaneReplay && !hasLaneClaim && "a withheld lane, because the file has no signed claim about its lanes",
     hasSnapshot && "whether a snapshot's signer is your application, because the file names that key itself",
     "records that the provider never sequenced (censorship), or lost before their checkpoint",
     "records outside the covered range, including any cut from the start or end of the recording",

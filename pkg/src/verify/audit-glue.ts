@@ -26,6 +26,7 @@ export interface FileDetails {
   forgot: boolean;
   hasUnreadViews: boolean;
   hasLaneReplay: boolean;
+  hasLaneClaim: boolean;
   hasSnapshot: boolean;
 }
 

@@ -6,7 +6,7 @@ import { type AuditSource, chunks } from "./audit-core.js";
 import { BASE64_SEPARATORS, EMPTY, HEX_SEPARATORS, invalid, unbase64 } from "./bytes.js";
 import { appearsToBe, type FileFormat, formatOf, HEAD_BYTES, isGzip, textDecoder } from "./file-kind.js";
 
-type Chunks = AsyncGenerator<Uint8Array, void, void>;
+export type Chunks = AsyncGenerator<Uint8Array, void, void>;
 /** A wrapper that is removed before a file is read. `bom` is a byte order mark. */
 export type FileEncoding = "gzip" | "hex" | "base64" | "bom";
 
@@ -27,13 +27,9 @@ export interface FileDescription {
 }
 
 const MAX_WRAPPERS = 3;
-/** Deflate expands at most 1,032 times, so one slice makes at most 17 MB. */
-const SLICE_BYTES = 1 << 14;
-/** Browsers discard the output of a write that fails, so the last bytes are written one by one. */
-const TAIL_BYTES = 64;
-const PREAMBLE = /^\s*(-----BEGIN [A-Z ]+-----|data:[^,]*;base64,)/;
+export const PREAMBLE = /^\s*(-----BEGIN [A-Z ]+-----|data:[^,]*;base64,)/;
 
-const ALPHABETS = {
+export const ALPHABETS = {
   hex: {
     separators: HEX_SEPARATORS,
     foreign: /[^\da-fx]|[^0]x|^x/i,
@@ -78,88 +74,20 @@ export class DecodedFile {
         return yield head;
       }
       description.encodings.push(encoding);
-      if (encoding === "bom") yield* this.read(prepend(head.subarray(3), source));
-      else if (encoding === "gzip") yield* this.read(this.#gunzip(prepend(head, source)));
-      else yield* this.read(this.#decodeText(prepend(head, source), encoding, textDecoder(head)));
+      if (encoding === "bom") return yield* this.read(prepend(head.subarray(3), source));
+      // A plain file does not download this.
+      const [{ decodeText, gunzip }, whole] = [await import("./file-wrappers.js"), prepend(head, source)];
+      if (encoding === "gzip") yield* this.read(gunzip(whole, description, this.#maxBytes));
+      else yield* this.read(decodeText(whole, description, encoding, textDecoder(head)));
     } finally {
       await source.return();
     }
-  }
-
-  async *#decodeText(source: Chunks, encoding: keyof typeof ALPHABETS, decoder: TextDecoder): Chunks {
-    const { separators, foreign, group, decode } = ALPHABETS[encoding];
-    let rest = "";
-    let isArmoured: boolean | undefined;
-    for await (const chunk of source) {
-      let text = decoder.decode(chunk, { stream: true });
-      if (isArmoured === undefined) {
-        isArmoured = /^\s*-----/.test(text);
-        text = text.replace(PREAMBLE, "");
-      }
-      text = rest + text.replace(separators, "");
-      const end = text.search(isArmoured ? /[^\w+/]/ : foreign);
-      const valid = end < 0 ? text : text.slice(0, end);
-      const whole = valid.length - (valid.length % group);
-      rest = valid.slice(whole);
-      yield decode(valid.slice(0, whole));
-      if (end < 0) continue;
-      if (text[end] !== "-")
-        this.description.problem ??= `The ${encoding} text has the stray character ${JSON.stringify(text[end])}.`;
-      break;
-    }
-    if (rest.length === 1) this.description.problem ??= `The ${encoding} text ends in the middle of a byte.`;
-    else yield decode(rest);
-  }
-
-  async *#gunzip(source: Chunks): Chunks {
-    const { readable, writable } = new DecompressionStream("gzip");
-    const [reader, writer] = [readable.getReader(), writable.getWriter()];
-    const output: Uint8Array[] = [];
-    let [total, hasFailed] = [0, false];
-    const fail = (): void => {
-      hasFailed = true;
-    };
-    // Output is taken at once, because a stream that fails drops its queue.
-    const collect = async (): Promise<void> => {
-      for (let next = await reader.read(); !next.done; next = await reader.read()) {
-        output.push(next.value.subarray(0, Math.max(0, this.#maxBytes - total)));
-        total += next.value.length;
-      }
-    };
-    const collected = collect().catch(fail);
-    try {
-      for await (const slice of slices(source)) {
-        await Promise.race([writer.write(slice).catch(fail), collected]);
-        yield* output.splice(0);
-        if (hasFailed || total > this.#maxBytes) break;
-      }
-    } finally {
-      writer.close().catch(fail);
-      await collected;
-    }
-    yield* output;
-    if (total > this.#maxBytes)
-      this.description.problem ??= `The gzip data expands beyond ${this.#maxBytes} bytes. Unpack it first.`;
-    else if (hasFailed) this.description.problem ??= "The gzip data is cut off or damaged.";
   }
 }
 
 async function* prepend(head: Uint8Array, rest: Chunks): Chunks {
   yield head;
   yield* rest;
-}
-
-async function* slices(source: Chunks): AsyncGenerator<Uint8Array<ArrayBuffer>> {
-  let rest = EMPTY;
-  for await (const chunk of source) {
-    rest = concatenate([rest, chunk]);
-    while (rest.length > TAIL_BYTES) {
-      const size = Math.min(SLICE_BYTES, rest.length - TAIL_BYTES);
-      yield rest.subarray(0, size);
-      rest = rest.subarray(size);
-    }
-  }
-  for (const byte of rest) yield Uint8Array.of(byte);
 }
 
 /** Text counts as hex or base64 only if it decodes to a known format. */

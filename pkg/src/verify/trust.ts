@@ -1,18 +1,9 @@
 /** Compares what a file or object claims with what the user trusts. */
-import { CommonError } from "../common/common-error.js";
-import { hexToBytes } from "../common/hex.js";
 import type { Verifier } from "./audit-glue.js";
 import type { AuditFinding } from "./audit-types.js";
 import { type Encoded, invalid, toFixedHex, toPublicKey } from "./bytes.js";
-import {
-  type ChainNode,
-  type ChainRead,
-  describeRead,
-  isSelfHosted,
-  nodeName,
-  readNode,
-  type StreamName,
-} from "./chain-node.js";
+import type { ChainNode, ChainRead, StreamName } from "./chain-node.js";
+import type { NodeWitnesses } from "./node-witnesses.js";
 
 /** What you know from elsewhere than the file. Only `providerKey` or `node` confirms a signer. */
 export interface TrustRoot {
@@ -39,19 +30,17 @@ export interface TrustReport {
 }
 
 export const CONTEXT_BYTES = 41;
-const PARALLEL_READS = 8;
 
 export const chainIdOf = (context: string): string => String(BigInt(`0x${context.slice(2, 18)}`));
 
-/** A validated trust root. It asks each node once for a stream's latest record. */
+/** A validated trust root. */
 export class Trust {
   readonly providerKey: string | undefined;
   readonly nodes: ChainNode[];
   readonly #chainId: string | undefined;
   readonly #context: string | undefined;
   readonly #stream: string | undefined;
-  readonly #latest = new Map<string, Promise<Uint8Array | null>>();
-  readonly #selfHosted = new Map<string, boolean>();
+  #witnesses: Promise<NodeWitnesses> | undefined;
 
   constructor(
     readonly verifier: Verifier,
@@ -89,11 +78,11 @@ export class Trust {
     return (this.#stream ?? stream) === stream;
   }
 
-  /** Also returns the key to verify with: the claimed one, or else the root's. `reads` are the subject's claims about the chain. */
+  /** Also returns the key to verify with: the claimed one, or else the root's. `reads` are the subject's claims about the chain, decoded or in hex. */
   async check(
     subject: StreamName,
     claimedKey: string | undefined,
-    reads: readonly ChainRead[],
+    reads: readonly (ChainRead | string)[],
   ): Promise<[TrustReport, string | undefined]> {
     const report: TrustReport = { confirmed_by: [], mismatches: [], errors: [], notes: [] };
     const mismatch = (code: string, detail: string): void =>
@@ -114,44 +103,10 @@ export class Trust {
     compare("verify/stream-mismatch", "stream", subject.stream, this.#stream);
     compare("verify/signature", "signing key", key, this.providerKey);
     const witnesses = this.providerKey ? ["the pinned provider key"] : [];
-    for (const [index, node] of this.nodes.entries()) {
-      const name = nodeName(node);
-      try {
-        const id = `${index}:${subject.stream}`;
-        if (!this.#latest.has(id)) this.#latest.set(id, readNode(node, subject.stream, null, this.signal));
-        const bytes = await this.#latest.get(id);
-        if (!bytes) throw new Error("it has no record of this stream, or is not a chain node");
-        const latest = describeRead(this.verifier, bytes, subject);
-        if (!latest.providerKey) {
-          mismatch("verify/stream-mismatch", `${name} has no stream ${subject.stream}`);
-          continue;
-        }
-        if (!this.#selfHosted.has(id))
-          this.#selfHosted.set(id, await isSelfHosted(node, chainIdOf(subject.context), this.signal));
-        if (!this.#selfHosted.get(id)) witnesses.push(name);
-        else if (!this.providerKey)
-          report.notes.push(`${name} is a self-hosted provider, which cannot confirm itself. Pin its provider key`);
-        key ??= latest.providerKey;
-        compare("verify/signature", "signing key", key, latest.providerKey, name);
-        const { differing, gone } = await this.#compareReads(node, subject, latest, reads);
-        if (differing)
-          mismatch(
-            "verify/chain-inconsistent",
-            `the chain read at height ${differing.height} differs from that of ${name}`,
-          );
-        if (gone)
-          report.notes.push(
-            `${name} does not serve ${gone} of ${reads.length} blocks. Its latest record was used, because a stream's key never changes`,
-          );
-      } catch (thrown) {
-        this.signal?.throwIfAborted();
-        if (CommonError.is(thrown) && thrown.code.startsWith("verify/"))
-          mismatch(thrown.code, `${name} is on another chain, or answered for another stream`);
-        else
-          report.errors.push(
-            `${name} could not confirm the signer: ${thrown instanceof Error ? thrown.message : thrown}`,
-          );
-      }
+    if (this.nodes.length > 0) {
+      // An audit with a pinned key does not download this.
+      this.#witnesses ??= import("./node-witnesses.js").then(({ NodeWitnesses }) => new NodeWitnesses(this));
+      key = await (await this.#witnesses).ask({ subject, key, reads, report, witnesses, mismatch, compare });
     }
     if (report.mismatches.length + report.errors.length === 0) {
       report.confirmed_by = witnesses;
@@ -159,33 +114,5 @@ export class Trust {
         report.notes.push("no stream is pinned, so check that this is the stream you meant");
     }
     return [report, key];
-  }
-
-  /** Decodes a file's chain reads for `check`. */
-  describe(subject: StreamName, reads: readonly string[]): ChainRead[] {
-    return reads.map((read) => describeRead(this.verifier, hexToBytes(read), subject));
-  }
-
-  async #compareReads(
-    node: ChainNode,
-    subject: StreamName,
-    latest: ChainRead,
-    reads: readonly ChainRead[],
-  ): Promise<{ differing: ChainRead | undefined; gone: number }> {
-    let differing: ChainRead | undefined;
-    let gone = 0;
-    const compare = async (claimed: ChainRead): Promise<void> => {
-      const bytes = await readNode(node, subject.stream, claimed, this.signal);
-      const actual = bytes ? describeRead(this.verifier, bytes, subject) : claimed.height === latest.height && latest;
-      if (!actual) gone += 1;
-      else if (
-        (["height", "block", "record"] as const).some((field) => claimed[field] && claimed[field] !== actual[field])
-      )
-        differing ??= claimed;
-    };
-    for (let at = 0; at < reads.length && !differing; at += PARALLEL_READS) {
-      await Promise.all(reads.slice(at, at + PARALLEL_READS).map(compare));
-    }
-    return { differing, gone };
   }
 }

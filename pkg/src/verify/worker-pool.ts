@@ -2,6 +2,7 @@
 import { abortable } from "../common/abort.js";
 import type { AuditOptions } from "./audit-types.js";
 import { EMPTY, invalid } from "./bytes.js";
+import type { Pool } from "./pool.js";
 import type { Request } from "./worker-service.js";
 
 export interface AuditWorker {
@@ -20,46 +21,6 @@ const SMALL_FILE_BYTES = 1e6;
 /** The auditor's own thread keeps up with about this many. */
 const DEFAULT_WORKERS = 6;
 const MAX_WORKERS = 64;
-
-class Pool {
-  readonly #workers: { worker: AuditWorker; waiting: ((results: Uint8Array) => void)[] }[] = [];
-  #isClosed = false;
-
-  constructor(threads: Threads, count: number) {
-    try {
-      while (this.#workers.length < count) {
-        const waiting: ((results: Uint8Array) => void)[] = [];
-        const worker = threads.spawn((results) => waiting.shift()?.(results), this.#fail);
-        this.#workers.push({ worker, waiting });
-        worker.postMessage(threads.module);
-      }
-    } catch (thrown) {
-      this.#fail(thrown);
-    }
-  }
-
-  /** Every worker gets every chunk, because items span chunks. The least busy one computes its results. */
-  push(chunk: Uint8Array, needsResults: boolean): Promise<Uint8Array> {
-    const [assigned] = needsResults ? this.#workers.sort((a, b) => a.waiting.length - b.waiting.length) : [];
-    for (const each of this.#workers) each.worker.postMessage({ chunk, isAssigned: each === assigned });
-    return new Promise((resolve) => (assigned ? assigned.waiting.push(resolve) : resolve(EMPTY)));
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const { worker, waiting } of this.#workers.splice(0)) {
-      worker.terminate();
-      for (const resolve of waiting) resolve(EMPTY);
-    }
-  }
-
-  /** Without results the auditor does all checks itself, so only time is lost. */
-  readonly #fail = (error: unknown): void => {
-    if (!this.#isClosed)
-      console.warn("Remuda audits on one thread, because a worker failed. Pass `workers: 0` to start none.", error);
-    this.close();
-  };
-}
 
 /** Yields each chunk of one file with the results that workers computed for it. */
 export async function* precompute(
@@ -84,7 +45,7 @@ export async function* precompute(
         yield [chunk, EMPTY];
         continue;
       }
-      pool ??= new Pool(threads, workers);
+      pool ??= new (await import("./pool.js")).Pool(threads, workers);
       for (const judged of start.splice(0)) void pool.push(judged, false);
       queue.push(pool.push(chunk, true).then((results) => [chunk, results]));
       for (const next of queue.splice(0, queue.length - 3 * workers)) yield abortable(options, () => next);

@@ -5,6 +5,7 @@ import { invalid, plain, toBytes, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { Use } from "../common/lazy.js";
 import { lazily } from "../common/lazy.js";
+import { allowProxy } from "../common/proxy.js";
 import type { CustomFeedOptions } from "./reader.js";
 import { Feed } from "./feed.js";
 import type { Journal } from "./journal.js";
@@ -36,6 +37,7 @@ export class FeedPublisher {
 
   /** @internal Use `feedPublisher`. */
   constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner, journal: Journal | null) {
+    allowProxy(this);
     this.#journal = journal;
     this.unsubmitted = journal?.unsubmitted ?? [];
     this.#use = use;

@@ -11,7 +11,7 @@ import { spawnWorker } from "../feeds/spawn.js";
 import { filterText } from "./filter.js";
 import type { CustomFeedOptions, FeedQuery } from "./reader.js";
 import { readFeed } from "./reader.js";
-import type { FeedMethods } from "./methods.js";
+import type { FeedMethods } from "../feeds/feed-methods.js";
 import type { ItemsOptions } from "../runtime/source-types.js";
 import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, TooOldChoice } from "./types.js";
 

@@ -1,6 +1,6 @@
 /** Who wrote which part of a document. */
 import * as Y from "yjs";
-import { type Claim, readTable, type Table } from "./author-table.js";
+import { type Claim, readTable, type Table } from "../documents/author-table.js";
 import type { DocumentAuthor } from "./types.js";
 
 export class Attribution {

@@ -1,18 +1,18 @@
 import * as Y from "yjs";
+import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { placeKey } from "../common/place.js";
+import { decode, type Entry, UPDATE } from "../documents/message.js";
+import type { Row, RowStore } from "../documents/row-store.js";
 import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
 import { History } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
 import type { Hub } from "./hub.js";
 import { Journal } from "./journal.js";
-import { decode, type Entry, UPDATE } from "./message.js";
 import { importItems, OutboxCopy } from "./outbox.js";
-import { placeKey } from "./place.js";
 import { Publisher } from "./publisher.js";
 import { Replica, updateEntry } from "./replica.js";
-import type { Row, RowStore } from "./row-store.js";
 import { Alarm } from "./scheduling.js";
 import { Sender } from "./sender.js";
 import type { ProviderOptions, PublishedSnapshot } from "./types.js";
@@ -249,7 +249,7 @@ export class Document {
     if (this.isAttached && this.pending > 0 && !history.isCurrent) this.#outbox.write();
     await this.until(() => this.isStored || !journal || journal.error);
     if (journal?.error && !this.isStored) this.report(journal.error);
-    await this.until(() => this.isStored || !journal || this.hub?.store.isSignedOut);
+    await this.until(() => this.isStored || !journal || this.hub?.store.hasEnded);
     this.hub?.provided.delete(this);
     await this.until(() => this.pending === 0 || isOver());
     if (publishes) {

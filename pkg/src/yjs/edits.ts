@@ -1,6 +1,6 @@
-import type { PlaceKey } from "../snapshots/types.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
+import { type Row, rowId } from "../documents/row-store.js";
 import type { Replica } from "./replica.js";
-import { type Row, rowId } from "./row-store.js";
 import { contains, merge } from "./updates.js";
 
 /** An update that the document shows and that no verified record holds yet. */

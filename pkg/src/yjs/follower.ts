@@ -1,10 +1,10 @@
+import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
-import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../snapshots/types.js";
+import { NEVER, placeKey } from "../common/place.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
-import { NEVER, placeKey } from "./place.js";
 import type { Replica } from "./replica.js";
 import { isRewritten, isRolledBack, replaces } from "./rollback.js";
 import { Alarm, inParallel, serialized } from "./scheduling.js";

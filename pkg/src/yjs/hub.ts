@@ -1,13 +1,13 @@
 import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
-import type { FollowedEvent, SnapshotStore } from "../snapshots/types.js";
+import { RowStore } from "../documents/row-store.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
 import { Prover } from "./prover.js";
-import { RowStore } from "./row-store.js";
 import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT } from "./scheduling.js";
 
 const hubs = new WeakMap<Remuda, Hub>();

@@ -1,5 +1,5 @@
 import { RemudaError } from "../common/error.js";
-import type { Row, RowStore } from "./row-store.js";
+import type { Row, RowStore } from "../documents/row-store.js";
 import { Alarm, serialized } from "./scheduling.js";
 
 const RETRY_MS = 2_000;
@@ -76,7 +76,7 @@ export class Journal {
       return true;
     } catch (thrown) {
       this.error = RemudaError.from(thrown);
-      if (!this.store.isSignedOut) this.#retry.within(RETRY_MS);
+      if (!this.store.hasEnded) this.#retry.within(RETRY_MS);
       return false;
     } finally {
       this.owner.changed();

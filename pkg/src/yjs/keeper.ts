@@ -2,9 +2,9 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { RowStore } from "../documents/row-store.js";
 import { Hub } from "./hub.js";
 import { REFUSED_MS } from "./publisher.js";
-import { RowStore } from "./row-store.js";
 import { inParallel } from "./scheduling.js";
 
 /** Options of `keepDocuments`: the interval between rounds in milliseconds, and callbacks for their results. */

@@ -2,10 +2,11 @@ import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
+import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
+import { noteDeparture, takeFarewells } from "./departures.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
-import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "./message.js";
 import { expiry, Presence } from "./presence.js";
 
 /** How often the own presence is checked, by the worker's clock. */
@@ -45,7 +46,12 @@ export class Members {
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
     this.#presence = new Presence(awareness, (message) => this.#say(message));
-    globalThis.addEventListener?.("pagehide", () => this.#presence.leave(), { signal });
+    const leave = (): void => {
+      const lane = document.awarenessLane;
+      if (lane && this.#hasGreeted && storage !== "memory") noteDeparture(lane, this.#presence.identity());
+      this.#presence.leave();
+    };
+    globalThis.addEventListener?.("pagehide", leave, { signal });
     if (document.awarenessLane) this.#renew().catch(this.#report);
   }
 
@@ -59,6 +65,8 @@ export class Members {
     if (target === null || !this.document.awarenessLane) return;
     if (!this.#hasGreeted) {
       this.#hasGreeted = true;
+      for (const message of takeFarewells(this.document.awarenessLane, this.awareness.clientID))
+        void this.#say(message);
       void this.#say(concatenate([this.#presence.renewed(), Uint8Array.of(GREETING)]));
     }
     if (error && !this.#hasAsked)

@@ -1,9 +1,9 @@
 /** Merges the kept snapshots and records of a document, and finds the content that its readers may lack. */
 import * as Y from "yjs";
-import type { Batch, Checkpoint, PlaceKey } from "../snapshots/types.js";
-import { unpack } from "./content.js";
-import { type Entry, Joiner } from "./message.js";
-import { later, NEVER } from "./place.js";
+import type { Batch, Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import { later, NEVER } from "../common/place.js";
+import { unpack } from "../documents/content.js";
+import { type Entry, Joiner } from "../documents/message.js";
 import { Replica } from "./replica.js";
 import { applyAll, hasOrphans, isUpdate } from "./updates.js";
 

@@ -2,10 +2,10 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { placeKey } from "../common/place.js";
+import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { isRelayed } from "./edits.js";
-import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "./message.js";
-import { placeKey } from "./place.js";
 import { Alarm, serialized } from "./scheduling.js";
 import { isUpdate, merge } from "./updates.js";
 

@@ -1,7 +1,7 @@
 import type { Awareness } from "y-protocols/awareness";
 import { applyAwarenessUpdate, encodeAwarenessUpdate, removeAwarenessStates } from "y-protocols/awareness";
 import type { Doc } from "yjs";
-import { AWARENESS, encode } from "./message.js";
+import { AWARENESS, encode } from "../documents/message.js";
 
 /** After this long without news a client is taken for gone: by `y-protocols`, and by the provider of the stream. */
 const OUTDATED_MS = 30_000;
@@ -75,6 +75,12 @@ export class Presence {
     void this.#tell(this.state(new Map()));
   }
 
+  /** The own client id and clock. A later page needs them to remove this state. */
+  identity(): [client: number, clock: number] {
+    const { clientID, meta } = this.#awareness;
+    return [clientID, meta.get(clientID)?.clock ?? 0];
+  }
+
   /** Forgets the others. */
   forget(): void {
     const { clientID } = this.#awareness;
@@ -99,6 +105,12 @@ export class Presence {
   readonly #changed = ({ added, updated, removed }: Changes): void => {
     if ([added, updated, removed].some((clients) => clients.includes(this.#awareness.clientID))) void this.announce();
   };
+}
+
+/** The message that removes the state of another client. */
+export function farewell(client: number, clock: number): Uint8Array {
+  const awareness = { meta: new Map([[client, { clock }]]) } as unknown as Awareness;
+  return encode(AWARENESS, [], encodeAwarenessUpdate(awareness, [client], new Map()));
 }
 
 /** When a message of the awareness lane is of no more use. */

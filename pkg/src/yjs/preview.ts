@@ -1,9 +1,9 @@
 /** Shows a document's stored copy as soon as `connect(url)` knows the user, while the worker and its WebAssembly still load. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { RowStore } from "../documents/row-store.js";
 import { laneNonce } from "./lanes.js";
 import { Replica } from "./replica.js";
-import { RowStore } from "./row-store.js";
 import type { Room } from "./types.js";
 
 export class Preview {

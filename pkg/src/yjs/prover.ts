@@ -4,12 +4,13 @@
  * A document that is far behind takes its batches from the index, which is quick and unsigned.
  * The prover then replays that stretch of the stream through range reads, and adds any update that the document lacks.
  */
+
+import { replay } from "../cbqs/store/replay.js";
+import type { FollowedEvent, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { replay } from "../snapshots/replay.js";
-import type { FollowedEvent, PlaceKey } from "../snapshots/types.js";
+import { type Entry, Joiner } from "../documents/message.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
-import { type Entry, Joiner } from "./message.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
 import { contains, isUpdate } from "./updates.js";

@@ -5,7 +5,10 @@ import { documentItem } from "../cbqs/snapshots.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
+import { page } from "../documents/database.js";
 import { Announcer } from "./announcer.js";
+import { clear } from "./clear.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
@@ -51,11 +54,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** The error of the last `closed` event. */
   #closedWith: RemudaError | null = null;
   #hasSynced = false;
+  #isCleared = false;
   /** The provider that made this one for a subdocument. */
   #parent: RemudaProvider | null = null;
 
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
+    allowProxy(this);
     if (!remuda || typeof remuda !== "object") throw invalid("remuda", "the result of `connect()`", remuda);
     if (typeof room !== "string" && !room?.awareness) throw invalid("room", "a name or { document, awareness }", room);
     if (!doc?.store) throw invalid("doc", "a Y.Doc", doc);
@@ -79,7 +84,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       error: (error) => this.#events.emit("connection-error", error, this),
     });
     this.#document = document;
-    const isMemory = "setup" in remuda && remuda.setup.options.storage === "memory";
+    const isMemory = "setup" in remuda ? remuda.setup.options.storage === "memory" : page.usesMemory;
     this.#safetyNet =
       globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
     this.#preview = new Preview(remuda, room);
@@ -346,7 +351,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const document = this.#document;
     const sends = this.shouldConnect;
     document.flush();
-    for (const child of this.#children) child.destroy();
+    for (const child of this.#children) child.release();
     this.#held.abort();
     this.#end.abort();
     this.#leave();
@@ -362,6 +367,12 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       if (this.#parent) this.#parent.#document.changed();
       if (error && publishes) document.report(error);
     });
+  }
+
+  /** @internal Destroys the provider and the awareness that it made, whose timer would hold `doc` in memory. */
+  release(): void {
+    this.destroy();
+    if (!this.#document.options.awareness) this.awareness.destroy();
   }
 
   get #children(): RemudaProvider[] {
@@ -476,6 +487,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #update(): void {
     const { hub, failure, journal, sender, history } = this.#document;
     if (this.#parent) this.#parent.#document.changed();
+    if (this.remuda?.hasLostUser || this.#startup.failure?.code === "client/signed-out") this.#clear();
     if (failure && this.shouldConnect) {
       this.#closedWith = failure;
       this.#leave();
@@ -496,6 +508,22 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       // A cause that the document shares with its subdocuments is reported once.
       subdocument: this.error === this.#subdocumentError ? this.error : null,
     });
+  }
+
+  #clear(): void {
+    if (this.#isCleared || this.isDestroyed) return;
+    this.#isCleared = true;
+    for (const child of this.#children) child.#clear();
+    const document = this.#document;
+    document.view = null;
+    for (const doc of [this.doc, document.replica.doc]) {
+      try {
+        clear(doc, this);
+      } catch (thrown) {
+        // An observer of the application threw. The document is empty.
+        document.report(thrown);
+      }
+    }
   }
 
   readonly #edited = (update: Uint8Array, origin: unknown): void => {

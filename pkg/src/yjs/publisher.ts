@@ -1,10 +1,10 @@
+import { httpSnapshotStore } from "../cbqs/store/store.js";
+import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { httpSnapshotStore } from "../snapshots/store.js";
-import type { LaneHead, PlaceKey, SnapshotStore } from "../snapshots/types.js";
+import { later, placeKey } from "../common/place.js";
+import type { Entry } from "../documents/message.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
-import type { Entry } from "./message.js";
-import { later, placeKey } from "./place.js";
 import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
 
 /** A pause of this length publishes a snapshot, if a newcomer would download more without one. */

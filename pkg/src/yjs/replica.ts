@@ -1,13 +1,13 @@
 import * as Y from "yjs";
-import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import { later } from "../common/place.js";
+import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
+import { pack, unpack } from "../documents/content.js";
+import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
+import { markEntries, type ProofState, type ProvenEnd, readMarks, weaker } from "../documents/proof-mark.js";
+import { type Row, rowId } from "../documents/row-store.js";
 import { Attribution } from "./attribution.js";
-import { isTable, TABLE, tableEntry } from "./author-table.js";
-import { pack, unpack } from "./content.js";
 import { hasDeletedContent } from "./history-mark.js";
-import { type Entry, encode, Joiner, UPDATE } from "./message.js";
-import { later } from "./place.js";
-import { markEntries, type ProofState, type ProvenEnd, readMarks, weaker } from "./proof-mark.js";
-import { type Row, rowId } from "./row-store.js";
 import { applyAll, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */

@@ -1,8 +1,8 @@
 /** Finds out whether the provider has lost verified history, for example to a restored backup. */
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../snapshots/types.js";
-import { Joiner } from "./message.js";
-import { placeKey } from "./place.js";
+import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
+import { placeKey } from "../common/place.js";
+import { Joiner } from "../documents/message.js";
 import type { Replica } from "./replica.js";
 import { contains, hasOrphans, isUpdate } from "./updates.js";
 

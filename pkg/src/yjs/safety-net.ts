@@ -1,8 +1,9 @@
-import { documentTable, UNCLAIMED } from "../cbqs/document-database.js";
-import { rescue, rescued } from "../cbqs/rescued-edits.js";
+import { UNCLAIMED } from "../documents/database.js";
+import { rescue, rescued } from "../documents/rescued-edits.js";
+import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document } from "./document.js";
-import { type Row, RowStore, rowId } from "./row-store.js";
 import { Alarm } from "./scheduling.js";
 import type { Room } from "./types.js";
 import { isUpdate, merge } from "./updates.js";
@@ -90,8 +91,7 @@ export class SafetyNet {
   #rescue(): void {
     const { hub, lane, journal, edits, isStored } = this.document;
     // WebCrypto is asynchronous, so nothing can be encrypted now.
-    if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.isSignedOut)))
-      return;
+    if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.hasEnded))) return;
     const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
     rescue(hub ? hub.store.owner + lane : UNCLAIMED + this.#name, merge(updates));
   }

@@ -1,11 +1,11 @@
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
+import { NEVER, placeKey } from "../common/place.js";
+import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { type Edit, isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
-import { ABANDONED_MS, PART_BYTES, split } from "./message.js";
-import { NEVER, placeKey } from "./place.js";
 import { Alarm, backoffMs, REPORTED_ATTEMPT, serialized } from "./scheduling.js";
 import { merge } from "./updates.js";
 

@@ -1,6 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
+import { placeKey } from "../common/place.js";
 import type { Document } from "./document.js";
-import { placeKey } from "./place.js";
 import { Alarm } from "./scheduling.js";
 
 const RETRY_MS = 5_000;

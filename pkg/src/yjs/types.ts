@@ -2,7 +2,7 @@ import type { Doc } from "yjs";
 import type { Awareness } from "y-protocols/awareness";
 import type { RemudaError } from "../common/error.js";
 import type { TransitionItem } from "../cbqs/types.js";
-import type { SnapshotStore } from "../snapshots/types.js";
+import type { SnapshotStore } from "../cbqs/store/types.js";
 import type { RemudaProvider } from "./provider.js";
 
 /**

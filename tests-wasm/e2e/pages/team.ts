@@ -55,7 +55,7 @@ async function start(): Promise<Remuda> {
 let connection: Promise<Remuda> | undefined;
 
 export const team = {
-  ...{ Y, RemudaProvider, httpSnapshotStore, keepDocuments, lanesOf, signOut },
+  ...{ Y, RemudaProvider, httpSnapshotStore, keepDocuments, lanesOf, connect, signOut },
   /** The codes of all `connection-error` events. */
   errors: [] as string[],
   /** The document that was opened last. */

@@ -29,8 +29,13 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     owner,
     admin: await createStream({ ...owner, ...kind }),
     rights: {} as Record<string, object>,
+    /** What `authorize` returns in place of an admission. */
+    decisions: {} as Record<string, "forbidden" | null>,
+    userOf: (token: string) => token,
     /** The status of the web page that is served in the access endpoint's place. */
     portal: 0,
+    /** The HTML at the root. */
+    page: "",
     requests: 0,
     errors: [],
     join: (user: string, options = {}) => programs.own(connect(url, { token: user, ...options })),
@@ -38,14 +43,18 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
   const handler = accessHandler({
     stream: () => team.admin,
     authorize({ headers }) {
-      const user = headers.get("authorization")?.slice(7) ?? /user=(\w+)/.exec(headers.get("cookie"))?.[1];
+      const token = headers.get("authorization")?.slice(7);
+      const user = token ? team.userOf(token) : /user=(\w+)/.exec(headers.get("cookie"))?.[1];
+      if (user in team.decisions) return team.decisions[user];
       return user ? { user, ...team.rights[user] } : null;
     },
     onError: (error) => team.errors.push(error),
   });
   const [access, pages] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(PAGES)];
   server.on("request", (request, response) => {
-    if (request.url !== "/access") return pages(request, response);
+    if (request.url === "/" && team.page)
+      return response.writeHead(200, { "content-type": "text/html" }).end(team.page);
+    if (request.url.split("?")[0] !== "/access") return pages(request, response);
     team.requests += 1;
     if (team.portal)
       response.writeHead(team.portal, { "content-type": "text/html" }).end("<h1>Sign in to this network</h1>");
@@ -58,10 +67,10 @@ export const put = async (remuda: Remuda, payload: string, lane = "chat") =>
   (await remuda.append({ lane, payload })).durable;
 
 /** Iterates in the background. `ended` resolves to the code that ends it. */
-export function follow(remuda: Remuda, lane = "chat") {
+export function follow(remuda: Remuda, lane = "chat", options = {}) {
   const texts: string[] = [];
   const run = async () => {
-    for await (const item of remuda.subscribe({ lanes: [lane] }))
+    for await (const item of remuda.subscribe({ lanes: [lane], ...options }))
       if (item.record === "application") texts.push(item.sealed ?? new TextDecoder().decode(item.payload));
   };
   return { texts, ended: run().catch(({ code }) => code) };

@@ -1,9 +1,14 @@
 /** `connect(url)`, `remuda/admin` and custom readers in a browser. */
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
 import type { BrowserContext } from "@playwright/test";
 import { createStream } from "remuda/admin";
+import sirv from "sirv";
 import { follow, put, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
-import { expect, test } from "../support/programs.js";
+import { expect, freePort, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
 
 const KIND = { class: "standard", encrypted: true };
 
@@ -146,4 +151,24 @@ test("an append waits for the key that a slow renewal brings", async ({ programs
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
   expect(await put(alice, "after")).toMatchObject({ durable: true });
+});
+
+test("the manual's recipe loads the package from another origin, under Trusted Types", async ({ page, programs }) => {
+  const team = await startHosted(programs);
+  const files = sirv(join(ROOT, "pkg"), {
+    dev: true,
+    setHeaders: (it) => it.setHeader("access-control-allow-origin", "*"),
+  });
+  const port = await freePort();
+  const cdn = createServer(files).listen(port, "127.0.0.1");
+  programs.cleanups.push(() => cdn.close().closeAllConnections());
+  const manual = readFileSync(join(ROOT, "pkg/docs/install.md"), "utf8");
+  const recipe = /const dist = [^`]*`[\s\S]*?(?=```)/
+    .exec(manual)[0]
+    .replace("https://cdn.example/remuda", `http://127.0.0.1:${port}`);
+  team.page = `<meta http-equiv="content-security-policy" content="require-trusted-types-for 'script'"><script type="module">
+    ${recipe} await (await remuda.append({ lane: "chat", payload: "hello" })).durable; document.title = "durable";</script>`;
+  await page.context().addCookies([{ name: "user", value: "alice", url: team.url }]);
+  await page.goto(team.url);
+  await expect(page).toHaveTitle("durable");
 });

@@ -38,7 +38,10 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
             process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
         }),
         ("lint", |_, setup| process::run(setup.node()?.npm().args(["run", "lint"]))),
-        ("layers", |workspace, _| layers::run(workspace)),
+        ("layers", |workspace, setup| {
+            layers::run(workspace)?;
+            process::run(setup.node()?.npm().args(["run", "layers"]))
+        }),
         ("test-modules", |workspace, _| test_modules::run(workspace)),
         ("version", |workspace, _| version::check(workspace)),
         ("codegen", |workspace, _| codegen::run(workspace, true)),

@@ -1,5 +1,5 @@
 /// <reference types="node" />
-/** One process at a time may use a storage folder. The operating system holds the lock, so it ends with the process. */
+/** One thread of one process at a time may use a storage folder. The operating system holds the lock, so it ends with the process. */
 import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { RemudaError } from "../../common/error.js";
@@ -52,7 +52,8 @@ function explain(path: string, cause: unknown): RemudaError {
   const { code, message } = cause as NodeJS.ErrnoException;
   const details = `${path}: ${message}`;
   if (code === "SQLITE_BUSY") {
-    const meaning = "Another process uses this storage path. Stop it, or give each process its own path.";
+    const meaning =
+      "Another process, or another thread of this one, uses this storage path. Stop it, or give each its own path.";
     return new RemudaError({ code: "store/blocked", remedy: "retry", meaning, details }, { cause });
   }
   if (toDomException(cause).name === "NotReadableError") {

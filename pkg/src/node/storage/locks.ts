@@ -20,8 +20,9 @@ export class ThreadLocks {
     return this.#request(name, options, whileHeld);
   }
 
-  async query(): Promise<{ pending: { name: string }[] }> {
-    return { pending: [...this.#pending].map(({ name }) => ({ name })) };
+  async query(): Promise<Record<"pending" | "held", { name: string }[]>> {
+    const names = (claims: Set<Claim>): { name: string }[] => [...claims].map(({ name }) => ({ name }));
+    return { pending: names(this.#pending), held: names(this.#held) };
   }
 
   /** Locks that are released when `ended` resolves, as a browser releases those of a worker that ends. */

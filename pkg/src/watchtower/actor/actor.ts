@@ -1,6 +1,7 @@
 import type { Abortable } from "../../common/abort.js";
 import { invalid, toBytes, toOptions, toU64 } from "../../common/arguments.js";
 import { bytesToHex } from "../../common/hex.js";
+import { allowProxy } from "../../common/proxy.js";
 import type { MemberKey } from "../../keys/agreement.js";
 import { filterText } from "../filter.js";
 import type { ContentKey, KeyEntry, Published } from "../types.js";
@@ -54,6 +55,7 @@ export class FeedActor {
 
   /** @internal Use `feedActor`. */
   constructor(calls: Calls, options: FeedActorOptions) {
+    allowProxy(this);
     this.#calls = calls;
     this.overrideHash = ifGiven(options.committeeOverrideHash, "committeeOverrideHash", toKey);
     this.#committeeKey = ifGiven(options.committeeKey, "committeeKey", (key, name) => toFixed(key, name, 96));

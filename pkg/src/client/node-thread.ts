@@ -11,11 +11,11 @@ import type { WorkerOptions } from "../cbqs/options.js";
 import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
+import type { ToThread } from "../node/spawn.js";
+import type { Location } from "../node/storage/sqlite.js";
 import { currentOrigin, Host } from "../runtime/host.js";
 import type { Service, ServiceContext } from "../runtime/service.js";
-import type { ToThread } from "./spawn.js";
-import type { Location } from "./storage/sqlite.js";
-import { ThreadStorage } from "./storage/thread-storage.js";
+import { ThreadStorage } from "./thread-storage.js";
 
 /** Node 20 has no WebSocket of its own. */
 class BoundedWebSocket extends WebSocket {

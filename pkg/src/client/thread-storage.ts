@@ -1,15 +1,16 @@
 /// <reference types="node" />
 /** What the clients in a folder's thread share. The application's thread holds the folder's lock for them. */
-import { ownerKey } from "../../cbqs/document-database.js";
-import type { WorkerOptions } from "../../cbqs/options.js";
-import type { StreamService } from "../../cbqs/service.js";
-import { signOut } from "../../cbqs/sign-out.js";
-import type { Channel, Origin } from "../../runtime/leader.js";
-import { Deduplication } from "../deduplication.js";
-import { installGlobally, SqliteFactory } from "./factory.js";
-import { ThreadLocks } from "./locks.js";
+
+import { signOut } from "../access/sign-out.js";
+import type { WorkerOptions } from "../cbqs/options.js";
+import type { StreamService } from "../cbqs/service.js";
+import { ownerKey } from "../documents/database.js";
+import { installGlobally, SqliteFactory } from "../node/storage/factory.js";
+import { ThreadLocks } from "../node/storage/locks.js";
+import type { Location } from "../node/storage/sqlite.js";
+import type { Channel, Origin } from "../runtime/leader.js";
+import { Deduplication } from "./deduplication.js";
 import { SentMessages } from "./sent-messages.js";
-import type { Location } from "./sqlite.js";
 
 export class ThreadStorage {
   readonly #factory: SqliteFactory;

@@ -1,13 +1,17 @@
 /** The worker's side of the snapshot store. It runs in the leader, which has the current grant and the chain's keys. */
-import type { Client } from "../../generated/client/remuda_client.js";
-import { hexToBytes } from "../common/hex.js";
-import { WorkerError } from "../common/worker-error.js";
-import { bind } from "../runtime/rpc.js";
+import type { Client } from "../../../generated/client/remuda_client.js";
+import { hexToBytes } from "../../common/hex.js";
+import { WorkerError } from "../../common/worker-error.js";
+import { bind } from "../../runtime/rpc.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import type { Batch, Heads, HeadsQuery, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
-type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & { checkpoint: string | null; transitions: string[] };
+type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & {
+  checkpoint: string | null;
+  transitions: string[];
+  claim?: string | null;
+};
 
 export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">) {
   const permissions = (): Promise<Permissions> => client.permissions();
@@ -24,7 +28,8 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     ...bind(client, "readChain", "draftSnapshotsAt"),
     permissions,
     async heads(asked: HeadsQuery): Promise<Heads> {
-      const { checkpoint, transitions, ...rest } = await query<EncodedHeads>("heads", asked);
+      const { checkpoint, transitions, claim, ...rest } = await query<EncodedHeads>("heads", asked);
+      if (claim) client.recordClaim(`${claim}`);
       return {
         ...rest,
         checkpoint: checkpoint ? await client.verifyCheckpoint(hexToBytes(checkpoint)) : null,

@@ -1,9 +1,10 @@
 /** The entry by which a snapshot says that part of its history rests on the provider's index (`spec/AUTHORS.md`). */
+
+import type { Checkpoint } from "../cbqs/store/types.js";
 import { concatenate } from "../common/concatenate.js";
 import { jsonObject } from "../common/http.js";
-import type { Checkpoint } from "../snapshots/types.js";
+import { placeKey } from "../common/place.js";
 import type { Entry } from "./message.js";
-import { placeKey } from "./place.js";
 
 const MARK = 253;
 

@@ -1,8 +1,7 @@
-/** The IndexedDB database of Yjs documents. The page writes it, so an edit is stored without waiting for a worker. */
+/** The rows of Yjs documents. The page writes them, so an edit is stored without waiting for a worker. */
 import { Database } from "../common/database.js";
-import { RemudaError } from "../common/error.js";
 import type { Profile } from "../common/profile.js";
-import { rescued } from "./rescued-edits.js";
+import { DOCUMENTS, documents, transact } from "./database.js";
 
 /** An owner, a kind of row, a lane and an id. */
 export type RowKey = string[];
@@ -18,11 +17,6 @@ export interface Table {
   write(changes: Change[]): Promise<void>;
 }
 
-/** The owner of edits that were made before their connection said whose they are. */
-export const UNCLAIMED = "?";
-
-const NAME = "remuda-documents";
-const documents = new Database(NAME, "rows");
 const tables = new WeakMap<Profile, Table>();
 
 /** The documents of a browser. */
@@ -30,7 +24,7 @@ export const documentTable: Table = /* @__PURE__ */ newTable(documents, globalTh
 
 export function documentTableOf(profile: Profile): Table {
   if (profile === globalThis) return documentTable;
-  const table = tables.get(profile) ?? newTable(new Database(NAME, "rows", profile), profile);
+  const table = tables.get(profile) ?? newTable(new Database(DOCUMENTS, "rows", profile), profile);
   tables.set(profile, table);
   return table;
 }
@@ -71,32 +65,4 @@ function newTable(database: Database, profile: Profile): Table {
       return next.written;
     },
   };
-}
-
-export function ownerKey(database: string, user: string, stream = ""): string {
-  return JSON.stringify([database, user]) + stream;
-}
-
-/** Deletes a user's documents, and all unclaimed edits. */
-export function deleteDocuments(database: string, user: string): Promise<void> {
-  for (const { remove } of [ownerKey(database, user), UNCLAIMED].flatMap(rescued)) remove();
-  return transact(documents, "readwrite", (store) => {
-    store.delete(IDBKeyRange.bound([ownerKey(database, user)], [ownerKey(database, user, "\uffff")]));
-    store.delete(IDBKeyRange.bound([UNCLAIMED], [UNCLAIMED, []]));
-  });
-}
-
-async function transact<T>(
-  database: Database,
-  mode: IDBTransactionMode,
-  work: (store: IDBObjectStore) => T,
-): Promise<T> {
-  try {
-    return await database.transact(mode, work);
-  } catch (thrown) {
-    if ((thrown as Error | null)?.name !== "QuotaExceededError")
-      throw RemudaError.client("client/document-store", String(thrown), thrown);
-    const meaning = "The origin's storage is full. Edits stay in memory until there is space.";
-    throw new RemudaError({ code: "store/quota", remedy: "surface", meaning }, { cause: thrown });
-  }
 }

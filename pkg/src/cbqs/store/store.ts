@@ -1,5 +1,5 @@
-import type { Remuda } from "../cbqs/remuda.js";
-import { toId } from "../common/arguments.js";
+import { toId } from "../../common/arguments.js";
+import type { Remuda } from "../remuda.js";
 import type { SnapshotStore } from "./types.js";
 
 /** The default store: the routes under `/snapshots` of the connection's node. Each request proves the current grant. */

@@ -1,8 +1,9 @@
 /** Replays the retained batches of a fast stream through range reads. Signed checkpoints prove that none is left out. */
-import type { Remuda } from "../cbqs/remuda.js";
-import type { Boundary, SubscriptionSpec } from "../cbqs/types.js";
-import { RemudaError } from "../common/error.js";
-import { placeKey } from "../yjs/place.js";
+
+import { RemudaError } from "../../common/error.js";
+import { placeKey } from "../../common/place.js";
+import type { Remuda } from "../remuda.js";
+import type { Boundary, SubscriptionSpec } from "../types.js";
 import type { FollowedEvent, FollowSpec, PlaceKey } from "./types.js";
 
 export interface Replay {

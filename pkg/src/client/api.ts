@@ -12,9 +12,10 @@ import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
 import { invalid, toId } from "../common/arguments.js";
 import { spareWorker } from "../runtime/spare-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
-import { removeInWorker, signOut } from "./sign-out.js";
-import { Remuda } from "./remuda.js";
-import type { ConnectOptions } from "./types.js";
+import { page } from "../documents/database.js";
+import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
+import { Remuda } from "../cbqs/remuda.js";
+import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { WasmSource } from "../common/wasm.js";
 
@@ -98,7 +99,9 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
           return shared.load();
         })
         .catch(() => undefined);
-      return connectThrough(api, target, options).finally(discardWorker);
+      page.usesMemory ||= options.storage === "memory";
+      if (isNode) return connectThrough(api, target, options);
+      return duringSession(options, (signal) => connectThrough(api, target, { ...options, signal })).finally(discardWorker);
     },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {

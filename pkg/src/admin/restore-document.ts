@@ -1,21 +1,21 @@
 /** The owner's recovery of a document from the history that the provider has kept. */
 import * as Y from "yjs";
-import { LaneArchive, type SnapshotVersion } from "../admin/archive.js";
-import { TIMEOUT_MS } from "../admin/chain.js";
-import { type DocumentName, findDocument, requireFast } from "../admin/documents.js";
-import { adminError } from "../admin/error.js";
-import { reopenLanes } from "../admin/operator.js";
-import type { StreamAdmin } from "../admin/stream.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../snapshots/types.js";
-import { addBatches, covers, isContent, MergedHistory } from "./merged-history.js";
-import { Joiner, PART_BYTES, split } from "./message.js";
-import { later } from "./place.js";
-import { Replica } from "./replica.js";
-import { isUpdate } from "./updates.js";
+import { later } from "../common/place.js";
+import { Joiner, PART_BYTES, split } from "../documents/message.js";
+import { addBatches, covers, isContent, MergedHistory } from "../yjs/merged-history.js";
+import { Replica } from "../yjs/replica.js";
+import { isUpdate } from "../yjs/updates.js";
+import { LaneArchive, type SnapshotVersion } from "./archive.js";
+import { TIMEOUT_MS } from "./chain.js";
+import { type DocumentName, findDocument, requireFast } from "./documents.js";
+import { adminError } from "./error.js";
+import { reopenLanes } from "./operator.js";
+import type { StreamAdmin } from "./stream.js";
 
 /** The header of a part, and the tag of an encrypted payload. */
 const PART_OVERHEAD_BYTES = 13 + 16;

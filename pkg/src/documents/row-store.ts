@@ -1,11 +1,13 @@
 /** Where the rows of one owner are stored, and how they are encrypted there. */
-import { type Change, documentTableOf, ownerKey, type RowKey, type Table } from "../cbqs/document-database.js";
+
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
-import type { Checkpoint, PlaceKey } from "../snapshots/types.js";
+import { ownerKey } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
+import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
@@ -51,9 +53,9 @@ export class RowStore {
   ) {}
 
   static of(remuda: Remuda): RowStore {
-    const { storage, database, user, context, streamId, dataKeys, keyStream } = remuda.setup.options;
+    const { storage, database, context, streamId, dataKeys, keyStream } = remuda.setup.options;
     if (storage === "memory") return RowStore.inMemory();
-    const owner = ownerKey(database, user, `${context}:${streamId}`);
+    const owner = ownerKey(database, remuda.setup.user, `${context}:${streamId}`);
     return new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyStream), remuda);
   }
 
@@ -72,8 +74,9 @@ export class RowStore {
     return new RowStore(table, "memory", false);
   }
 
-  get isSignedOut(): boolean {
-    return this.remuda?.status.halted?.code === "client/signed-out";
+  /** Whether the user's session is over for this client. Nothing is stored after that. */
+  get hasEnded(): boolean {
+    return Boolean(this.remuda?.hasLostUser);
   }
 
   async read(lane: string, kind: Row["kind"]): Promise<Row[]> {
@@ -91,13 +94,21 @@ export class RowStore {
 
   async write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {
     const rowKey = ({ kind, id }: Row): RowKey => [this.owner, kind, lane, id];
-    const key = added.length > 0 && (await this.#key());
+    const key = (added.length > 0 || this.remuda?.setup.undo) && (await this.#key());
     const put = async (row: Row): Promise<Change> => {
       const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
       return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
-    if (this.isSignedOut) throw RemudaError.client("client/signed-out");
+    if (this.hasEnded) throw RemudaError.client("client/signed-out");
+    const undo = this.remuda?.setup.undo;
+    if (undo) {
+      const isEdit = ({ kind }: Row): boolean => kind === "edit";
+      undo.push(async () => {
+        const restored = await Promise.all(deleted.filter(isEdit).map(put));
+        await this.table.write([...added.filter(isEdit).map((row): Change => [rowKey(row), undefined]), ...restored]);
+      });
+    }
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
   }
 
@@ -111,7 +122,7 @@ export class RowStore {
   }
 
   async nameLane(nonce: string, lane: string): Promise<void> {
-    if (!this.isSignedOut) await this.table.write([[[this.owner, "name", nonce, lane], { version: 1 }]]);
+    if (!this.hasEnded) await this.table.write([[[this.owner, "name", nonce, lane], { version: 1 }]]);
   }
 
   /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */

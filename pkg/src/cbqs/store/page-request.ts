@@ -1,13 +1,16 @@
 /** Signed requests from the page under a client's grant. They can be cancelled, and add nothing to the worker. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { RemudaError } from "../common/error.js";
-import { readBounded } from "../common/http.js";
+
+import { RemudaError } from "../../common/error.js";
+import { readBounded } from "../../common/http.js";
+import type { Remuda } from "../remuda.js";
 import { withProof } from "./http.js";
 import type { Permissions } from "./types.js";
 
 /** Failures of a call to the worker while the client starts, or changes its leader. */
 const STARTING = /^client\/(no-session|not-started|owner-|suspended|trap)/;
 const START_WAITS_MS = [20, 50, 100, 200, 400, 800, 1_600];
+/** The rate of one request among three on a link of 24 kbit/s. */
+const SLOWEST_BYTES_PER_MS = 1;
 const RENEWAL_PAUSE_MS = 3_000;
 /** Statuses that one node's failure explains, so that the next node is tried. */
 const NODE_FAILED = /^(404|429|50[0-4])$/;
@@ -16,6 +19,7 @@ export interface RequestLimits {
   signal: AbortSignal | undefined;
   /** The longest answer. */
   maxBytes: number;
+  /** The longest silence. An answer that keeps arriving never times out. */
   timeoutMs: number;
 }
 
@@ -97,7 +101,18 @@ async function attempt(
   check();
   const [end, requests] = [new AbortController(), requestsOf(remuda)];
   const abort = (): void => end.abort(new Error(`no answer in ${Math.round(timeoutMs / 1_000)} s`));
-  const timer = setTimeout(abort, timeoutMs);
+  // `fetch` shows no progress of an upload. While the client's connection is open, the link is slow rather than dead.
+  let uploadMs = body.length / SLOWEST_BYTES_PER_MS;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const wait = (): void => {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      uploadMs -= timeoutMs;
+      if (uploadMs > 0 && remuda.status.connection === "open") wait();
+      else abort();
+    }, timeoutMs);
+  };
+  wait();
   signal?.addEventListener("abort", abort);
   requests.add(end);
   try {
@@ -109,8 +124,10 @@ async function attempt(
     };
     const init = { method: "POST", credentials: "omit", redirect: "manual", signal: end.signal } as const;
     const response = await fetch(node + path, { ...init, body: await withProof(prover, path, body) });
+    uploadMs = 0;
+    wait();
     // A refusal's text may be longer than a good answer.
-    const bytes = await readBounded(response, response.ok ? maxBytes : 64 << 10);
+    const bytes = await readBounded(response, response.ok ? maxBytes : 64 << 10, wait);
     if (!bytes) return unanswered(`${node}: HTTP ${response.status} with an answer that is too long`);
     const text = response.ok ? "" : `, ${new TextDecoder().decode(bytes.subarray(0, 300))}`;
     return { status: response.status, bytes, cause: `${node}: HTTP ${response.status}${text}` };

@@ -1,4 +1,4 @@
-import type { AuthorFields } from "../authors/types.js";
+import type { AuthorFields } from "../cbqs/author-types.js";
 import { concatenate } from "../common/concatenate.js";
 
 /**

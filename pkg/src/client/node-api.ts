@@ -1,9 +1,8 @@
 /** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
+
+import { removeInWorker } from "../access/sign-out.js";
 import type { AccessOptions } from "../access/types.js";
-import type { ClientApi } from "../cbqs/entry.js";
-import { clientApi } from "../cbqs/entry.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { removeInWorker } from "../cbqs/sign-out.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
@@ -12,9 +11,11 @@ import type { KeyOptions } from "../common/profile.js";
 import { restartable } from "../common/restart.js";
 import type { HolderKey } from "../keys/holder-key.js";
 import { holderKey } from "../keys/holder-key.js";
-import { readWasm } from "./files.js";
-import { openClient, withFolder } from "./open.js";
-import { spawn } from "./spawn.js";
+import { readWasm } from "../node/files.js";
+import { openClient, withFolder } from "../node/open.js";
+import { spawn } from "../node/spawn.js";
+import type { ClientApi } from "./api.js";
+import { clientApi } from "./api.js";
 
 /** The functions of the Node entry. */
 export interface NodeApi extends ClientApi {

@@ -1,4 +1,5 @@
-import type { PlaceKey } from "../snapshots/types.js";
+/** A broker epoch and a sequence as 32 hex digits, so that places compare as strings. "" is the start of the stream. */
+export type PlaceKey = string;
 
 /** Sorts after every place. */
 export const NEVER: PlaceKey = "~";
@@ -10,3 +11,5 @@ export function placeKey(epoch: bigint | number | null, sequence: bigint | numbe
 export function later(one: PlaceKey, other: PlaceKey): PlaceKey {
   return one > other ? one : other;
 }
+
+export const earlier = (one: PlaceKey, other: PlaceKey): PlaceKey => (one < other ? one : other);

@@ -1,6 +1,7 @@
 /** Signed requests to the provider's snapshot store. `docs/snapshots.md` has the format. */
-import { concatenate } from "../common/concatenate.js";
-import { WorkerError } from "../common/worker-error.js";
+import { concatenate } from "../../common/concatenate.js";
+import { readBounded } from "../../common/http.js";
+import { WorkerError } from "../../common/worker-error.js";
 
 export const MAX_SNAPSHOT_BYTES = 64 << 20;
 const MAX_RESPONSE_BYTES = 320 << 20;
@@ -61,17 +62,11 @@ async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ statu
       credentials: "omit",
       redirect: "manual",
     });
-    const reader = response.body?.getReader();
-    const chunks: Uint8Array[] = [];
-    for (let length = 0; length <= MAX_RESPONSE_BYTES; ) {
-      const chunk = (await reader?.read())?.value;
-      if (!chunk) return { status: response.status, bytes: concatenate(chunks) };
-      chunks.push(chunk);
-      length += chunk.length;
+    const bytes = await readBounded(response, MAX_RESPONSE_BYTES, () => {
       clearTimeout(timer);
       timer = setTimeout(expire, SILENCE_MS);
-    }
-    end.abort();
+    });
+    if (bytes) return { status: response.status, bytes };
     throw new Error(`the answer exceeds ${MAX_RESPONSE_BYTES} bytes`);
   } finally {
     clearTimeout(timer);

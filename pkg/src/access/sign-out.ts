@@ -1,14 +1,17 @@
 /** Removing one user's data and keys from this browser. */
-import { lastUser } from "../access/cache.js";
+
+import type { RemovalMethods } from "../cbqs/removal.js";
 import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { deleteDocuments } from "../documents/database.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
-import { deleteVaults } from "../keys/member-vault.js";
-import { userLocks } from "../runtime/locks.js";
+import { deleteVaults, withVaultStore } from "../keys/member-vault.js";
+import { hold, untilAborted, userLocks } from "../runtime/locks.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
-import { deleteDocuments } from "./document-database.js";
-import type { RemovalMethods } from "./removal.js";
+import { lastUser, partitionPrefix } from "./cache.js";
+import type { AccessOptions } from "./types.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
@@ -23,6 +26,8 @@ export async function signOut(
   // `connect(url)` stores data under the name that the access endpoint gave.
   const named = await lastUser(database, user);
   if (named !== user) await signOut(named, database, removeRows);
+  const partitions = await withVaultStore((store) => store.names(partitionPrefix(database, user)));
+  for (const partition of partitions) await signOut(user + partition, database, removeRows);
   const { session, presence } = userLocks(database, user);
   const remove = async (): Promise<void> => {
     await Promise.allSettled([
@@ -35,6 +40,22 @@ export async function signOut(
   };
   // Two tabs that sign out at once must not steal from each other.
   await navigator.locks.request(`${session}:sign-out`, () => navigator.locks.request(session, { steal: true }, remove));
+}
+
+/** Runs the start of a client, which has no worker yet. Signing out aborts it with `client/signed-out`. */
+export async function duringSession<T>(
+  { database = "remuda", user = "default", signal }: AccessOptions,
+  start: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const [end, done] = [new AbortController(), new AbortController()];
+  signal?.throwIfAborted();
+  signal?.addEventListener("abort", () => end.abort(signal.reason), { signal: done.signal });
+  const signedOut = (): void => end.abort(RemudaError.client("client/signed-out"));
+  // A worker reports why locks are refused.
+  await Promise.allSettled([
+    hold(navigator.locks, userLocks(database, user).session, { mode: "shared" }, untilAborted(done.signal), signedOut),
+  ]);
+  return start(end.signal).finally(() => done.abort());
 }
 
 /** Removes a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */

@@ -1,13 +1,14 @@
 /** Verified authors for a client of an access endpoint. `connect(url)` loads it only for a stream with `authors`. */
-import type { AccessCache } from "../access/cache.js";
-import type { AccessAnswer } from "../access/types.js";
+
+import type { CertificateSource, Known } from "../authors/directory.js";
+import { certificateId } from "../authors/format.js";
+import { AuthorLayer } from "../authors/layer.js";
+import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { userPrefix, withVaultStore } from "../keys/member-vault.js";
-import type { CertificateSource, Known } from "./directory.js";
-import { certificateId } from "./format.js";
-import { AuthorLayer } from "./layer.js";
-import type { AuthorCertificate, AuthorsAnswer } from "./types.js";
+import type { AccessCache } from "./cache.js";
+import type { AccessAnswer } from "./types.js";
 
 const LOOKUP_TIMEOUT_MS = 5_000;
 

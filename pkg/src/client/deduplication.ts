@@ -7,7 +7,7 @@ import type { StreamService } from "../cbqs/service.js";
 import type { AppendEvent, AppendRecord, OutboxEntry } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import type { ServiceContext } from "../runtime/service.js";
-import type { Outbox, Sent, SentMessages } from "./storage/sent-messages.js";
+import type { Outbox, Sent, SentMessages } from "./sent-messages.js";
 
 const PAGE_BYTES = 1 << 20;
 

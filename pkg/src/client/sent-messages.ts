@@ -2,10 +2,10 @@
 /** The outcomes of a folder's durable appends, by message id. The outbox remembers only the last 256. */
 import { deserialize, serialize } from "node:v8";
 import type Sqlite from "better-sqlite3";
-import type { AppendEvent } from "../../cbqs/types.js";
-import { WorkerError } from "../../common/worker-error.js";
-import type { Location } from "./sqlite.js";
-import { EXTENSION, openDurable, toDomException } from "./sqlite.js";
+import type { AppendEvent } from "../cbqs/types.js";
+import { WorkerError } from "../common/worker-error.js";
+import type { Location } from "../node/storage/sqlite.js";
+import { EXTENSION, openDurable, toDomException } from "../node/storage/sqlite.js";
 
 /** How many appends are remembered for each user and stream. */
 const REMEMBERED = 100_000n;

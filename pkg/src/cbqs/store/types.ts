@@ -1,5 +1,8 @@
-import type { AuthorCode } from "../authors/error.js";
-import type { RecordFields, SubscriptionSpec, TransitionItem } from "../cbqs/types.js";
+import type { PlaceKey } from "../../common/place.js";
+import type { AuthorCode } from "../author-error.js";
+import type { RecordFields, SubscriptionSpec, TransitionItem } from "../types.js";
+
+export type { PlaceKey };
 
 /** Holds the newest snapshot of each lane. Snapshots arrive signed and encrypted, and readers verify them. */
 export interface SnapshotStore {
@@ -8,9 +11,6 @@ export interface SnapshotStore {
   /** Stores a snapshot durably, unless the lane has one with a greater `version`. Versions compare as strings. */
   put(lane: string, snapshot: Uint8Array, version: string): Promise<void>;
 }
-
-/** A broker epoch and a sequence as 32 hex digits, so that places compare as strings. "" is the start of the stream. */
-export type PlaceKey = string;
 
 /** An authentic checkpoint. */
 export interface Checkpoint {

@@ -1,0 +1,22 @@
+/** Tells whether cached access belongs to the credential at hand. Only digests of a token are stored. */
+import { bytesToHex } from "../common/hex.js";
+import type { Credential } from "./types.js";
+
+export async function digest(text: string): Promise<string> {
+  return bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
+}
+
+/** Undefined without a token. The page cannot see a cookie. */
+export async function credentialOf(token: string | null | undefined): Promise<Credential | undefined> {
+  return token ? Promise.all([digest(token), digest(subjectOf(token))]) : undefined;
+}
+
+/** The issuer and subject of a JSON Web Token, which outlast its renewal. Any other token stands for itself. */
+function subjectOf(token: string): string {
+  try {
+    const { iss, sub } = JSON.parse(atob(`${token.split(".")[1]}`.replaceAll("-", "+").replaceAll("_", "/")));
+    return sub ? JSON.stringify([iss, sub]) : token;
+  } catch {
+    return token;
+  }
+}

@@ -1,0 +1,39 @@
+/** What every entry of the client exports, beside what depends on what it brings along. */
+export type { AuthorCertificate, AuthorFields, AuthorsAnswer, Authorship } from "../cbqs/author-types.js";
+export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
+export { DeadLetter } from "../cbqs/dead-letter.js";
+export { RemudaError } from "../common/error.js";
+export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
+export type { ConsumeOptions } from "../cbqs/consume.js";
+export { Delivery, GroupIterator, UNDECRYPTABLE } from "../cbqs/group.js";
+export type * from "../cbqs/group-types.js";
+export { generateHolderKey, holderKey } from "../keys/holder-key.js";
+export type { HolderKey } from "../keys/holder-key.js";
+/** The fixed limits of the protocol, such as the largest payload in bytes. A stream or grant may set lower ones. */
+export * as limits from "../cbqs/limits.js";
+export { LiveIterator } from "../cbqs/live.js";
+export type { LiveItem, WithdrawnRecord } from "../cbqs/live.js";
+export type { HistoryOptions } from "../cbqs/pager.js";
+export { persistStorage } from "../runtime/page-life.js";
+export type { Persistence } from "../runtime/page-life.js";
+export { Remuda } from "../cbqs/remuda.js";
+export type { GroupOptions, RemudaEvents, SubscribeOptions } from "../cbqs/remuda.js";
+export type {
+  ExpectedGeneration,
+  Hydrated,
+  Place,
+  Snapshot,
+  SnapshotGeneration,
+  SnapshotPart,
+  SnapshotSigner,
+} from "../cbqs/snapshots.js";
+export { Subscription } from "../cbqs/subscription.js";
+export { TailIterator } from "../cbqs/tail.js";
+export { AppendTicket } from "../cbqs/ticket.js";
+export type * from "../cbqs/types.js";
+export type { VoidHandler } from "../cbqs/void.js";
+export type { StoragePath } from "../common/profile.js";
+export type { WasmSource } from "../common/wasm.js";
+export type { PruneOptions } from "../runtime/retention.js";
+export type { AccessAnswer, AccessOptions } from "../access/types.js";
+export type { ChainQuery, ChainReader } from "../cbqs/chain-reader.js";

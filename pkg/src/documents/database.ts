@@ -1,0 +1,40 @@
+/** The IndexedDB database of Yjs documents, and whose rows it holds. */
+import { Database } from "../common/database.js";
+import { RemudaError } from "../common/error.js";
+import { rescued } from "./rescued-edits.js";
+
+/** The owner of edits that were made before their connection said whose they are. */
+export const UNCLAIMED = "?";
+export const DOCUMENTS = "remuda-documents";
+
+export const documents = new Database(DOCUMENTS, "rows");
+/** Once a page has asked for `storage: "memory"`, an unclaimed edit may be that client's, and must not reach the disk. */
+export const page = { usesMemory: false };
+
+export function ownerKey(database: string, user: string, stream = ""): string {
+  return JSON.stringify([database, user]) + stream;
+}
+
+/** Deletes a user's documents, and all unclaimed edits. */
+export function deleteDocuments(database: string, user: string): Promise<void> {
+  for (const { remove } of [ownerKey(database, user), UNCLAIMED].flatMap(rescued)) remove();
+  return transact(documents, "readwrite", (store) => {
+    store.delete(IDBKeyRange.bound([ownerKey(database, user)], [ownerKey(database, user, "\uffff")]));
+    store.delete(IDBKeyRange.bound([UNCLAIMED], [UNCLAIMED, []]));
+  });
+}
+
+export async function transact<T>(
+  database: Database,
+  mode: IDBTransactionMode,
+  work: (store: IDBObjectStore) => T,
+): Promise<T> {
+  try {
+    return await database.transact(mode, work);
+  } catch (thrown) {
+    if ((thrown as Error | null)?.name !== "QuotaExceededError")
+      throw RemudaError.client("client/document-store", String(thrown), thrown);
+    const meaning = "The origin's storage is full. Edits stay in memory until there is space.";
+    throw new RemudaError({ code: "store/quota", remedy: "surface", meaning }, { cause: thrown });
+  }
+}
