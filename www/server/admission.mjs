@@ -11,6 +11,8 @@ import { hasAccess, hash, markPending, personOf } from "./roster.mjs";
  */
 
 export const REMOVED = "You are no longer a member of this wiki.";
+export const NO_MEMBER =
+  "This account belongs to no member. Ask an owner for an invite link, then link the account under Members.";
 const START_AGAIN = "Clear this site's data in the browser, then try again.";
 
 /** @type {(roster: Roster, token: string) => Device | undefined} */
@@ -103,14 +105,11 @@ export function admitByAccount(roster, browser, name, account, newRole) {
     // An account that was deleted and created again has a new subject.
     if (email && roster.people.some((it) => it.removedAtMs !== null && it.account?.email === email))
       throw refusal(403, REMOVED);
-    if (!newRole)
-      throw refusal(
-        403,
-        "This account belongs to no member. Ask an owner for an invite link, then link the account under Members.",
-      );
+    if (!newRole) throw refusal(403, NO_MEMBER);
     person = addPerson(roster, browser, name, newRole);
   }
-  person.account = account;
+  // The address identifies a removed person's next account, so a sign-in that could not verify it does not erase it.
+  person.account = { ...account, email: email ?? (person.account?.issuer === issuer ? person.account.email : null) };
   return attach(roster, browser, person, "account");
 }
 

@@ -1,6 +1,7 @@
 /** Sign-in through OpenID Connect: the authorization code flow with PKCE. */
 import { createHmac } from "node:crypto";
 import * as client from "openid-client";
+import { identify, needsUserinfo } from "./oidc-account.mjs";
 import { refusal } from "./refusal.mjs";
 
 /**
@@ -11,10 +12,12 @@ import { refusal } from "./refusal.mjs";
  * @property {string[]} domains Accounts with a verified address at one of them join without an invite. `*` admits every account.
  * @property {"editor" | "reader"} role Of people who join in that way.
  * @property {number} sessionMs
+ * @typedef {{ configuration: client.Configuration, methods: client.ClientAuth[] }} Issuer Requests use the first of `methods`.
  */
 
 const LOOPBACK = /^(127(\.\d+){3}|localhost|\[::1\])$/;
 const TIMEOUT_SECONDS = 10;
+const MAX_LOG_LENGTH = 1_000;
 
 /**
  * Returns null without `--oidc-issuer`, and throws if the flags do not fit together.
@@ -49,6 +52,46 @@ function secretsOf(token, state) {
   return { verifier: derive("verifier"), nonce: derive("nonce") };
 }
 
+/**
+ * Basic authentication that escapes only what it must. The library also escapes `-`, `.` and `_`, which Google does not decode.
+ * @type {(secret: string) => client.ClientAuth}
+ */
+const basic =
+  (secret) =>
+  (_server, { client_id: id }, _body, headers) =>
+    headers.set("authorization", `Basic ${btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`)}`);
+
+/**
+ * The ways to present the secret, best first. An issuer lists its methods, but not the one that a client is registered for.
+ * @type {(server: client.ServerMetadata, settings: OidcSettings) => client.ClientAuth[]}
+ */
+function authentications({ token_endpoint_auth_methods_supported: listed }, { secret }) {
+  if (!secret) return [client.None()];
+  const post = client.ClientSecretPost(secret);
+  if (listed && !listed.includes("client_secret_basic")) return [post];
+  return listed?.includes("client_secret_post") === false ? [basic(secret)] : [basic(secret), post];
+}
+
+/** @type {(error: unknown) => boolean} */
+const refusesClient = (error) =>
+  error instanceof client.WWWAuthenticateChallengeError ||
+  (error instanceof client.ResponseBodyError &&
+    (error.status === 401 || /^(invalid|unauthorized)_client$/.test(error.error)));
+
+/** @type {(error: Error & { error?: string, error_description?: string }) => string} */
+function causeOf(error) {
+  const answer = error instanceof client.WWWAuthenticateChallengeError ? error.cause[0]?.parameters : error;
+  const stated = [answer?.error, answer?.error_description].filter(Boolean).join(": ");
+  if (stated) return stated;
+  if (error instanceof client.WWWAuthenticateChallengeError)
+    return `the issuer refused the credentials with HTTP ${error.status}`;
+  if (error.cause instanceof Response) return `${error.message} (${error.cause.status})`;
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+}
+
+/** @type {(text: string) => void} The text can come from a browser or an issuer, so it is kept to one line. */
+export const logSignIn = (text) => console.error(text.replace(/\p{Cc}+/gu, " ").slice(0, MAX_LOG_LENGTH));
+
 export class Oidc {
   #settings;
   #page;
@@ -71,7 +114,7 @@ export class Oidc {
   async begin(token) {
     const state = client.randomState();
     const { verifier, nonce } = secretsOf(token, state);
-    const url = client.buildAuthorizationUrl(await this.#discover(), {
+    const url = client.buildAuthorizationUrl((await this.#discover()).configuration, {
       redirect_uri: this.#page,
       scope: "openid profile email",
       code_challenge: await client.calculatePKCECodeChallenge(verifier),
@@ -83,57 +126,70 @@ export class Oidc {
   }
 
   /**
-   * `query` is that of the page's address after the redirect. `newRole` is null unless the account may join uninvited.
-   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null }>}
+   * `query` is that of the page's address after the redirect. `newRole` is null if `obstacle` keeps the account from joining uninvited.
+   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null, obstacle: string | null }>}
    */
   async finish(token, query) {
-    const { issuer, domains, role } = this.#settings;
-    const claims = await this.#claims(await this.#discover(), token, query).catch((error) => {
-      console.error("A sign-in failed:", error.message, error.error ?? error.cause?.message ?? "");
-      const cause = error.error_description ?? error.error ?? error.message;
-      throw refusal(403, `Signing in at ${this.info.host} failed: ${cause}. Try again.`);
+    const { issuer, role } = this.#settings;
+    const [claims, userinfo] = await this.#claims(await this.#discover(), token, query).catch((error) => {
+      const advice = refusesClient(error) ? " Check --oidc-client and WIKI_OIDC_SECRET." : "";
+      logSignIn(`A sign-in failed: ${causeOf(error)}.${advice}`);
+      const next = advice ? "Ask an owner to check the wiki's client id and secret." : "Try again.";
+      throw refusal(403, `Signing in at ${this.info.host} failed: ${causeOf(error)}. ${next}`);
     });
-    const email =
-      claims.email_verified === true && typeof claims.email === "string" ? claims.email.toLowerCase() : null;
-    const isAdmitted = domains.some((domain) => domain === "*" || email?.endsWith(`@${domain}`));
-    const names = [claims.name, claims.preferred_username, email, claims.sub];
-    const name = String(names.find((it) => typeof it === "string" && it.trim())).trim();
-    return { account: { issuer, subject: claims.sub, email }, name, newRole: isAdmitted ? role : null };
+    const { name, email, obstacle } = identify(claims, userinfo, this.#settings);
+    return { account: { issuer, subject: claims.sub, email }, name, newRole: obstacle ? null : role, obstacle };
   }
 
-  /** @type {(configuration: client.Configuration, token: string, query: string) => Promise<client.UserInfoResponse>} */
-  async #claims(configuration, token, query) {
+  /** @type {(issuer: Issuer, token: string, query: string) => Promise<[client.IDToken, client.UserInfoResponse | null]>} */
+  async #claims(issuer, token, query) {
+    const { configuration } = issuer;
+    const tokens = await this.#redeem(issuer, token, query);
+    const claims = /** @type {client.IDToken} */ (tokens.claims());
+    if (!needsUserinfo(claims) || !configuration.serverMetadata().userinfo_endpoint) return [claims, null];
+    const userinfo = await client.fetchUserInfo(configuration, tokens.access_token, claims.sub).catch((error) => {
+      // A member is known by the ID token alone. A newcomer's address stays unverified.
+      logSignIn(`The userinfo of ${claims.sub} could not be read: ${causeOf(error)}.`);
+      return null;
+    });
+    return [claims, userinfo];
+  }
+
+  /** @type {(issuer: Issuer, token: string, query: string) => ReturnType<typeof client.authorizationCodeGrant>} */
+  async #redeem({ configuration, methods }, token, query) {
     const url = Object.assign(new URL(this.#page), { search: query });
     const expectedState = url.searchParams.get("state") ?? "";
     const { verifier: pkceCodeVerifier, nonce: expectedNonce } = secretsOf(token, expectedState);
     const checks = { pkceCodeVerifier, expectedNonce, expectedState };
-    const tokens = await client.authorizationCodeGrant(configuration, url, checks);
-    const claims = /** @type {client.IDToken} */ (tokens.claims());
-    if (claims.email || !configuration.serverMetadata().userinfo_endpoint) return claims;
-    return { ...claims, ...(await client.fetchUserInfo(configuration, tokens.access_token, claims.sub)) };
+    for (;;) {
+      try {
+        return await client.authorizationCodeGrant(configuration, url, checks);
+      } catch (error) {
+        if (!refusesClient(error) || methods.length === 1) throw error;
+        methods.shift();
+      }
+    }
   }
 
-  /** @returns {Promise<client.Configuration>} Read at each sign-in, so the wiki starts while its issuer is down. */
+  /** @returns {Promise<Issuer>} Read at each sign-in, so the wiki starts while its issuer is down. */
   async #discover() {
     const { issuer, clientId, secret } = this.#settings;
     const options = {
       timeout: TIMEOUT_SECONDS,
       execute: issuer.startsWith("http:") ? [client.allowInsecureRequests] : [],
     };
-    /** @type {client.ClientAuth} An issuer that lists no methods takes Basic authentication. */
-    const authenticate = (server, ...request) => {
-      const takesBasic = server.token_endpoint_auth_methods_supported?.includes("client_secret_basic") ?? true;
-      const method = !secret
-        ? client.None()
-        : (takesBasic ? client.ClientSecretBasic : client.ClientSecretPost)(secret);
-      return method(server, ...request);
-    };
-    return client.discovery(new URL(issuer), clientId, secret, authenticate, options).catch((error) => {
-      console.error(`The configuration of ${issuer} could not be read:`, error);
-      throw refusal(
-        502,
-        `${this.info.host} does not answer as an OpenID Connect provider. Try again, or ask an owner.`,
-      );
-    });
+    /** @type {client.ClientAuth} */
+    const authenticate = (...request) => methods[0]?.(...request);
+    const configuration = await client
+      .discovery(new URL(issuer), clientId, secret, authenticate, options)
+      .catch((error) => {
+        console.error(`The configuration of ${issuer} could not be read:`, error);
+        throw refusal(
+          502,
+          `${this.info.host} does not answer as an OpenID Connect provider. Try again, or ask an owner.`,
+        );
+      });
+    const methods = authentications(configuration.serverMetadata(), this.#settings);
+    return { configuration, methods };
   }
 }

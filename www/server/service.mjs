@@ -1,8 +1,11 @@
 /** The routes below `/app`: signing in, members, devices and the access endpoint. */
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { HTTPException } from "hono/http-exception";
 import { accessHandler, RemudaError } from "remuda/admin";
+import { NO_MEMBER } from "./admission.mjs";
 import { deviceLabel } from "./device-label.mjs";
+import { logSignIn } from "./oidc.mjs";
 import { refusal } from "./refusal.mjs";
 import { ROLES } from "./team.mjs";
 
@@ -122,8 +125,15 @@ export function createService({ title, team, stream, enforcer, receipts, oidc })
   app.post("/oidc/finish", async (c) => {
     const body = await bodyOf(c);
     const browser = browserOf(c, body);
-    const { account, name, newRole } = await requireOidc().finish(browser.token, String(body.query));
-    team.signIn(browser, name.slice(0, MAX_NAME_LENGTH), account, newRole);
+    const { account, name, newRole, obstacle } = await requireOidc().finish(browser.token, String(body.query));
+    try {
+      team.signIn(browser, name.slice(0, MAX_NAME_LENGTH), account, newRole);
+    } catch (error) {
+      if (!(error instanceof HTTPException)) throw error;
+      if (error.message === NO_MEMBER) error.message = `${NO_MEMBER} ${obstacle}`;
+      logSignIn(`The sign-in of ${account.email ?? name} (subject ${account.subject}) was refused: ${error.message}`);
+      throw error;
+    }
     await enforce();
     return c.json(session(c));
   });

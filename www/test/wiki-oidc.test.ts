@@ -1,0 +1,122 @@
+/** Sign-in against mocks of Google, Okta and Entra ID. Each mock follows its vendor's documented behaviour. */
+import { generateKeyPairSync, sign } from "node:crypto";
+import { afterEach, expect, it, vi } from "vitest";
+import { Oidc, oidcSettings } from "../server/oidc.mjs";
+import { createService } from "../server/service.mjs";
+import { Team } from "../server/team.mjs";
+
+interface Mock {
+  issuer: string;
+  /** The only way in which the token endpoint takes the secret. `raw` is Basic without form decoding. */
+  takes: "raw" | "basic" | "post";
+  secret?: string;
+  token: object;
+  /** Null if the endpoint fails. */
+  userinfo?: object | null;
+}
+
+const CLIENT = "12-ab.apps.example.com";
+const KEY = "a".repeat(64);
+const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
+
+afterEach(() => {
+  vi.unstubAllGlobals();
+  vi.restoreAllMocks();
+});
+
+/** No request leaves the process. */
+async function signIn({ issuer, takes, secret = "GOCSPX-a_b~c.d", token, userinfo = {} }: Mock, given = secret) {
+  let nonce: string | null = null;
+  vi.stubGlobal("fetch", async (url: string, { headers, body }: RequestInit) => {
+    if (url.endsWith("/userinfo"))
+      return userinfo ? Response.json({ sub: "1", ...userinfo }) : new Response(null, { status: 500 });
+    if (!url.endsWith("/token")) {
+      const endpoints = ["authorization", "token", "userinfo"].map((name) => [`${name}_endpoint`, `${issuer}/${name}`]);
+      return Response.json({
+        issuer,
+        ...Object.fromEntries(endpoints),
+        token_endpoint_auth_methods_supported: ["client_secret_post", "client_secret_basic"],
+      });
+    }
+    const [form, raw] = [
+      new URLSearchParams(String(body)),
+      atob(new Headers(headers).get("authorization")?.slice(6) ?? ""),
+    ];
+    const sent = { raw, basic: decodeURIComponent(raw), post: `${form.get("client_id")}:${form.get("client_secret")}` };
+    if (sent[takes] !== `${CLIENT}:${secret}`) return Response.json({ error: "invalid_client" }, { status: 401 });
+    const iat = Math.floor(Date.now() / 1000);
+    const signed = `${part({ alg: "RS256" })}.${part({ iss: issuer, aud: CLIENT, sub: "1", iat, exp: iat + 600, nonce, ...token })}`;
+    const id_token = `${signed}.${sign("sha256", Buffer.from(signed), privateKey).toString("base64url")}`;
+    return Response.json({ token_type: "Bearer", access_token: "access", id_token });
+  });
+  const log = vi.spyOn(console, "error").mockReturnValue();
+  const settings = {
+    ...oidcSettings({ "oidc-issuer": issuer, "oidc-client": CLIENT, "oidc-admit": ["example.org"] }),
+    secret: given,
+  };
+  const [team, oidc] = [new Team(new Map(), settings), new Oidc(settings, "https://wiki.example.org/wiki.html")];
+  const app = createService({ team, oidc, enforcer: { settle: async () => undefined }, receipts: { issue: () => "" } });
+  const post = (path: string, more = {}) =>
+    app.request(`/oidc/${path}`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${KEY}` },
+      body: JSON.stringify({ holderKey: KEY, hpkeKey: KEY, ...more }),
+    });
+  const { url, state } = await (await post("begin")).json();
+  nonce = new URL(url).searchParams.get("nonce");
+  const answer = await post("finish", { query: `?code=c&state=${state}` });
+  return {
+    status: answer.status,
+    log: log.mock.calls.join("\n"),
+    emails: team.roster.people.map(({ account }) => account?.email),
+  };
+}
+
+const email = "ada@example.org";
+const google = (token: object): Mock => ({
+  issuer: "https://accounts.google.com",
+  takes: "raw",
+  token: { email, email_verified: true, ...token },
+});
+const okta = (userinfo: object | null): Mock => ({
+  issuer: "https://okta.example/oauth2/default",
+  takes: "basic",
+  token: { email },
+  userinfo,
+});
+const entra = (token: object): Mock => ({
+  issuer: "https://entra.example/tenant/v2.0",
+  takes: "post",
+  token: { email, ...token },
+  userinfo: { email },
+});
+
+it.each([
+  ["Google Workspace", google({ hd: "example.org" })],
+  ["Okta", okta({ email, email_verified: true })],
+  ["Okta with a secret that needs escapes", { ...okta({ email, email_verified: true }), secret: "a+b/c=:ü" }],
+  ["Entra ID", entra({ xms_edov: true })],
+  ["Entra ID with the claim as text", entra({ xms_edov: "1" })],
+])("a colleague joins through %s", async (_, mock) => {
+  expect(await signIn(mock)).toEqual({ status: 200, log: "", emails: [email] });
+});
+
+it.each([
+  ["personal Google account", google({})],
+  ["organisation other.example", google({ hd: "other.example" })],
+  ["not at a domain", google({ hd: "example.org", email: "ada@notexample.org" })],
+  ["has not verified", okta({ email, email_verified: false })],
+  ["neither email_verified", okta({ email: "ada@home.example", email_verified: true })],
+  ["userinfo of 1 could not be read", okta(null)],
+  ["add the optional claim xms_edov", entra({ preferred_username: email })],
+  ["has not verified", entra({ xms_edov: false })],
+  ["no email claim", { ...entra({ email: undefined, xms_edov: true, name: "A\nB" }), userinfo: {} }],
+])("a refusal is logged with its cause: %s", async (cause, mock) => {
+  expect(await signIn(mock)).toEqual({ status: 403, log: expect.stringContaining(cause), emails: [] });
+});
+
+it("a wrong secret is logged with the fix, and without the secret", async () => {
+  const { status, log } = await signIn(google({}), "wrong");
+  expect([status, log]).toEqual([403, "A sign-in failed: invalid_client. Check --oidc-client and WIKI_OIDC_SECRET."]);
+});
