@@ -26,6 +26,8 @@ export interface Opened {
   isRecorded?: boolean;
   /** A violation that the live client saw. The files may not show it. */
   fault?: VerdictWords | undefined;
+  /** Adds to the verdict how much the files cover. */
+  scope?: (words: VerdictWords, trust: TrustRoot) => VerdictWords;
 }
 
 export class AuditView {
@@ -39,7 +41,7 @@ export class AuditView {
   }
 
   async run(trust: TrustRoot, again: HTMLElement): Promise<void> {
-    const { files, isRecorded, fault } = this.opened;
+    const { files, isRecorded, fault, scope = (words) => words } = this.opened;
     const { joint, judged, elapsedMs } = await this.job.ask(
       "judge",
       { files: files.map(({ blob }) => blob), trust },
@@ -62,7 +64,7 @@ export class AuditView {
       ["Judged in", duration(elapsedMs), "elapsed"],
     ];
     drawVerdict({
-      ...(fault && joint.result !== "violations" ? fault : words),
+      ...scope(fault && joint.result !== "violations" ? fault : words, trust),
       name: this.name,
       data: { verdict: joint.verdict, result: fault ? "violations" : joint.result, family },
       actions: [

@@ -12,6 +12,7 @@ import { drawPasted } from "./pasted.js";
 import { loadSamples, openSample, type Sample, samplesView } from "./samples.js";
 import { drawStory, drawVerdict } from "./verdict.js";
 import { setUpWatching } from "./watching.js";
+import { auditWikiHistory } from "./wiki-history.js";
 import { counted } from "./words.js";
 
 /** What is shown or being checked. `repeat` checks it again under a changed trust root. */
@@ -101,12 +102,10 @@ function startRequestedAudit(): void {
     "trust-key": request.providerKey,
     "trust-stream": request.streamId,
     "trust-chain": request.context,
-    "record-node": request.url,
-    "record-token": request.token,
-    "record-source": "all",
   };
   for (const [id, value] of Object.entries(values)) byTestId<HTMLInputElement>(id).value = value;
-  for (const id of ["trust-form", "record"]) byTestId<HTMLFormElement>(id).requestSubmit();
+  byTestId<HTMLFormElement>("trust-form").requestSubmit();
+  void auditWikiHistory(request, open);
 }
 
 setUpForms();

@@ -1,4 +1,4 @@
-/** Asks the auditor to record a stream. The request goes through session storage, so no link can set a trust root. */
+/** Asks the auditor to audit a wiki. The request goes through session storage, so no link can set a trust root. */
 
 const KEY = "remuda-audit-request";
 
@@ -9,6 +9,10 @@ export interface AuditRequest {
   providerKey: string;
   streamId: string;
   context: string;
+  /** The lanes of the wiki's pages. */
+  pages: string[];
+  /** The newest checkpoint that the wiki has verified, as a code for `checkpointExchange`. */
+  checkpoint: string | null;
 }
 
 /** Returns the auditor's tab, or null if the browser blocked it. */

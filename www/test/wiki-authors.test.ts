@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
 import { Authors, type Byline } from "../wiki/authors.js";
-import { bylineOf } from "../wiki/comments.js";
+import { bylineOf } from "../wiki/comments/comments.js";
 import { Directory } from "../wiki/directory.js";
-import { History } from "../wiki/history.js";
+import { History } from "../wiki/history/versions.js";
 import { COMMENTS, TEXT } from "../wiki/names.js";
 
 const person = (name: string, ...users: string[]) => ({ name, holderKey: users[0], users });
@@ -68,6 +68,8 @@ it("a version names those who signed its edits, whatever names they left", () =>
     ["Ada: not verified"],
   ]);
   expect(history.versions.flatMap((version) => history.recorders(version, authors).map(({ name }) => name))).toEqual([
+    // The newest version builds on Ada's copy.
+    "Ada",
     "Ben",
     "Ada",
     "Ada",

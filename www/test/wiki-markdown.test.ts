@@ -5,8 +5,9 @@ import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
 import { SCHEMA } from "../wiki/content/schema.js";
 import { readMarkdownFile } from "../wiki/markdown/file.js";
+import { textOf } from "../wiki/markdown/nodes.js";
 import { readMarkdown } from "../wiki/markdown/read.js";
-import { textOf, writeMarkdown } from "../wiki/markdown/write.js";
+import { writeMarkdown } from "../wiki/markdown/write.js";
 
 /** The Markdown that a page gives after it was stored in Yjs, without the title. */
 function exported(content: object[]): string {
@@ -32,6 +33,9 @@ describe("Markdown", () => {
     "- [x] done\n- [ ] open",
     "| a  |        b |\n| :- | -------: |\n| \\| | one<br>2 |",
     "> quoted\\\n> twice\n\n***",
+    "10<sup>6</sup> H<sub>2</sub>O <mark>new</mark>",
+    "> [!WARNING]\n>\n> Hot",
+    "> \\[!note] is only text",
   ])("is unchanged by import and export: %j", (markdown) => {
     const { blocks, notes } = readMarkdown(markdown);
     expect([exported(blocks), notes]).toEqual([markdown, []]);
@@ -92,7 +96,7 @@ describe("an export", () => {
 
 it.each([
   ["---\r\ntitle: 'Rules: 1.10'\r\n---\r\nBody", "Rules: 1.10", "Body"],
-  ["---\ntitle: Rules\ntags: [a]\n---\n# Rules\nBody", "Rules", "title: Rules\ntags: [a]Body"],
+  ["---\ntitle: Rules\ntags: [a]\n---\n# Rules\nBody", "Rules", "tagsaBody"],
   ['+++\ntitle = "Rules"\n+++\n# Other', "Rules", "Other"],
   ["---\ntitle: a: b\n---\n", "", "title: a: b"],
   ["---\nFoo\n---\nBar", "", "FooBar"],

@@ -1,7 +1,7 @@
 import { RemudaError } from "remuda";
 import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
-import { History } from "../wiki/history.js";
+import { History } from "../wiki/history/versions.js";
 import { type Facts, saveState } from "../wiki/save-state.js";
 import { locate, terms } from "../wiki/terms.js";
 

@@ -1,91 +1,14 @@
 /** Importing files, folders and zips, and exporting a whole wiki. */
 import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
-import { BlobReader, BlobWriter, TextWriter, ZipReader, ZipWriter } from "@zip.js/zip.js/lib/zip-core-custom.js";
 import { describe, expect, it } from "vitest";
 import * as Y from "yjs";
-import { randomHex, sha256 } from "../wiki/bytes.js";
-import { Catalog } from "../wiki/catalog.js";
+import { randomHex } from "../wiki/bytes.js";
 import { SCHEMA } from "../wiki/content/schema.js";
 import { fileAddress, parseFileAddress } from "../wiki/files/address.js";
-import { textOf } from "../wiki/markdown/write.js";
 import { COMMENTS, TEXT } from "../wiki/names.js";
-import { contentOf } from "../wiki/text.js";
 import { exportWiki } from "../wiki/transfer/export.js";
-import { type ImportOptions, importWiki } from "../wiki/transfer/import.js";
 import { fileName, safeFileName } from "../wiki/transfer/paths.js";
-import { Report } from "../wiki/transfer/report.js";
-
-type Files = Record<string, string | Uint8Array<ArrayBuffer>>;
-
-class Wiki {
-  readonly catalog = new Catalog(new Y.Doc());
-  readonly report = new Report();
-  readonly #docs = new Map<string, Y.Doc>();
-  readonly stored = new Map<string, Blob>();
-  readonly files = {
-    add: async (content: Blob, name: string) => {
-      const id = await sha256(await content.arrayBuffer());
-      this.stored.set(id, content);
-      return fileAddress({ id, name });
-    },
-    read: async (id: string) => this.stored.get(id) ?? Promise.reject(new Error("It is gone.")),
-  };
-  newLane = async () => ({ lane: randomHex(), room: randomHex() });
-  page = (lane: string) => ({ doc: this.read(lane), whenStored: async () => undefined });
-
-  read(lane: string): Y.Doc {
-    return this.#docs.get(lane) ?? (this.#docs.set(lane, new Y.Doc()).get(lane) as Y.Doc);
-  }
-
-  async import(files: File[], options: Partial<ImportOptions> = {}): Promise<this> {
-    await importWiki(this, files, {
-      report: this.report,
-      askEncoding: () => Promise.reject(new Error("asked")),
-      onProgress: () => undefined,
-      onFirstPage: () => undefined,
-      ...options,
-    });
-    return this;
-  }
-
-  /** Everything a member sees, with each link to a page as that page's path. */
-  get pages() {
-    return this.catalog.outline({ withArchived: true }).map((page) => {
-      const content = contentOf(this.read(page.lane));
-      const json = JSON.stringify(SCHEMA.nodeFromJSON(content), (key, value) => {
-        const [, prefix, anchor] = (key === "href" && /^#\/(\w+)(.*)/.exec(value)) || [];
-        const target = prefix && this.catalog.find(prefix);
-        return target ? `→${this.catalog.path(target)}${anchor}` : value;
-      });
-      return {
-        path: this.catalog.path(page),
-        isArchived: page.isArchiveRoot,
-        comments: this.read(page.lane).getArray(COMMENTS).toJSON(),
-        text: textOf(content),
-        addresses: Array.from(json.matchAll(/"(?:href|src)":"(.*?)"/g), ([, address]) =>
-          address.replace(/^#file\/\w+\//, "file "),
-        ),
-        json,
-      };
-    });
-  }
-}
-
-const loose = (files: Files): File[] => Object.entries(files).map(([name, data]) => new File([data], name));
-const folder = (files: Files): File[] => loose(files).map((it) => Object.assign(it, { webkitRelativePath: it.name }));
-
-async function zipped(files: Files): Promise<File[]> {
-  const zip = new ZipWriter(new BlobWriter(), { useWebWorkers: false, level: 0 });
-  for (const file of loose(files)) await zip.add(file.name, new BlobReader(file));
-  return [new File([await zip.close()], "a.zip")];
-}
-
-async function unzip(zip: Blob): Promise<Record<string, string>> {
-  const files: Record<string, string> = {};
-  for (const entry of await new ZipReader(new BlobReader(zip), { useWebWorkers: false }).getEntries())
-    if (!entry.directory) files[entry.filename] = await entry.getData(new TextWriter());
-  return files;
-}
+import { type Files, folder, loose, unzip, Wiki, zipped } from "./memory-wiki.js";
 
 const DOCS: Files = {
   "docs/README.md": "# Handbook\n[a](guide/10-last.md#top) [b](./guide/) [c](Cafe%CC%81%20menu.MD) [d](gone.md)",
@@ -123,7 +46,6 @@ describe("an import", () => {
     expect(Object.fromEntries(report.entries)).toEqual({
       "docs/README.md": [expect.stringContaining("gone.md")],
       "docs/Café menu.md": [expect.stringContaining("none.png")],
-      "docs/guide/zero.md": [expect.stringContaining("front matter")],
       "docs/img/unused.png": [expect.stringContaining("no page shows")],
       "docs/plan.pdf": [expect.stringContaining("Not imported")],
       "docs/.git": [expect.stringContaining("hidden")],

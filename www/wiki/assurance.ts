@@ -64,7 +64,8 @@ export class Assurance {
       if (!this.#sheet.contains(target as Node) && !this.#badge.contains(target as Node)) this.#toggle(false);
     });
     addEventListener("beforeunload", (event) => {
-      if ([...workspace.library.providers, workspace.files].some(({ stored }) => !stored)) event.preventDefault();
+      if ([...workspace.library.providers, workspace.files, workspace.membership.drafts].some(({ stored }) => !stored))
+        event.preventDefault();
     });
     for (const name of ["online", "offline"]) addEventListener(name, this.#update);
     for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
@@ -90,7 +91,7 @@ export class Assurance {
     const compare = (): Promise<void> => openCompare(exchange, compared);
     byTestId("confirm").after(action("Compare with a teammate", { class: "plain", "data-testid": "compare" }, compare));
     if (this.workspace.membership.info.kind === "team") {
-      const audit = (): Promise<void> => auditWiki(this.workspace);
+      const audit = (): Promise<void> => auditWiki(this.workspace, exchange);
       byTestId("confirm").parentElement?.append(
         action("Audit this wiki", { class: "plain", "data-testid": "audit" }, audit),
       );

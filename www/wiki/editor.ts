@@ -13,10 +13,11 @@ import { imageView } from "./content/image-view.js";
 import { fileInput } from "./content/insert-files.js";
 import { KEY_HELP, NavigationKeys } from "./content/keys.js";
 import { followLink } from "./content/links.js";
-import { MarkdownPaste } from "./content/paste.js";
 import { CONTENT } from "./content/schema.js";
 import type { FileStore } from "./files/file-store.js";
 import { TEXT } from "./names.js";
+import { HtmlPaste } from "./paste/extension.js";
+import { MarkdownPaste } from "./paste/markdown.js";
 import { tinted } from "./people.js";
 
 /** What everybody says of themselves in a page's awareness. */
@@ -79,7 +80,8 @@ export function openEditor(parts: EditorParts): Editor {
       ...CONTENT,
       NavigationKeys.configure({ files }),
       MarkdownPaste.configure({ files }),
-      ...fileInput(files),
+      HtmlPaste.configure({ files }),
+      fileInput(files),
       imageView(files),
       Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),
       Collaboration.configure({ document: doc, field: TEXT }),

@@ -5,12 +5,13 @@ import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
 import { showHeading } from "./content/links.js";
+import { addProperty } from "./content/properties.js";
 import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
 import { prefetchImages } from "./files/prefetch.js";
 import { openFinder } from "./finder.js";
-import { History } from "./history.js";
-import { openHistory } from "./history-dialog.js";
+import { History } from "./history/versions.js";
+import { openHistory } from "./history/dialog.js";
 import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
 import { messageOf, showError, showNote } from "./note.js";
@@ -22,13 +23,14 @@ import { Search } from "./search.js";
 import { hasStatus, Service } from "./service.js";
 import { openShare } from "./share.js";
 import { signInChoices, takeSignInAnswer } from "./sign-in.js";
+import { leaveAfterSignOut } from "./signed-out.js";
 import { drawTools } from "./tools.js";
 import { Tree } from "./tree.js";
 import { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
-const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.zip,.pdf,image/*";
+const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.csv,.zip,.pdf,image/*";
 const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may be missing until their author opens it again.";
 
 const transfer = () => import("./transfer/commands.js");
@@ -100,7 +102,17 @@ class Wiki {
     this.#view.close();
     if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
     else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
-    else showBlank("No pages yet", membership.mayWrite && action("Create the first page", {}, () => this.#add(null)));
+    else if (!membership.mayWrite) showBlank("No pages yet");
+    else {
+      const create = action("Create the first page", {}, () => this.#add(null));
+      const imports = this.#imports().map(([label, id, run]) => action(label, { class: "plain", "data-testid": `first-${id}` }, async () => run()));
+      showBlank("No pages yet", "Start with an empty page, or import Markdown files, an Obsidian vault, a GitHub wiki or a Notion export.", element("span", { class: "buttons" }, create, ...imports));
+    }
+  }
+
+  #imports(): [label: string, id: string, run: () => void][] {
+    const choose = (accept: string) => () => chooseFiles(accept, (files) => void this.#import(files).catch(showError));
+    return [["Import files or a zip…", "import", choose(IMPORTED)], ["Import a folder…", "import-folder", choose("folder")]];
   }
 
   #open(lane: string): void {
@@ -191,6 +203,7 @@ class Wiki {
         item(page.isArchived ? "Restore from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
       );
     }
+    if (editor?.isEditable) menu.append(item("Add a property", "add-property", () => addProperty(editor)));
     if (page && editor && authors) {
       menu.append(
         item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor, authors, files)),
@@ -198,9 +211,8 @@ class Wiki {
         item("Print…", "print", () => print()),
       );
     }
-    const choose = (accept: string) => () => chooseFiles(accept, (files) => void this.#import(files).catch(showError));
     if (menu.childElementCount > 0) menu.append(element("hr"));
-    if (membership.mayWrite) menu.append(item("Import files or a zip…", "import", choose(IMPORTED)), item("Import a folder…", "import-folder", choose("folder")));
+    if (membership.mayWrite) menu.append(...this.#imports().map((choice) => item(...choice)));
     menu.append(item("Export the whole wiki", "export-all", () => void transfer().then(({ exportAll }) => exportAll(this.workspace)).catch(showError)));
     menu.querySelector("button")?.focus();
     menu.onkeydown = (event) => {
@@ -290,6 +302,7 @@ async function main(): Promise<void> {
     if (hasStatus(thrown, 0) && !Membership.exists(parameters(address, false))) throw thrown;
     return open(false);
   });
+  leaveAfterSignOut(membership.remembered);
   // People share what is in the address bar.
   address.searchParams.delete("name");
   address.hash = code || device ? "" : location.hash;

@@ -1,6 +1,7 @@
 /** This browser's membership of a wiki. */
 import { connect, holderKey, memberKey, type Remuda, RemudaError, signOut } from "remuda";
 import { hex, randomHex, unhex } from "./bytes.js";
+import { CommentDrafts } from "./comments/drafts.js";
 import { Directory } from "./directory.js";
 import { Outbox } from "./files/outbox.js";
 import { Remembered } from "./memory.js";
@@ -46,6 +47,7 @@ export class Membership extends EventTarget {
   readonly remembered: Remembered;
   readonly directory: Directory;
   readonly outbox: Outbox;
+  readonly drafts: CommentDrafts;
   readonly #keys: Keys;
 
   private constructor(
@@ -56,6 +58,7 @@ export class Membership extends EventTarget {
     super();
     [this.info, this.service, this.remembered, this.#keys] = [info, service, remembered, keys];
     this.outbox = new Outbox(parameters.database);
+    this.drafts = new CommentDrafts(`${remembered.slot} draft `);
     this.directory = new Directory(service, remembered);
     this.directory.addEventListener("change", () => {
       this.me = this.directory.members.find(({ holderKey }) => holderKey === this.me.holderKey) ?? this.me;
@@ -166,6 +169,7 @@ export class Membership extends EventTarget {
     });
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
+    this.drafts.clear();
     this.remembered.delete("joined", "token", "members", "receipt", "images");
   }
 }

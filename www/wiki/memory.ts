@@ -20,7 +20,7 @@ interface Memory {
 }
 
 export class Remembered {
-  constructor(private readonly slot: string) {}
+  constructor(readonly slot: string) {}
 
   get<Name extends keyof Memory>(name: Name): Memory[Name] | null {
     try {

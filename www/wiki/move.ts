@@ -4,7 +4,7 @@ import * as Y from "yjs";
 import { randomHex } from "./bytes.js";
 import type { Page } from "./catalog.js";
 import { filesIn } from "./files/address.js";
-import { History } from "./history.js";
+import { History } from "./history/versions.js";
 import { Membership } from "./membership.js";
 import { addressOf, linkTo } from "./route.js";
 import { contentOf } from "./text.js";
@@ -42,7 +42,7 @@ export async function moveOut(
     await source.whenDurable({ signal });
     at(1);
     const history = new History(source.doc);
-    const texts = [contentOf(source.doc), ...history.versions.map((version) => history.content(version))];
+    const texts = [contentOf(source.doc), ...history.versions.reverse().map((version) => history.content(version))];
     target.files.follow(to);
     for (const { id, name } of filesIn({ content: texts }))
       await target.files.add(await workspace.files.read(id), name);

@@ -4,6 +4,7 @@ import { action, confirmAction, openDialog, submitForm } from "./dialog.js";
 import { applicant, Membership } from "./membership.js";
 import type { Parameters } from "./route.js";
 import type { SignInInfo } from "./service.js";
+import { leave } from "./signed-out.js";
 
 const PENDING = "remuda-wiki-sign-in";
 
@@ -60,15 +61,15 @@ export function signInChoices(parameters: Parameters, signIn: SignInInfo | undef
 export function signOutButton(membership: Membership): HTMLElement {
   const { account, hasRecoveryCode, devices = [] } = membership.me;
   const hasWayBack = account || hasRecoveryCode || devices.length > 1 || membership.isRemoved;
-  const consequence = `The wiki is deleted from this browser, with any edits that are not saved yet.${
+  const consequence = `The wiki is deleted from this browser, with any edits that are not saved yet and any unsent comments.${
     hasWayBack ? "" : " You have no other device and no recovery code, so you will need a new link to return."
   }`;
-  const leave = async (): Promise<void> => {
+  const signOut = async (): Promise<void> => {
     await membership.signOut();
-    location.reload();
+    leave();
   };
   return action("Sign out", { class: "plain", "data-testid": "sign-out" }, async () =>
-    confirmAction("Sign out on this device?", consequence, "Sign out", leave),
+    confirmAction("Sign out on this device?", consequence, "Sign out", signOut),
   );
 }
 

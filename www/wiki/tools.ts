@@ -22,6 +22,8 @@ const TOOLS: readonly (Tool | null)[] = [
   { name: "Bold", face: "M5 3h3.5a2.4 2.4 0 010 4.8H5zM5 7.8h4.2a2.6 2.6 0 010 5.2H5z", keys: "Control+B", isOn: (editor) => editor.isActive("bold"), run: (editor) => editor.chain().focus().toggleBold().run() },
   { name: "Italic", face: "M7 3h5M4 13h5M9.5 3l-3 10", keys: "Control+I", isOn: (editor) => editor.isActive("italic"), run: (editor) => editor.chain().focus().toggleItalic().run() },
   { name: "Code", face: "M5.5 4.5L2 8l3.5 3.5M10.5 4.5L14 8l-3.5 3.5", isOn: (editor) => editor.isActive("code"), run: (editor) => editor.chain().focus().toggleCode().run() },
+  { name: "Superscript", face: "M2 6l6 7M8 6l-6 7M10.8 3.4c1-1.2 3-.3 2.3 1L11 7h3", keys: "Control+.", isOn: (editor) => editor.isActive("superscript"), run: (editor) => editor.chain().focus().unsetSubscript().toggleSuperscript().run() },
+  { name: "Subscript", face: "M2 3l6 7M8 3l-6 7M10.8 10.4c1-1.2 3-.3 2.3 1L11 14h3", keys: "Control+,", isOn: (editor) => editor.isActive("subscript"), run: (editor) => editor.chain().focus().unsetSuperscript().toggleSubscript().run() },
   null,
   { name: "List", face: "M6 4h8M6 8h8M6 12h8M2.5 4h.01M2.5 8h.01M2.5 12h.01", isOn: (editor) => editor.isActive("bulletList"), run: (editor) => editor.chain().focus().toggleBulletList().run() },
   { name: "Numbered list", face: "M7 4h7M7 8h7M7 12h7M2 3l1.2-.6V6M2 9.6c.9-.9 2.2-.2 1.7.8L2 12.6h2.2", isOn: (editor) => editor.isActive("orderedList"), run: (editor) => editor.chain().focus().toggleOrderedList().run() },
@@ -73,7 +75,7 @@ function styleMenu(editor: () => Editor | null): HTMLSelectElement {
 
 function tableMenu(editor: () => Editor | null): HTMLSelectElement {
   const commands = Object.entries(TABLE_COMMANDS).map(([command, label]) => new Option(label, command));
-  const menu = element("select", { "aria-label": "Edit table", "data-testid": "edit-table", hidden: "" }, new Option("Edit table"), ...commands);
+  const menu = element("select", { "aria-label": "Edit table", "data-testid": "edit-table", disabled: "" }, new Option("Edit table"), ...commands);
   menu.addEventListener("change", () => {
     editor()?.chain().focus()[menu.value as keyof typeof TABLE_COMMANDS]().run();
     menu.selectedIndex = 0;
@@ -114,7 +116,8 @@ export function drawTools(editor: () => Editor | null, parts: Parts): void {
 /** Says which of them apply at the cursor. */
 export function drawPressed(editor: Editor): void {
   byTestId<HTMLSelectElement>("text-style").selectedIndex = Number(editor.getAttributes("heading")["level"] ?? 0);
-  byTestId("edit-table").hidden = !editor.isActive("table");
+  // Hiding it would move the text between the press and the release of a click.
+  byTestId<HTMLSelectElement>("edit-table").disabled = !editor.isActive("table");
   const buttons = bar().querySelectorAll("button");
   TOOLS.filter((tool) => tool !== null).forEach(({ isOn }, index) => {
     if (isOn) buttons[index]!.setAttribute("aria-pressed", String(isOn(editor)));

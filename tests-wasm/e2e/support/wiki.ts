@@ -65,12 +65,13 @@ export class Member {
     await this.part(id).click();
   }
 
-  async paste(data: Record<string, string>): Promise<void> {
-    await this.editor.evaluate((editor, data) => {
+  async paste(data: Record<string, string>, png?: number[]): Promise<void> {
+    await this.editor.evaluate((editor, [data, png]) => {
       const clipboardData = new DataTransfer();
       for (const [type, text] of Object.entries(data)) clipboardData.setData(type, text);
+      if (png) clipboardData.items.add(new File([new Uint8Array(png)], "image.png", { type: "image/png" }));
       editor.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
-    }, data);
+    }, [data, png] as const);
   }
 
   async choose(button: Locator, files: Parameters<FileChooser["setFiles"]>[0]): Promise<void> {

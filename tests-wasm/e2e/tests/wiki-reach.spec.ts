@@ -1,9 +1,11 @@
 /** Everything in the wiki can be reached: by keyboard, from the archive, behind a failing proxy and by the auditor. */
 import { once } from "node:events";
+import { cpSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import AxeBuilder from "@axe-core/playwright";
 import { FULL } from "../../support/machine.mjs";
+import { look } from "../support/look.js";
 import { freePort, PRODUCTION } from "../support/programs.js";
 import type { Provider } from "../support/provider.js";
 import { FaultyProxy } from "../support/proxy.js";
@@ -109,7 +111,35 @@ test("one command starts a wiki and its provider, and a member audits it from th
   const [auditor] = await Promise.all([ada.context.waitForEvent("page"), ada.part("audit").click()]);
   await expect(auditor.getByTestId("trust-state")).toHaveText("key, stream, chain");
   await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "verified", { timeout: 60_000 });
+  await expect(auditor.getByTestId("verdict-title")).toHaveText("The retained history of 1 of 1 page is verified");
+  await expect(auditor.getByTestId("verdict")).toContainText(/same history that your wiki.*came from the wiki server/);
+  // The page was written before the restart, in the first epoch.
+  await expect(auditor.getByTestId("about")).toContainText(/Covered\s*0 to \d+ of epoch 0; 0 to/);
+  await look(auditor, "wiki-audit");
   expect(auditor.url()).toMatch(/audit.html$/);
+});
+
+test("the audit is not green if the provider has lost edits that the wiki verified", async ({ team, programs }) => {
+  test.skip(!FULL, "runs with --full");
+  const [data, backup] = ["data", "backup"].map((name) => join(programs.folder, name));
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Contract", "We pay 100.");
+  await ada.verified();
+  await team.stop();
+  cpSync(data, backup, { recursive: true });
+  await team.start();
+  await ada.write("We pay 900.");
+  await ada.verified();
+  await team.stop();
+  rmSync(data, { recursive: true });
+  cpSync(backup, data, { recursive: true });
+  await team.start();
+  await ada.part("badge").click();
+  const [auditor] = await Promise.all([ada.context.waitForEvent("page"), ada.part("audit").click()]);
+  await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-tone", /bad|wait/, { timeout: 60_000 });
+  await expect(auditor.getByTestId("verdict")).toContainText(
+    /less than your wiki|history.*contradict|another history|two different/,
+  );
 });
 
 test("with --provider-url, text and files go through the provider's proxy", async ({ programs, visit }) => {

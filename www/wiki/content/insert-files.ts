@@ -1,8 +1,6 @@
 /** Adds chosen, pasted and dropped files to a page, as images or as links. */
-import { type Editor, Extension, type Extensions, type JSONContent } from "@tiptap/core";
+import type { Editor, Extension, JSONContent } from "@tiptap/core";
 import { FileHandler } from "@tiptap/extension-file-handler";
-import { Slice } from "@tiptap/pm/model";
-import { Plugin } from "@tiptap/pm/state";
 import { fromDataUrl, toDataUrl } from "../files/data-url.js";
 import type { FileStore } from "../files/file-store.js";
 import { imageExtension, imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
@@ -62,26 +60,13 @@ export function storeInlineImages(content: JSONContent[], store: FileStore): voi
   }
 }
 
-export function fileInput(store: FileStore): Extensions {
-  const handler = FileHandler.configure({
-    // Office programs copy a picture of the selection along with its HTML. The HTML is the content.
+export function fileInput(store: FileStore): Extension {
+  return FileHandler.configure({
+    // Files that come with HTML are left to `HtmlPaste`.
     onPaste: (editor, files, html) => void insertFiles(editor, store, html ? [] : files, "either"),
     onDrop: (editor, files, position) => {
       editor.commands.setTextSelection(position);
       void insertFiles(editor, store, files, "either");
     },
   });
-  const inlineImages = Extension.create({
-    name: "inlineImages",
-    addProseMirrorPlugins() {
-      const transformPasted = (slice: Slice): Slice => {
-        const json = slice.toJSON();
-        if (!json) return slice;
-        storeInlineImages(json.content, store);
-        return Slice.fromJSON(this.editor.schema, json);
-      };
-      return [new Plugin({ props: { transformPasted } })];
-    },
-  });
-  return [handler, inlineImages];
 }

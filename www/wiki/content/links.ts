@@ -1,6 +1,5 @@
 /** Following and editing links. */
 import type { Editor } from "@tiptap/core";
-import GithubSlugger from "github-slugger";
 import { element } from "../../shared/dom.js";
 import type { Catalog } from "../catalog.js";
 import { openDialog, submitForm } from "../dialog.js";
@@ -10,14 +9,15 @@ import type { FileStore } from "../files/file-store.js";
 import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
 import { isRelative, percentDecoded } from "./addresses.js";
+import { anchorsOf } from "./anchors.js";
 
 const PROTOCOLS = ["http:", "https:", "mailto:", "tel:"];
 
 /** Scrolls to the heading that an anchor such as `#setup` names, by GitHub's rules. */
 export function showHeading(text: HTMLElement, anchor: string): void {
-  const [slugger, wanted] = [new GithubSlugger(), percentDecoded(anchor.slice(1)).toLowerCase()];
   const headings = [...text.querySelectorAll("h1, h2, h3, h4, h5, h6")];
-  headings.find(({ textContent }) => slugger.slug(textContent) === wanted)?.scrollIntoView();
+  const anchors = anchorsOf(headings.map(({ textContent }) => textContent));
+  headings[anchors.indexOf(percentDecoded(anchor.slice(1)).toLowerCase())]?.scrollIntoView();
 }
 
 /** Opens a wiki page in this tab, downloads a file, and opens anything else in a new tab. `text` holds the link. */

@@ -1,8 +1,10 @@
 /** The nodes and marks that a page can contain. */
-import { type Extensions, getSchema } from "@tiptap/core";
+import { Extension, type Extensions, getSchema, Mark } from "@tiptap/core";
 import { Code } from "@tiptap/extension-code";
 import { Image } from "@tiptap/extension-image";
 import { TaskItem, TaskList } from "@tiptap/extension-list";
+import { Subscript } from "@tiptap/extension-subscript";
+import { Superscript } from "@tiptap/extension-superscript";
 import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
 import { parseFileAddress } from "../files/address.js";
@@ -32,6 +34,25 @@ const LinkedImage = Image.extend({
   },
 });
 
+const dataAttribute = (type: string, name: string) => ({
+  types: [type],
+  attributes: {
+    [name]: {
+      default: null,
+      parseHTML: (node: HTMLElement) => node.getAttribute(`data-${name}`),
+      renderHTML: (attrs: Record<string, unknown>) => (attrs[name] ? { [`data-${name}`]: attrs[name] } : {}),
+    },
+  },
+});
+
+/** A callout is a kind of quote, and a page's properties are a kind of table. */
+const Kinds = Extension.create({
+  name: "kinds",
+  addGlobalAttributes: () => [dataAttribute("blockquote", "callout"), dataAttribute("table", "kind")],
+});
+
+const Highlight = Mark.create({ name: "highlight", parseHTML: () => [{ tag: "mark" }], renderHTML: () => ["mark", 0] });
+
 export const CONTENT: Extensions = [
   // Yjs provides undo. A trailing node would change a page when it is opened.
   StarterKit.configure({
@@ -42,6 +63,10 @@ export const CONTENT: Extensions = [
   }),
   // By default, code cannot be bold or part of a link.
   Code.extend({ excludes: "code" }),
+  Superscript,
+  Subscript,
+  Highlight,
+  Kinds,
   TaskList,
   TaskItem.configure({ nested: true }),
   TableKit.configure({ table: { renderWrapper: true } }),

@@ -11,6 +11,9 @@ export const MARK_OF_TAG: ReadonlyMap<string, string> = new Map(
     underline: ["u"],
     strike: ["s", "del", "strike"],
     code: ["code", "kbd"],
+    superscript: ["sup"],
+    subscript: ["sub"],
+    highlight: ["mark"],
     link: ["a"],
   }).flatMap(([mark, tags]) => tags.map((tag) => [tag, mark] as const)),
 );

@@ -8,7 +8,9 @@ export type Mark = NonNullable<JSONContent["marks"]>[number];
 export const EMPTY_LINK = "\u200b";
 
 /** Outermost first. Code is always innermost. */
-const NESTING = ["link", "italic", "bold", "strike", "underline"];
+const NESTING = ["link", "italic", "bold", "strike", "underline", "highlight", "superscript", "subscript"];
+/** The marks that Markdown can write only as HTML. */
+const TAGS: Record<string, string> = { underline: "u", highlight: "mark", superscript: "sup", subscript: "sub" };
 const PHRASES = { italic: "emphasis", bold: "strong", strike: "delete" } as const;
 const LINE_BREAK: Md.Html = { type: "html", value: "<br>" };
 
@@ -75,7 +77,8 @@ function nest(pieces: Piece[]): Md.PhrasingContent[] {
 }
 
 function wrap({ type, attrs }: Mark, children: Md.PhrasingContent[]): Md.PhrasingContent[] {
-  if (type === "underline") return [{ type: "html", value: "<u>" }, ...children, { type: "html", value: "</u>" }];
+  const tag = TAGS[type];
+  if (tag) return [{ type: "html", value: `<${tag}>` }, ...children, { type: "html", value: `</${tag}>` }];
   const [first, last] = [children[0], children.at(-1)];
   if (type === "link") {
     const isEmpty = children.length === 1 && first?.type === "text" && first.value === EMPTY_LINK;

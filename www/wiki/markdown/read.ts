@@ -5,31 +5,47 @@ import { fromMarkdown } from "mdast-util-from-markdown";
 import { gfmFromMarkdown } from "mdast-util-gfm";
 import { gfm } from "micromark-extension-gfm";
 import { isUnsafe } from "../content/addresses.js";
+import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights } from "./dialects.js";
 import { attributesOf, htmlBlocks, MARK_OF_TAG, tagName } from "./html.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
+import { codeBlock, textOf, wikiLink } from "./nodes.js";
+import { VERBATIM_NODES, type Verbatim, verbatimSyntax } from "./syntax.js";
 
 const MAX_DEPTH = 100;
 const QUOTED_LENGTH = 80;
 const MARKS = { emphasis: "italic", strong: "bold", delete: "strike" };
 const HTML_CONVERTED = "HTML was converted to page formatting, without its styles and alignment.";
 
+export type Dialect = "markdown" | "obsidian" | "notion";
+
 export interface ReadOptions {
+  /** With a dialect, the result can have wikilink nodes, which the caller must replace. */
+  dialect?: Dialect | undefined;
   /** Markdown joins the lines of a paragraph. In pasted text, such as an address, they are meant to stay apart. */
   keepsLines?: boolean;
 }
 
-/** `notes` lists everything that the page cannot show as the Markdown means it. Throws if the nesting is too deep. */
-export function readMarkdown(markdown: string, options: ReadOptions = {}): { blocks: JSONContent[]; notes: string[] } {
-  const tree = fromMarkdown(markdown, { extensions: [gfm()], mdastExtensions: [gfmFromMarkdown()] });
-  const reader = new Reader(tree, options);
-  return { blocks: reader.blocks(tree.children), notes: [...reader.notes] };
+export interface Markdown {
+  blocks: JSONContent[];
+  /** Everything that the page cannot show as the Markdown means it. */
+  notes: string[];
+  /** Maps each of Obsidian's block ids, in lower case, to the text of the heading above the block. */
+  blockIds: Map<string, string>;
 }
 
-export const codeBlock = (text: string, language: string | null): JSONContent => ({
-  type: "codeBlock",
-  attrs: { language },
-  content: text ? [{ type: "text", text }] : [],
-});
+/** Throws if the nesting is too deep. */
+export function readMarkdown(markdown: string, options: ReadOptions = {}): Markdown {
+  const { dialect } = options;
+  const extensions = dialect ? [gfm(), verbatimSyntax(dialect === "obsidian")] : [gfm()];
+  const parse = (text: string): Md.Root =>
+    fromMarkdown(text, { extensions, mdastExtensions: [gfmFromMarkdown(), VERBATIM_NODES] });
+  const written = dialect === "notion" ? quoteAsides(markdown) : markdown;
+  const first = parse(written);
+  const source = dialect ? escapeTablePipes(first, written) : written;
+  const tree = source === written ? first : parse(source);
+  const reader = new Reader(tree, source, options);
+  return { blocks: reader.blocks(tree.children), notes: [...reader.notes], blockIds: reader.blockIds };
+}
 
 const paragraph = (content: JSONContent[] = []): JSONContent => ({ type: "paragraph", content });
 
@@ -51,11 +67,14 @@ function quoted(source: string): string {
 
 class Reader {
   readonly notes = new Set<string>();
+  readonly blockIds = new Map<string, string>();
+  #heading = "";
   readonly #definitions = new Map<string, Md.Definition>();
   readonly #referenced = new Set<string>();
 
   constructor(
     tree: Md.Root,
+    private readonly source: string,
     private readonly options: ReadOptions,
   ) {
     this.#findReferences(tree, 0);
@@ -75,15 +94,23 @@ class Reader {
 
   #block(node: Md.RootContent): JSONContent | JSONContent[] {
     switch (node.type) {
-      case "paragraph":
-        return paragraph(this.#inline(node.children, []));
-      case "heading":
-        return { type: "heading", attrs: { level: node.depth }, content: this.#inline(node.children, []) };
+      case "paragraph": {
+        const id = this.options.dialect === "obsidian" ? takeBlockId(node) : undefined;
+        if (id) this.blockIds.set(id.toLowerCase(), this.#heading);
+        const content = this.#inline(node.children, []);
+        return id && content.length === 0 ? [] : paragraph(content);
+      }
+      case "heading": {
+        const content = this.#inline(node.children, []);
+        this.#heading = textOf({ content });
+        return { type: "heading", attrs: { level: node.depth }, content };
+      }
       case "thematicBreak":
         return { type: "horizontalRule" };
       case "blockquote": {
+        markCallout(node, this.source);
         const content = this.blocks(node.children);
-        return { type: "blockquote", content: content.length > 0 ? content : [paragraph()] };
+        return { type: "blockquote", attrs: { ...node.data }, content: content.length > 0 ? content : [paragraph()] };
       }
       case "code":
         return codeBlock(node.value.replace(/\r\n?/g, "\n"), [node.lang, node.meta].filter(Boolean).join(" ") || null);
@@ -142,14 +169,15 @@ class Reader {
     return { type: "table", content };
   }
 
-  #inline(nodes: Md.PhrasingContent[], marks: Mark[]): JSONContent[] {
+  #inline(phrases: Md.PhrasingContent[], marks: Mark[]): JSONContent[] {
+    const nodes = this.options.dialect === "obsidian" ? withHighlights(phrases) : phrases;
     const content: JSONContent[][] = [];
     const closings = pairTags(nodes);
     for (let at = 0; at < nodes.length; at++) {
       const [node, end] = [nodes[at] as Md.PhrasingContent, closings.get(at)];
       const mark = node.type === "html" && end !== undefined && markOfTag(node.value);
       if (mark) {
-        this.notes.add(HTML_CONVERTED);
+        if (!/^<(mark|su[bp]|u)>$/.test(node.value)) this.notes.add(HTML_CONVERTED);
         content.push(this.#marked(nodes.slice(at + 1, end), marks, mark));
         at = end;
       } else content.push(this.#phrase(node, marks));
@@ -190,7 +218,15 @@ class Reader {
         return this.#text(`[^${node.label}]`, marks);
       case "html":
         return this.#tag(node.value, marks);
+      case "verbatim":
+        return this.#verbatim(node, marks);
     }
+  }
+
+  #verbatim({ kind, value }: Verbatim, marks: Mark[]): JSONContent[] {
+    if (kind === "wikiLink") return [wikiLink(value, marks)];
+    this.notes.add(kind === "formula" ? "Formulas are kept as code." : "Comments between %% are kept as visible text.");
+    return this.#text(value, kind === "formula" ? withMark(marks, { type: "code" }) : marks);
   }
 
   #target(node: Md.Link | Md.Image | Md.LinkReference | Md.ImageReference): Md.Resource {

@@ -3,24 +3,27 @@ import type { JSONContent } from "@tiptap/core";
 import type * as Md from "mdast";
 import { gfmToMarkdown } from "mdast-util-gfm";
 import { toMarkdown } from "mdast-util-to-markdown";
+import { writeFrontMatter } from "./front-matter.js";
 import { phrases } from "./marks.js";
+import { textOf } from "./nodes.js";
 
 /** Longer cells, such as those with an image's data, would pad every row of their table. */
 const MAX_ALIGNED_CELL = 2_000;
+const CALLOUT_KIND = /^[\p{L}\d_-]+$/u;
 
-/** The title becomes the first heading. */
+/** The properties become front matter, and the title becomes the first heading. */
 export function writeMarkdown(title: string, { content = [] }: JSONContent): string {
   const heading: Md.Heading = { type: "heading", depth: 1, children: [{ type: "text", value: title }] };
   const extensions = [gfmToMarkdown({ tablePipeAlign: !content.some(hasLongCell) })];
-  return toMarkdown({ type: "root", children: [heading, ...blocks(content)] }, { bullet: "-", extensions });
+  const matter = writeFrontMatter(content[0]);
+  const children = [heading, ...blocks(content.slice(matter ? 1 : 0))];
+  return (matter ?? "") + toMarkdown({ type: "root", children }, { bullet: "-", extensions });
 }
 
 const hasLongCell = (node: JSONContent): boolean =>
   node.type === "tableRow"
     ? (node.content ?? []).some((cell) => JSON.stringify(cell).length > MAX_ALIGNED_CELL)
     : (node.content ?? []).some(hasLongCell);
-
-export const textOf = ({ text, content = [] }: JSONContent): string => text ?? content.map(textOf).join("");
 
 const blocks = (nodes: JSONContent[] = []): Md.BlockContent[] => nodes.flatMap(block);
 
@@ -33,8 +36,13 @@ function block(node: JSONContent): Md.BlockContent[] {
       return [{ type, depth: attrs.level ?? 1, children: phrases(content, true) }];
     case "horizontalRule":
       return [{ type: "thematicBreak" }];
-    case "blockquote":
-      return [{ type, children: blocks(content) }];
+    case "blockquote": {
+      // As text, the bracket would be escaped.
+      const marker: Md.Html[] = CALLOUT_KIND.test(attrs.callout ?? "")
+        ? [{ type: "html", value: `[!${attrs.callout}]` }]
+        : [];
+      return [{ type, children: [...marker, ...blocks(content)] }];
+    }
     case "codeBlock": {
       const [lang, ...meta] = String(attrs.language ?? "").split(" ");
       return [{ type: "code", lang, meta: meta.join(" "), value: textOf(node) }];

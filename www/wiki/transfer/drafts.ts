@@ -1,12 +1,14 @@
 /** Reads the Markdown files of an import, and arranges them as a tree of pages that do not exist yet. */
 import type { JSONContent } from "@tiptap/core";
-import type { Comment } from "../comments.js";
+import type { Comment } from "../comments/comments.js";
 import { SCHEMA } from "../content/schema.js";
 import { readMarkdownFile } from "../markdown/file.js";
 import { Turn } from "../turn.js";
 import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
 import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
-import { folded, folderOf, join, nameOf, withoutExtension } from "./paths.js";
+import { childFolders, isDatabase, joinDatabases, readDatabase, shadowedDatabases, withoutId } from "./notion.js";
+import { findOrigins, type Origin } from "./origins.js";
+import { folded, folderOf, HIDDEN, join, MARKDOWN, nameOf, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 
@@ -15,9 +17,6 @@ const MAX_FILE_BYTES = 5 << 20;
 const MAX_TEXT_BYTES = 200 << 20;
 const READ_AHEAD = 50;
 const TURN_MS = 100;
-export const MARKDOWN = /\.(md|markdown|mdown|mkd|mdx|txt)$/i;
-/** Files that belong to tools, not to the documents. */
-export const HIDDEN = /^(.*?\/)?(\.(?!\.\/)[^/]*|__MACOSX|node_modules|Thumbs\.db|desktop\.ini)(?=\/|$)/;
 /** The names of a folder's own page, best first. */
 const INDEX_NAMES = ["index", "_index", "readme"];
 
@@ -35,6 +34,11 @@ export interface Draft {
   movedTo: string | null;
   /** Whether it comes from this wiki's own export. */
   isExported: boolean;
+  origin: Origin;
+  aliases: string[];
+  blockIds: ReadonlyMap<string, string>;
+  /** The columns of a Notion database. */
+  columns?: string[];
 }
 
 export interface Reading {
@@ -46,8 +50,11 @@ export interface Reading {
 
 type Exported = ManifestPage & { rank: number };
 
-const newDraft = (path: string): Draft => ({
+const newDraft = (path: string, origin: Origin): Draft => ({
   path,
+  origin,
+  aliases: [],
+  blockIds: new Map(),
   title: "",
   parent: null,
   rank: Infinity,
@@ -72,7 +79,11 @@ export async function readDrafts(
 ): Promise<Exports & { drafts: Draft[] }> {
   const visible = files.filter(({ path }) => !HIDDEN.test(path));
   const { manifests, fileNames, exported } = await readManifests(visible, reading.report);
-  const texts = visible.filter(({ path }) => MARKDOWN.test(path) && !fileNames.has(folded(path)));
+  const originOf = await findOrigins(files, manifests.map(folderOf));
+  const shadowed = shadowedDatabases(visible.map(({ path }) => path));
+  const isPage = (path: string): boolean =>
+    originOf(path).tool === "notion" ? !shadowed.has(path) : MARKDOWN.test(path);
+  const texts = visible.filter(({ path }) => isPage(path) && !fileNames.has(folded(path)));
   if (texts.length > MAX_PAGES)
     throw new Error(`These are ${texts.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
   if (texts.reduce((sum, { size }) => sum + (size > MAX_FILE_BYTES ? 0 : size), 0) > MAX_TEXT_BYTES)
@@ -87,7 +98,7 @@ export async function readDrafts(
       try {
         if (content.status === "rejected") throw content.reason;
         const text = await decode(path, content.value, reading);
-        drafts.push(await toDraft(path, text, exported.get(folded(path)), reading.report));
+        drafts.push(await toDraft(newDraft(path, originOf(path)), text, exported.get(folded(path)), reading.report));
       } catch (error) {
         reading.report.fail(path, error);
       }
@@ -97,7 +108,9 @@ export async function readDrafts(
     }
   }
   for (const { path } of exported.values()) reading.report.fail(path, `${MANIFEST} lists it, but the file is missing`);
-  return { drafts: arrange(drafts, new Set(["", ...manifests.map(folderOf)])), manifests, fileNames };
+  const arranged = arrange(drafts, new Set(["", ...manifests.map(folderOf)]), originOf);
+  joinDatabases(arranged);
+  return { drafts: arranged, manifests, fileNames };
 }
 
 async function readBounded(file: SourceFile): Promise<Uint8Array> {
@@ -142,8 +155,8 @@ async function decode(path: string, bytes: Uint8Array, { askEncoding, report }: 
   return text ?? new TextDecoder(encoding).decode(bytes);
 }
 
-async function toDraft(path: string, text: string, exported: Exported | undefined, report: Report): Promise<Draft> {
-  const draft = newDraft(path);
+async function toDraft(draft: Draft, text: string, exported: Exported | undefined, report: Report): Promise<Draft> {
+  const { path, origin } = draft;
   if (exported) {
     const { rank, comments, isArchived, movedTo = null, title, sha256, content } = exported;
     Object.assign(draft, { rank, comments, isArchived: isArchived === true, movedTo, isExported: true });
@@ -151,9 +164,18 @@ async function toDraft(path: string, text: string, exported: Exported | undefine
       return { ...draft, title, blocks: content.content ?? [] };
     report.note(path, `It differs from ${MANIFEST}, so the page was made from the Markdown.`);
   }
-  const { title, rank, blocks, notes } = readMarkdownFile(text);
+  const dialect = origin.tool === "export" ? undefined : origin.tool === "github" ? "markdown" : origin.tool;
+  const { notes, ...page } = isDatabase(path)
+    ? readDatabase(path, text)
+    : readMarkdownFile(text, { dialect, keepsLines: origin.keepsLines });
   for (const note of notes) report.note(path, note);
-  return { ...draft, title, blocks, rank: exported?.rank ?? rank };
+  return { ...draft, ...page, ...(exported && { rank: exported.rank }) };
+}
+
+/** The title of a page whose text names none. */
+function titleFromName(name: string, { tool }: Origin): string {
+  if (tool === "github") return name.replaceAll("-", " ").replaceAll("\u2010", "-");
+  return tool === "obsidian" || tool === "export" ? name : withoutId(name);
 }
 
 function fitsSchema(doc: JSONContent): boolean {
@@ -165,9 +187,19 @@ function fitsSchema(doc: JSONContent): boolean {
   }
 }
 
+const ancestorsOf = (path: string): string[] =>
+  folderOf(path) ? [folderOf(path), ...ancestorsOf(folderOf(path))] : [];
+
 /** A folder's page is the file of the same name beside it, or its index file, or else a new, empty page. */
-function arrange(files: Draft[], roots: ReadonlySet<string>): Draft[] {
+function arrange(files: Draft[], roots: ReadonlySet<string>, originOf: (path: string) => Origin): Draft[] {
   const byStem = new Map(files.map((draft) => [folded(withoutExtension(draft.path)), draft]));
+  const occupied = new Set(files.flatMap(({ path }) => ancestorsOf(folded(path))));
+  for (const draft of files.filter(({ origin }) => origin.tool === "notion")) {
+    const folder = childFolders(draft.path)
+      .map(folded)
+      .find((name) => occupied.has(name));
+    if (folder && !byStem.has(folder)) byStem.set(folder, draft);
+  }
   const folders = new Map<string, Draft>();
   const children = new Map<Draft | null, Set<Draft>>();
   const place = (draft: Draft, parent: Draft | null): void => {
@@ -181,22 +213,27 @@ function arrange(files: Draft[], roots: ReadonlySet<string>): Draft[] {
     const known = folders.get(folder);
     if (known) return known;
     const [above, beside] = [pageOf(folderOf(folder)), byStem.get(folded(folder))];
-    const page = beside ?? indexOf(folder) ?? newDraft(folder);
+    const page = beside ?? indexOf(folder) ?? newDraft(folder, originOf(folder));
     folders.set(folder, page);
     // The folder `a/index` has the page of the folder `a`.
     if (page === above) return page;
     page.folder = folder;
-    page.title ||= nameOf(folder);
+    page.title ||= titleFromName(
+      page.origin.tool === "notion" ? withoutExtension(nameOf(page.path)) : nameOf(folder),
+      page.origin,
+    );
     place(page, above);
     return page;
   };
   const home = files.some(({ path }) => path.includes("/")) ? indexOf("") : undefined;
   if (home && !home.isExported) home.rank = -Infinity;
+  for (const draft of files)
+    if (draft.origin.tool === "github" && nameOf(draft.path) === "Home.md") draft.rank = -Infinity;
   for (const draft of files) {
     const parent = pageOf(folderOf(draft.path));
     if (parent !== draft) place(draft, parent);
   }
-  for (const draft of files) draft.title ||= withoutExtension(nameOf(draft.path));
+  for (const draft of files) draft.title ||= titleFromName(withoutExtension(nameOf(draft.path)), draft.origin);
   const below = (parent: Draft | null): Draft[] =>
     [...(children.get(parent) ?? [])]
       .sort((left, right) => Number(left.rank > right.rank) - Number(left.rank < right.rank))

@@ -7,8 +7,10 @@ import type { FileStore } from "../files/file-store.js";
 import { imageType } from "../files/image-types.js";
 import { COMMENTS, TEXT } from "../names.js";
 import { addressOf } from "../route.js";
-import { type Draft, HIDDEN, MARKDOWN, type Reading, readDrafts } from "./drafts.js";
+import { type Draft, type Reading, readDrafts } from "./drafts.js";
 import { Linker } from "./linker.js";
+import { isDatabase } from "./notion.js";
+import { HIDDEN, MARKDOWN } from "./paths.js";
 import type { Report } from "./report.js";
 import { listFiles, type SourceFile } from "./sources.js";
 
@@ -82,8 +84,9 @@ function reportUnused(files: SourceFile[], report: Report): void {
   for (const { path } of files) {
     const [hidden] = HIDDEN.exec(path) ?? [];
     if (hidden) report.note(hidden, "Skipped: it is hidden, or belongs to a tool.");
-    else if (MARKDOWN.test(path) || report.failed.has(path)) continue;
+    else if (MARKDOWN.test(path) || isDatabase(path) || report.failed.has(path)) continue;
     else if (imageType(path)) report.note(path, "Skipped: no page shows this image.");
+    else if (/ [0-9a-f]{32}\.html$/.test(path)) report.fail(path, "It is HTML", "In Notion, export as Markdown & CSV.");
     else report.fail(path, "It is not Markdown, and no page links to it");
   }
 }

@@ -1,13 +1,21 @@
 /** Points the relative addresses of imported pages at other pages, and stores the files that they name. */
-import { changeAddresses, isRelative } from "../content/addresses.js";
+import { changeAddresses, isRelative, percentDecoded } from "../content/addresses.js";
 import { fromDataUrl } from "../files/data-url.js";
 import { type FileStore, MAX_FILE_BYTES } from "../files/file-store.js";
 import { imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
-import { type Draft, HIDDEN } from "./drafts.js";
-import { folded, nameOf, withoutExtension } from "./paths.js";
+import type { Draft } from "./drafts.js";
+import { Headings } from "./headings.js";
+import { Names } from "./names.js";
+import { idInAddress, notionId } from "./notion.js";
+import { folded, HIDDEN, nameOf, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 import { Targets } from "./targets.js";
+import { type Lookup, resolveWikiLinks } from "./wiki-links.js";
+
+/** Addresses that only work on the author's computer, or in another program. */
+const UNREACHABLE = /^(?!(https?|mailto|tel):)[a-z][a-z\d+.-]*:/i;
+const GITHUB_PAGE = /^(?:https:\/\/github\.com)?\/[^/]+\/([^/]+)\/wiki(?:\/([^#?]*))?(?:#|$)/;
 
 interface Parts {
   store: Pick<FileStore, "add">;
@@ -22,6 +30,11 @@ export class Linker {
   readonly stored = new Map<SourceFile, Promise<string>>();
   readonly #pages = new Targets<Draft>();
   readonly #files = new Targets<SourceFile>();
+  readonly #pageNames = new Names<Draft>();
+  readonly #aliases = new Names<Draft>();
+  readonly #fileNames = new Names<SourceFile>();
+  readonly #notionPages = new Map<string | undefined, Draft>();
+  readonly #headings = new Map<Draft, Headings>();
   readonly #hasFolders: boolean;
 
   constructor(
@@ -32,52 +45,113 @@ export class Linker {
     for (const draft of drafts) this.#pages.add(draft.path, draft);
     for (const draft of drafts) this.#pages.add(withoutExtension(draft.path), draft);
     for (const draft of drafts) if (draft.folder) this.#pages.add(draft.folder, draft);
+    for (const draft of drafts) {
+      // A page that only stands for a folder has no name of its own.
+      if (draft.path !== draft.folder)
+        for (const name of [draft.path, withoutExtension(draft.path)]) this.#pageNames.add(name, draft);
+      for (const alias of draft.aliases) this.#aliases.add(alias, draft);
+      if (draft.origin.tool === "notion") this.#notionPages.set(notionId(draft.path), draft);
+    }
     // A link must not publish a file such as `.env`. Some tools keep their images in a hidden folder.
-    for (const file of files) if (imageType(file.path) || !HIDDEN.test(file.path)) this.#files.add(file.path, file);
+    for (const file of files.filter(({ path }) => imageType(path) || !HIDDEN.test(path))) {
+      this.#files.add(file.path, file);
+      this.#fileNames.add(file.path, file);
+    }
     this.#hasFolders = files.some(({ path }) => path.includes("/"));
+    // A heading can have a wikilink, so every page needs its final text before any anchor is looked up.
+    for (const draft of drafts) resolveWikiLinks(draft, this.#lookup, parts.report);
   }
 
   link(draft: Draft): Promise<void> {
     return changeAddresses(
       { content: draft.blocks },
-      {
-        link: (href) => (isRelative(href) ? this.#target(draft, href) : href),
-        image: (src) => this.#image(draft, src),
-      },
+      { link: (href) => this.#target(draft, href), image: (src) => this.#image(draft, src) },
     );
   }
 
-  async #target({ path }: Draft, href: string): Promise<string> {
-    const page = this.#pages.find(path, href);
-    if (page) return this.parts.addressOf(page) + (/#.+/s.exec(href)?.[0] ?? "");
-    const file = this.#find(path, href);
+  readonly #lookup: Lookup = ({ path, origin: { root } }, name) => {
+    const page = this.#pageNames.find(name, path, root);
+    const file = page ? undefined : this.#fileNames.find(name, path, root);
+    const found = page ?? file ?? this.#aliases.find(name, "", "");
+    return found && { path: found.path, isPage: !file };
+  };
+
+  /** Obsidian and GitHub also find the target of a Markdown link by its name. */
+  #byName<T>(names: Names<T>, { path, origin: { tool, root } }: Draft, address: string): T | undefined {
+    if (tool !== "obsidian" && tool !== "github") return undefined;
+    const name = percentDecoded(address.replace(/[?#].*/s, ""));
+    return names.find(name, path, root) ?? (tool === "github" ? names.find(nameOf(name), path, root) : undefined);
+  }
+
+  #page(draft: Draft, href: string): Draft | undefined {
+    const { tool, root } = draft.origin;
+    if (/^#(?!\/|file\/)/.test(href)) return draft;
+    const [, repository, name] = (tool === "github" && GITHUB_PAGE.exec(href)) || [];
+    if (repository && folded(nameOf(root)) === folded(`${repository}.wiki`))
+      return this.#byName(this.#pageNames, draft, name || "Home");
+    if (!isRelative(href)) return tool === "notion" ? this.#notionPages.get(idInAddress(href)) : undefined;
+    if (tool === "notion" && href.endsWith("?attachment")) return undefined;
+    const found = this.#pages.find(draft.path, href) ?? this.#byName(this.#pageNames, draft, href);
+    return (
+      found ??
+      (tool === "notion" ? this.#notionPages.get(notionId(percentDecoded(href.replace(/#.*/s, "")))) : undefined)
+    );
+  }
+
+  #anchor(draft: Draft, page: Draft, href: string): string {
+    const written = /#.+/s.exec(href)?.[0] ?? "";
+    if (!written) return "";
+    const headings = this.#headings.get(page) ?? new Headings(page);
+    this.#headings.set(page, headings);
+    const [anchor, label] = [headings.find(written), percentDecoded(href)];
+    const isBlock = /^#(\^|%5E)/i.test(written);
+    if (anchor === null)
+      this.parts.report.note(
+        draft.path,
+        `The link to ${label} leads nowhere. The page ${page.title} has no such ${isBlock ? "block" : "heading"}.`,
+      );
+    else if (isBlock)
+      this.parts.report.note(draft.path, `The link to ${label} leads to the section that has the block.`);
+    return draft.isExported ? written : (anchor ?? written);
+  }
+
+  async #target(draft: Draft, href: string): Promise<string> {
+    const page = this.#page(draft, href);
+    if (page) {
+      const anchor = this.#anchor(draft, page, href);
+      return href.startsWith("#") ? anchor || href : this.parts.addressOf(page) + anchor;
+    }
+    if (!isRelative(href) && !UNREACHABLE.test(href)) return href;
     try {
+      if (!isRelative(href)) throw new Error("The wiki opens only web, email and telephone links.");
+      const file = this.#find(draft, href);
       if (!file) throw new Error("No imported page or file has that address.");
       return await this.#store(file);
     } catch (error) {
-      this.parts.report.note(path, `The link to ${href} leads nowhere. ${(error as Error).message}`);
+      this.parts.report.note(draft.path, `The link to ${href} leads nowhere. ${(error as Error).message}`);
       return href;
     }
   }
 
-  async #image({ path }: Draft, src: string): Promise<string> {
+  async #image(draft: Draft, src: string): Promise<string> {
     const inline = fromDataUrl(src);
     if (inline) return this.parts.store.add(new Blob([inline.bytes]), `image.${inline.extension}`);
-    if (!isRelative(src)) return src;
-    const file = this.#find(path, src);
+    if (!isRelative(src) && (!UNREACHABLE.test(src) || src.startsWith("data:"))) return src;
+    const file = this.#find(draft, src);
     try {
       if (!file || !imageType(file.path))
         throw new Error("It is not among the imported files, or is not in a format for the web.");
       if (file.size > MAX_IMAGE_BYTES) throw new Error("It is larger than 30 MB.");
       return await this.#store(file);
     } catch (error) {
-      this.parts.report.note(path, `The image ${src} is missing. ${(error as Error).message}`);
+      this.parts.report.note(draft.path, `The image ${src} is missing. ${(error as Error).message}`);
       return src;
     }
   }
 
-  #find(from: string, address: string): SourceFile | undefined {
-    return this.#files.find(from, address) ?? (this.#hasFolders ? undefined : this.#files.findByName(address));
+  #find(draft: Draft, address: string): SourceFile | undefined {
+    const found = this.#files.find(draft.path, address) ?? this.#byName(this.#fileNames, draft, address);
+    return found ?? (this.#hasFolders ? undefined : this.#files.findByName(address));
   }
 
   #store(file: SourceFile): Promise<string> {

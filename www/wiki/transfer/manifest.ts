@@ -1,7 +1,7 @@
 /** `wiki.json` in an export: everything about the pages that Markdown cannot hold. */
 import type { JSONContent } from "@tiptap/core";
 import { sha256 } from "../bytes.js";
-import type { Comment } from "../comments.js";
+import type { Comment } from "../comments/comments.js";
 
 export const MANIFEST = "wiki.json";
 export const FORMAT = "remuda-wiki";

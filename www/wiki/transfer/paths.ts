@@ -4,6 +4,10 @@ const MAX_NAME_BYTES = 100;
 /** Windows cannot create these, and an import skips the last two. */
 const RESERVED = /^((con|prn|aux|nul|com\d|lpt\d)(\.|$)|__MACOSX$|node_modules$)/i;
 
+export const MARKDOWN = /\.(md|markdown|mdown|mkd|mdx|txt)$/i;
+/** Files that belong to tools, not to the documents. */
+export const HIDDEN = /^(.*?\/)?(\.(?!\.\/)[^/]*|__MACOSX|node_modules|Thumbs\.db|desktop\.ini)(?=\/|$)/;
+
 export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 export const withoutExtension = (path: string): string => path.replace(/(?<=[^/])\.\w+$/, "");
@@ -29,6 +33,10 @@ export function relativeAddress(from: string, to: string): string {
   const path = "../".repeat(source.length - shared) + target.slice(shared).join("/");
   return path.replace(/[%#\s]/g, encodeURIComponent);
 }
+
+/** As `relativeAddress`, for names that can also have a `?` or a `:`. */
+export const addressBetween = (from: string, to: string): string =>
+  relativeAddress(from, to).replace(/[?:]/g, encodeURIComponent);
 
 /** A name for a title that is valid on Windows, macOS and Linux, and is neither hidden nor a path. */
 export function fileName(title: string): string {

@@ -2,7 +2,7 @@ import { Extension } from "@tiptap/core";
 import { Plugin } from "@tiptap/pm/state";
 import type { FileStore } from "../files/file-store.js";
 import { readMarkdown } from "../markdown/read.js";
-import { storeInlineImages } from "./insert-files.js";
+import { adoptPasted } from "./extension.js";
 
 const BLOCK_SYNTAX = /^ {0,3}(#{1,6} \S|[-*+] \S|\d{1,3}[.)] \S|> \S|```|\|? ?:?-{3,}:? ?\|)/m;
 const INLINE_SYNTAX =
@@ -22,8 +22,13 @@ export const MarkdownPaste = Extension.create<{ files: FileStore }>({
       if (isShiftHeld || editor.isActive("codeBlock") || editor.isActive("code")) return false;
       const text = clipboardData.getData("text/plain");
       if (!BLOCK_SYNTAX.test(text) && !INLINE_SYNTAX.test(text)) return false;
-      const { blocks } = readMarkdown(text, { keepsLines: true });
-      storeInlineImages(blocks, options.files);
+      const { blocks, notes } = readMarkdown(text, { keepsLines: true });
+      adoptPasted(
+        editor,
+        blocks,
+        options.files,
+        notes.filter((note) => note.includes("left out")),
+      );
       const inline = blocks.length === 1 && blocks[0]?.type === "paragraph" ? blocks[0].content : undefined;
       return editor.commands.insertContent(inline ?? blocks);
     };

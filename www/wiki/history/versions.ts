@@ -1,9 +1,10 @@
-/** Earlier versions of a page, stored in the page's document. Versions share the blocks that did not change. */
+/** Earlier versions of a page, stored in the page's document. Each holds only its differences from an earlier one. */
 import type { Editor, JSONContent } from "@tiptap/core";
 import { isChangeOrigin } from "@tiptap/extension-collaboration";
 import * as Y from "yjs";
-import type { Authors, Byline, Id } from "./authors.js";
-import { TEXT } from "./names.js";
+import type { Authors, Byline, Id } from "../authors.js";
+import { TEXT } from "../names.js";
+import { applyDelta, type Delta, deltaOf } from "./delta.js";
 
 /** Continuous editing produces one version in this time. */
 const VERSION_INTERVAL_MS = 5 * 60_000;
@@ -20,18 +21,25 @@ export interface Version {
   edits?: Edit[];
   /** The time of the last edit, if known. */
   atMs: number | null;
-  /** Keys of its top-level blocks, in order. */
+  /** In a version that an earlier release saved, the keys of its top-level blocks. Otherwise empty. */
   blocks: string[];
+  id?: string;
+  /** The id of the version that `delta` applies to. Null for the empty text. */
+  base?: string | null;
+  /** Gives the JSON of the top-level blocks. */
+  delta?: Delta;
 }
 
 const distinct = (bylines: Byline[]): Byline[] => [...new Map(bylines.map((it) => [JSON.stringify(it), it])).values()];
 
 export class History {
   readonly #versions: Y.Array<Version>;
-  /** Block key to the block's JSON. */
+  /** Block key to the block's JSON. Only earlier releases write it. */
   readonly #blocks: Y.Map<string>;
   /** Name to time of last edit, since the newest version. */
   readonly #authors: Y.Map<number>;
+  /** The version that was last read or saved. The next one usually builds on it. */
+  #cached: { version: Version; json: string } | null = null;
 
   constructor(private readonly doc: Y.Doc) {
     this.#versions = doc.getArray("versions");
@@ -44,8 +52,36 @@ export class History {
     return this.#versions.toArray().reverse();
   }
 
-  content({ blocks }: Version): JSONContent {
-    return { type: "doc", content: blocks.flatMap((key) => JSON.parse(this.#blocks.get(key) ?? "[]")) };
+  /** Throws if the version is damaged. */
+  content(version: Version): JSONContent {
+    if (!version.delta)
+      return { type: "doc", content: version.blocks.flatMap((key) => JSON.parse(this.#blocks.get(key) ?? "[]")) };
+    const json = this.#json(version);
+    if (json === null) throw new Error("This version is damaged. Choose another one.");
+    return { type: "doc", content: JSON.parse(json) };
+  }
+
+  /** A version and those that it builds on, oldest first. */
+  #chain(version: Version): Version[] {
+    const chain = [version];
+    for (const other of this.versions)
+      if (other.id && other !== version && other.id === chain.at(-1)?.base) chain.push(other);
+    return chain.reverse();
+  }
+
+  /** Null if the version or one of its bases is damaged or missing. */
+  #json(version: Version): string | null {
+    const chain = this.#chain(version);
+    if (chain[0]?.base) return null;
+    const known = this.#cached ? chain.indexOf(this.#cached.version) : -1;
+    try {
+      const start = known < 0 ? "" : (this.#cached?.json ?? "");
+      const json = chain.slice(known + 1).reduce((base, { delta = [] }) => applyDelta(base, delta), start);
+      this.#cached = { version, json };
+      return json;
+    } catch {
+      return null;
+    }
   }
 
   /** The people who edited the text since the version before. */
@@ -57,9 +93,10 @@ export class History {
   /** The people who stored the version's copy of the text. The editors have signed their edits, but not this copy. */
   recorders(version: Version, authors: Authors): Byline[] {
     const ids = version.blocks.flatMap((key): Id | never[] => this.#blocks._map.get(key)?.id ?? []);
+    const chain = new Set(this.#chain(version));
     for (let item = this.#versions._start; item; item = item.right) {
-      const index = item.deleted ? -1 : item.content.getContent().indexOf(version);
-      if (index >= 0) ids.push({ client: item.id.client, clock: item.id.clock + index });
+      for (const [index, stored] of item.deleted ? [] : item.content.getContent().entries())
+        if (chain.has(stored)) ids.push({ client: item.id.client, clock: item.id.clock + index });
     }
     return distinct(ids.map((id) => authors.of([id], { name: "Someone" })));
   }
@@ -70,21 +107,24 @@ export class History {
    */
   save({ content = [] }: JSONContent, ownClock = Infinity): void {
     if (content.every((block) => block.type === "paragraph" && !block.content)) return;
-    const keys = new Map([...this.#blocks].map(([key, json]) => [json, key]));
-    let next = this.#blocks.size;
+    const [json, [newest]] = [JSON.stringify(content), this.versions];
+    const base = newest?.delta ? this.#json(newest) : null;
+    if (json === (base ?? (newest && !newest.delta && JSON.stringify(this.content(newest).content)))) return;
+    const authors = [...this.#authors.keys()];
+    const version: Version = {
+      authors,
+      edits: this.#newEdits(ownClock),
+      atMs: authors.length > 0 ? Math.max(...this.#authors.values()) : null,
+      blocks: [],
+      id: [this.doc.clientID, Y.getState(this.doc.store, this.doc.clientID)].map((part) => part.toString(36)).join("."),
+      base: base === null ? null : (newest?.id ?? null),
+      delta: deltaOf(base ?? "", json),
+    };
     this.doc.transact(() => {
-      const blocks = content.map((block) => {
-        const json = JSON.stringify(block);
-        const key = keys.get(json) ?? `${this.doc.clientID.toString(36)}.${next++}`;
-        if (!keys.has(json)) keys.set(this.#blocks.set(key, json), key);
-        return key;
-      });
-      if (blocks.join() === this.versions[0]?.blocks.join()) return;
-      const authors = [...this.#authors.keys()];
-      const atMs = authors.length > 0 ? Math.max(...this.#authors.values()) : null;
-      this.#versions.push([{ authors, edits: this.#newEdits(ownClock), atMs, blocks }]);
+      this.#versions.push([version]);
       this.#authors.clear();
     });
+    this.#cached = { version, json };
   }
 
   /** The text shows who inserted something, also if they left no stamp. Only the stamps show who deleted something. */

@@ -1,13 +1,15 @@
-/** Lists a page's versions, previews one, and restores it. */
+/** Lists a page's versions, previews one with its differences, and restores it. */
 import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
-import { type Child, element } from "../shared/dom.js";
-import { type Authors, type Byline, byline } from "./authors.js";
-import { loadImages } from "./content/image-view.js";
-import { followLink } from "./content/links.js";
-import { openDialog, submitForm } from "./dialog.js";
-import type { FileStore } from "./files/file-store.js";
-import type { History, Version } from "./history.js";
+import { type Child, element } from "../../shared/dom.js";
+import { type Authors, type Byline, byline } from "../authors.js";
+import { loadImages } from "../content/image-view.js";
+import { followLink } from "../content/links.js";
+import { openDialog, submitForm } from "../dialog.js";
+import type { FileStore } from "../files/file-store.js";
+import { messageOf } from "../note.js";
+import { drawChanges } from "./changes.js";
+import type { History, Version } from "./versions.js";
 
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
@@ -37,12 +39,40 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
     "data-testid": "version-preview",
   });
   const credits = element("div", { class: "credits", "data-testid": "version-authors" });
+  const other = element(
+    "select",
+    { "data-testid": "compare-with" },
+    new Option("Changes since this version"),
+    new Option("Changes that led to this version"),
+  );
+  const changes = element("section", {
+    class: "preview changes",
+    tabindex: "0",
+    "aria-label": "Differences",
+    "data-testid": "version-changes",
+  });
   const open = new AbortController();
   const selected = () => history.content(versions[select.selectedIndex] as Version);
-  const draw = (): void => {
+  const drawText = (): void => {
     const { content } = editor.schema.nodeFromJSON(selected());
     preview.replaceChildren(DOMSerializer.fromSchema(editor.schema).serializeFragment(content));
     loadImages(preview, files, open.signal);
+    const earlier = versions[select.selectedIndex + 1];
+    // The schema gives both sides the same attributes.
+    const [before, after] = (
+      other.selectedIndex === 0
+        ? [selected(), editor.getJSON()]
+        : [earlier ? history.content(earlier) : { type: "doc" }, selected()]
+    ).map((json) => editor.schema.nodeFromJSON(json).toJSON());
+    const rows = drawChanges(before, after);
+    changes.replaceChildren(...(rows.length > 0 ? rows : ["No differences."]));
+  };
+  const draw = (): void => {
+    try {
+      drawText();
+    } catch (error) {
+      for (const part of [preview, changes]) part.replaceChildren(messageOf(error));
+    }
     const version = versions[select.selectedIndex] as Version;
     const lines = [
       credit("Edited by", history.editors(version, authors)),
@@ -56,14 +86,22 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
     editor.commands.setContent(selected());
     dialog.close();
   };
-  select.addEventListener("change", draw);
+  for (const menu of [select, other]) menu.addEventListener("change", draw);
   preview.addEventListener("click", (event) => followLink(event, files));
   draw();
   const dialog = openDialog(
     "history",
     "Page history",
     element("p", {}, "Restoring a version keeps the current text in the history."),
-    submitForm("Restore this version", restore, element("label", {}, "Version", select), credits, preview),
+    submitForm(
+      "Restore this version",
+      restore,
+      element("label", {}, "Version", select),
+      credits,
+      preview,
+      element("label", {}, "Differences", other),
+      changes,
+    ),
   );
   dialog.addEventListener("close", () => open.abort());
 }

@@ -1,0 +1,26 @@
+/** Helpers for the nodes of a page that Markdown is read into and written from. */
+import type { JSONContent } from "@tiptap/core";
+import type { Mark } from "./marks.js";
+
+/** Not in the schema. The import replaces each such node with a link, an image or its text. */
+export const WIKI_LINK = "wikiLink";
+
+export const textOf = ({ text, content = [] }: JSONContent): string => text ?? content.map(textOf).join("");
+
+export const codeBlock = (text: string, language: string | null): JSONContent => ({
+  type: "codeBlock",
+  attrs: { language },
+  content: text ? [{ type: "text", text }] : [],
+});
+
+/** `source` includes the brackets. `text` is for titles, which are plain. */
+export function wikiLink(source: string, marks: Mark[]): JSONContent {
+  const written = source.replaceAll("\\|", "|");
+  const parts = written.replace(/^!?\[\[|\]\]$/g, "").split("|");
+  return {
+    type: WIKI_LINK,
+    text: parts.at(-1) ?? "",
+    attrs: { written, parts: parts.map((part) => part.trim()) },
+    marks,
+  };
+}
