@@ -1,3 +1,4 @@
+#!/usr/bin/env node
 /** Runs a team's wiki. This process is the stream's owner: only its data folder holds the root key. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -16,7 +17,8 @@ import { logError } from "./service.mjs";
 import { openState } from "./state.mjs";
 import { Team } from "./team.mjs";
 
-const USAGE = `Usage: node www/server/main.mjs --data FOLDER [options]
+const USAGE = `Usage: remuda-wiki --data FOLDER [options]
+       In a checkout: node www/server/main.mjs --data FOLDER [options]
 
   --data FOLDER   Holds the root key, the members and the data of the wiki's own provider. Created if missing.
   --title TEXT    Name of the wiki. Default: Wiki

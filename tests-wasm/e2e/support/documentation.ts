@@ -24,7 +24,7 @@ const PROGRAMS = /^(README|docs\/(admin|authors|getting-started|paid-feeds|platf
 const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
-/** The wiki's block needs the platform package. `wiki-team.spec.ts` starts the same servers from the checkout. */
+/** The wiki's blocks need its tarball, which `wiki-package.spec.ts` builds and runs. */
 export const commands: readonly Block[] = fragments.filter(({ language, name }) => language === "sh" && !name.startsWith("docs/wiki"));
 
 /** What a block is called as a module: `docs/yjs.md-1` is `docs-yjs-1`. */

@@ -1,0 +1,39 @@
+/** The wiki's own tarball runs with one command, without a checkout or a registry. */
+import { basename, dirname, join } from "node:path";
+import { mergeTests } from "@playwright/test";
+import { FULL } from "../../support/machine.mjs";
+import { expect, freePort, PRODUCTION, test as withPrograms } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+import { test as withMembers } from "../support/wiki.js";
+
+const test = mergeTests(withPrograms, withMembers);
+
+test("npx starts the wiki from its tarball, and exports it", async ({ programs, visit }) => {
+  test.skip(!FULL, "runs with --full");
+  test.setTimeout(300_000);
+  const succeed = async (command: string[], env = {}): Promise<string> => {
+    const { code, stdout, stderr } = await programs.run(command, env);
+    expect(code, stderr).toBe(0);
+    return stdout.trim();
+  };
+  const system = process.platform === "darwin" ? "apple-darwin" : "unknown-linux-gnu";
+  const target = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${system}`;
+  const pack = (script: string, ...args: string[]) =>
+    succeed([process.execPath, join(ROOT, script), "--out", programs.folder, ...args]);
+  const parts = await pack("pkg/scripts/pack.mjs", "--strip", target, dirname(PRODUCTION));
+  const tarball = await pack("www/scripts/pack.mjs", ...parts.split("\n"));
+
+  const env = { npm_config_cache: join(programs.folder, "cache"), npm_config_offline: "true" };
+  const flags = ["--data", "team", "--port", String(await freePort()), "--provider-port", String(await freePort())];
+  const npx = ["npx", "--yes", `./${basename(tarball)}`];
+  expect(await succeed([...npx, "--help"], env)).toContain("Usage: remuda-wiki");
+  // A killed npx would leave its child running, so the test starts the installed program itself.
+  const program = await succeed(["npx", "--yes", "--package", tarball, "-c", "command -v remuda-wiki"], env);
+  const server = await programs.start([program, ...flags], /The wiki is at/);
+  const ada = await visit(/\S+#invite=\S+/.exec(server.output)?.[0] ?? "");
+  await ada.part("my-name").fill("Ada");
+  await ada.page.keyboard.press("Enter");
+  await ada.addPage("Plans", "From the tarball.");
+  await ada.verified();
+  expect(await succeed([...npx, ...flags, "--export", "a.zip"], env)).toBe("Saved a.zip. Pages: 1.");
+});
