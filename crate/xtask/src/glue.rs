@@ -36,6 +36,9 @@ pub enum Host {
 /// The package fetches and compiles by itself, and frees what it made, so what glue has for that is left out.
 const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,FinalizationRegistry:undefined";
 
+/// The lines that free an object which the package did not free.
+const CLEAN_UP: [&str; 3] = ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)"];
+
 /// Replacements after which a bundler drops parts of the glue that the package never needs.
 const UNUSED: [(&str, &str); 3] = [
     // Only the messages of libraries format a `JsValue`.
@@ -98,7 +101,8 @@ impl Glue<'_> {
             Build::Dev => &[],
         };
         let host = self.host.arguments().join(" ").into_bytes();
-        let minifier = format!("{}{UNUSED:?}", include_str!("import_names.rs")).into_bytes();
+        let dropped = if self.build == Build::Small { CLEAN_UP.as_slice() } else { &[] };
+        let minifier = format!("{}{UNUSED:?}{}", include_str!("import_names.rs"), dropped.concat()).into_bytes();
         let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier];
         let stamp = Stamp::new(out.join(".stamp"), &inputs);
         if stamp.is_current() && script.is_file() {
@@ -127,6 +131,8 @@ impl Glue<'_> {
         if self.build != Build::Dev {
             let script = staged.join(self.name).with_extension("js");
             let text = String::from_utf8(stamp::read(&script)?)?;
+            let text: String =
+                text.split_inclusive('\n').filter(|line| !dropped.iter().any(|it| line.contains(it))).collect();
             stamp::write(&script, &UNUSED.iter().fold(text, |text, (old, new)| text.replace(old, new)))?;
         }
         // The verifier's few imports stay readable, so that a test can show what it needs of its host.

@@ -5,7 +5,7 @@ import type { CoveredRange } from "./assessment-types.js";
 import type { AuditEvidence, AuditFinding, AuditReport } from "./audit-types.js";
 import type { Threads } from "./worker-pool.js";
 
-export type Verifier = Omit<typeof glue, "default" | "initSync"> & { threads: Threads };
+export type Verifier = Omit<typeof glue, "default" | "initSync" | "useKernels" | "Lookahead"> & { threads: Threads };
 
 /** `AuditDetails` of the verifier crate, with bytes in hex. */
 export interface FileDetails {

@@ -1,5 +1,14 @@
 /** Loads the verifier in browsers. */
-import init, * as glue from "../../generated/verifier/remuda_verifier.js";
+import init, {
+  Audit,
+  checkEvidence,
+  checkObject,
+  describeChainRead,
+  describeGrant,
+  draftEmptySnapshot,
+  useKernels,
+  verifySignature,
+} from "../../generated/verifier/remuda_verifier.js";
 import { lazily, type Use } from "../common/lazy.js";
 import { accelerate } from "../common/simd.js";
 import { compile } from "../common/wasm.js";
@@ -19,6 +28,16 @@ const spawn: Threads["spawn"] = (onResults, onError) => {
 export const withVerifier: Use<Verifier> = lazily(async () => {
   const module = await compile(new URL("../../generated/verifier/remuda_verifier_bg.wasm", import.meta.url));
   await init({ module_or_path: module });
-  await accelerate(glue.useKernels);
-  return { ...glue, threads: { module, spawn, cores: globalThis.navigator?.hardwareConcurrency ?? 0 } };
+  await accelerate(useKernels);
+  const threads = { module, spawn, cores: globalThis.navigator?.hardwareConcurrency ?? 0 };
+  return {
+    Audit,
+    checkEvidence,
+    checkObject,
+    describeChainRead,
+    describeGrant,
+    draftEmptySnapshot,
+    verifySignature,
+    threads,
+  };
 });
