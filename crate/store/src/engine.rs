@@ -30,6 +30,13 @@ pub trait Engine: Read + Debug + Send + Sync {
     /// The space that the engine occupies, in bytes.
     fn stored_bytes(&self) -> Result<u64>;
 
+    /// How the storage lost commits that it had confirmed, if it is known to have. It does not change while the engine is open.
+    ///
+    /// The rows are consistent, but older than others have seen. The writer must sign nothing in the place of the lost ones.
+    fn loss(&self) -> Option<&str> {
+        None
+    }
+
     /// Releases the storage, so that it can be opened again.
     fn close(&self) -> Result<()>;
 }

@@ -16,7 +16,7 @@ use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::memory::MemoryEngine;
 use crate::read::{Read, Row, Scan};
-use crate::transaction::Transaction;
+use crate::transaction::{Effect, Transaction};
 use crate::write_set::WriteSet;
 
 #[derive(Debug, Default)]
@@ -59,6 +59,7 @@ impl Ticket {
 struct Staged {
     open: WriteSet,
     open_group: Arc<Group>,
+    open_effects: Vec<Effect>,
     /// The number of transactions in `open`.
     members: usize,
     /// The number of members that [`Store::gather`] waits for, or zero.
@@ -110,9 +111,10 @@ impl Store {
         let base = staged.open.over(&committing);
         let transaction = Transaction::new(&base);
         let result = work(&transaction)?;
-        let writes = transaction.into_writes();
+        let (writes, effects) = transaction.into_parts();
         if !writes.is_empty() {
             staged.open.merge(writes);
+            staged.open_effects.extend(effects);
             staged.members += 1;
             if staged.members == staged.awaited {
                 self.gathered.notify_all();
@@ -150,9 +152,13 @@ impl Store {
         let (writes, group) = (Arc::new(std::mem::take(&mut staged.open)), std::mem::take(&mut staged.open_group));
         (staged.committing, staged.committing_group) = (Arc::clone(&writes), Some(Arc::clone(&group)));
         staged.members = 0;
+        let effects = std::mem::take(&mut staged.open_effects);
         drop(staged);
 
         let outcome = self.record(self.engine().and_then(|engine| engine.commit(&writes)));
+        if outcome.is_ok() {
+            effects.into_iter().for_each(|effect| (effect.0)());
+        }
 
         let mut staged = lock(&self.staged);
         (staged.committing, staged.committing_group) = (Arc::default(), None);
@@ -160,7 +166,7 @@ impl Store {
             self.commits.fetch_add(1, Ordering::Relaxed);
         } else {
             self.failed_commits.fetch_add(1, Ordering::Relaxed);
-            (staged.open, staged.members) = (WriteSet::default(), 0);
+            (staged.open, staged.open_effects, staged.members) = (WriteSet::default(), Vec::new(), 0);
             std::mem::take(&mut staged.open_group).finish(outcome.clone());
         }
         group.finish(outcome.clone());
@@ -232,6 +238,11 @@ impl Store {
     /// Why the last write failed, or the damage that any call has found.
     pub fn failure(&self) -> Option<Error> {
         lock(&self.failure).clone()
+    }
+
+    /// Calls [`Engine::loss`].
+    pub fn loss(&self) -> Option<&str> {
+        self.engine.loss()
     }
 
     /// The number of successful commits.

@@ -10,6 +10,15 @@ fn the_embedded_engine_conforms() {
 }
 
 #[test]
+fn the_embedded_engine_reports_damage_after_a_kill() {
+    conformance::damage_is_never_silent(if std::env::var_os("REMUDA_FULL").is_some_and(|it| it == "1") {
+        1
+    } else {
+        24
+    });
+}
+
+#[test]
 fn the_memory_engine_conforms() {
     conformance::run(Memory::default);
 }

@@ -111,6 +111,24 @@ fn a_lost_log_is_damage_after_a_crash_and_harmless_after_a_close() {
 }
 
 #[test]
+fn files_from_different_times_are_damage() {
+    let volume = FaultyVolume::default();
+    let engine = volume.connect().create("").unwrap();
+    let earlier = volume.files();
+    for key in [b"a", b"b"] {
+        engine.maintain().unwrap();
+        set(&*engine, key, Some(b"value"));
+        engine.maintain().unwrap();
+    }
+    for (path, file) in earlier {
+        let mut files = volume.files();
+        files.insert(path, file);
+        let opened = FaultyVolume::with_files(files).connect().open("");
+        assert!(matches!(opened, Err(Error::Damaged(_))), "{opened:?}");
+    }
+}
+
+#[test]
 fn erasing_removes_deleted_values_from_every_file() {
     let volume = FaultyVolume::default();
     let engine = volume.connect().create("").unwrap();

@@ -64,3 +64,23 @@ fn concurrent_writers_lose_no_acknowledged_change_when_commits_fail() {
     assert!(store.failed_commits() > 0);
     assert_eq!(count(&store).map(usize::from), Some(acknowledged));
 }
+
+#[test]
+fn an_effect_runs_only_after_a_successful_commit() {
+    let ((volume, store), (sender, effects)) = (store(), std::sync::mpsc::channel());
+    let stage = |name: &'static str| {
+        let sender = sender.clone();
+        let work = |transaction: &Transaction<'_>| {
+            transaction.after_commit(move || sender.send(name).unwrap());
+            increment(transaction)
+        };
+        store.stage(work).unwrap().1
+    };
+    volume.fail_after(Some(0));
+    assert!(store.commit(&stage("failed")).is_err());
+    volume.fail_after(None);
+    let tickets = [stage("first"), stage("second")];
+    assert_eq!(effects.try_iter().count(), 0);
+    store.commit(&tickets[0]).unwrap();
+    assert_eq!(effects.try_iter().collect::<Vec<_>>(), ["first", "second"]);
+}

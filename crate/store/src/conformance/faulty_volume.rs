@@ -1,4 +1,6 @@
 //! Files in memory whose writes can fail, and which lose unsynced writes in a crash.
+//!
+//! As on Linux, a failed sync forgets which pages were dirty. They stay readable, but no later sync stores them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Error, ErrorKind, Result};
@@ -8,10 +10,31 @@ use super::Harness;
 use crate::embedded::{DataFolder, File, Volume};
 use crate::Catalog;
 
-#[derive(Debug, Default)]
+const PAGE_BYTES: usize = 4_096;
+
+#[derive(Clone, Debug, Default)]
 struct Contents {
     current: Vec<u8>,
     synced: Vec<u8>,
+    dirty_pages: BTreeSet<usize>,
+}
+
+impl Contents {
+    fn resize(&mut self, size: usize) {
+        // This is much faster than `Vec::resize` without optimisation.
+        self.current.extend_from_slice(&vec![0; size.saturating_sub(self.current.len())]);
+        self.current.truncate(size);
+    }
+
+    fn write_back(&mut self) {
+        let size = self.current.len();
+        self.synced.extend_from_slice(&vec![0; size.saturating_sub(self.synced.len())]);
+        self.synced.truncate(size);
+        for page in std::mem::take(&mut self.dirty_pages) {
+            let bytes = (page * PAGE_BYTES).min(size)..((page + 1) * PAGE_BYTES).min(size);
+            self.synced[bytes.clone()].copy_from_slice(&self.current[bytes]);
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -41,6 +64,19 @@ impl FaultyVolume {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The path and the bytes of each file, as a killed process leaves them.
+    pub fn files(&self) -> BTreeMap<String, Vec<u8>> {
+        let disk = self.disk();
+        disk.paths.iter().map(|(path, file)| (path.clone(), disk.files[*file].current.clone())).collect()
+    }
+
+    /// A disk with these files.
+    pub fn with_files(files: BTreeMap<String, Vec<u8>>) -> Self {
+        let paths = files.keys().cloned().zip(0..).collect();
+        let stored = |current: Vec<u8>| Contents { synced: current.clone(), current, dirty_pages: BTreeSet::new() };
+        Self(Arc::new(Mutex::new(Disk { files: files.into_values().map(stored).collect(), paths, ..Disk::default() })))
+    }
+
     /// Whether any file contains these bytes.
     pub fn contains(&self, bytes: &[u8]) -> bool {
         let disk = self.disk();
@@ -61,10 +97,11 @@ impl Harness for FaultyVolume {
         let mut disk = self.disk();
         // Unsynced writes may reach the disk or not. The harness alternates, by the length of each file.
         for file in &mut disk.files {
-            if (file.current.len() / 3).is_multiple_of(2) {
-                file.current.clone_from(&file.synced);
+            if !(file.current.len() / 3).is_multiple_of(2) {
+                file.write_back();
             }
-            file.synced.clone_from(&file.current);
+            file.current.clone_from(&file.synced);
+            file.dirty_pages.clear();
         }
         disk.crashes += 1;
     }
@@ -145,24 +182,27 @@ impl File for FaultyFile {
         let outcome = disk.spend_write();
         // A failed write is torn at a sector boundary.
         let data = if outcome.is_ok() { data } else { &data[..data.len() / 1024 * 512] };
-        let file = &mut disk.files[self.index].current;
-        file.resize(file.len().max(start + data.len()), 0);
-        file[start..start + data.len()].copy_from_slice(data);
+        let (file, end) = (&mut disk.files[self.index], start + data.len());
+        file.resize(file.current.len().max(end));
+        file.current[start..end].copy_from_slice(data);
+        file.dirty_pages.extend(start / PAGE_BYTES..end.div_ceil(PAGE_BYTES));
         outcome
     }
 
     fn resize(&self, size: u64) -> Result<()> {
         let mut disk = self.disk()?;
         disk.spend_write()?;
-        disk.files[self.index].current.resize(index(size)?, 0);
+        disk.files[self.index].resize(index(size)?);
         Ok(())
     }
 
     fn sync(&self) -> Result<()> {
         let mut disk = self.disk()?;
-        disk.spend_write()?;
-        let file = &mut disk.files[self.index];
-        file.synced.clone_from(&file.current);
-        Ok(())
+        let (outcome, file) = (disk.spend_write(), &mut disk.files[self.index]);
+        if outcome.is_ok() {
+            file.write_back();
+        }
+        file.dirty_pages.clear();
+        outcome
     }
 }

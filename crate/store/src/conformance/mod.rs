@@ -1,11 +1,17 @@
 //! The tests that every engine must pass. Each check panics when the engine fails it.
 
+mod counting;
+#[cfg(feature = "embedded")]
+mod damage;
 #[cfg(feature = "embedded")]
 mod faulty_volume;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use counting::{Cost, CountingCatalog};
+#[cfg(feature = "embedded")]
+pub use damage::damage_is_never_silent;
 #[cfg(feature = "embedded")]
 pub use faulty_volume::FaultyVolume;
 

@@ -100,10 +100,20 @@ impl Database {
         }
     }
 
-    /// Stores changes and the next salt in one durable transaction.
+    /// Stores changes and the next salt, atomically and durably.
+    ///
+    /// One bit without a checksum selects which of redb's last two commits is current. A second commit makes them equal.
     pub fn apply(&self, writes: &WriteSet, salt: Option<u64>) -> Result<()> {
+        self.commit(writes, salt)?;
+        self.commit(&WriteSet::default(), salt)
+    }
+
+    /// One transaction with two-phase commit. Without that, redb takes a damaged commit for a torn one and silently undoes it.
+    /// It would also accept a commit whose sync failed, from cached pages that never reach the disk.
+    pub fn commit(&self, writes: &WriteSet, salt: Option<u64>) -> Result<()> {
         guarded(|| {
-            let transaction = self.0.begin_write()?;
+            let mut transaction = self.0.begin_write()?;
+            transaction.set_two_phase_commit(true);
             let (mut rows, mut meta) = (transaction.open_table(ROWS)?, transaction.open_table(META)?);
             for (key, value) in writes.iter() {
                 match value {

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockWriteGuard};
 use super::database::{Database, Sink, Snapshot};
 use super::legacy;
 use super::volume::{File, Volume};
-use super::wal::Wal;
+use super::wal::{self, Wal};
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::read::{Read, Row, Scan};
@@ -36,8 +36,8 @@ impl Files {
         let build = || {
             file.resize(0)?;
             let database = Database::open(&file)?;
+            fill(&mut |rows| database.commit(&rows.into_iter().collect(), None))?;
             database.apply(&WriteSet::default(), None)?;
-            fill(&mut |rows| database.apply(&rows.into_iter().collect(), None))?;
             Ok(database)
         };
         match build() {
@@ -113,13 +113,12 @@ impl RedbEngine {
     }
 
     fn start(files: Files, file: Arc<dyn File>, database: Database) -> Result<Self> {
-        let salt = database.salt()?;
-        let mut wal = Wal::new(files.volume.open(&files.path(LOG))?);
-        let logged = match salt {
-            Some(salt) => wal.replay(salt)?,
-            None => wal.truncate().map(|()| WriteSet::default())?,
-        };
-        let view = RwLock::new(View { stored: database.snapshot(), logged });
+        let (salt, log) = (database.salt()?, files.volume.open(&files.path(LOG))?);
+        if let Some(salt) = salt {
+            database.apply(&wal::replay(&*log, salt)?, None)?;
+        }
+        let wal = Wal::create(log)?;
+        let view = RwLock::new(View { stored: database.snapshot(), logged: WriteSet::default() });
         let writer = Writer { file: Some(file), database: Some(Arc::new(database)), wal, failure: None };
         let engine = Self { files, view, writer: Mutex::new(Some(writer)) };
         engine.with_writer(|writer| engine.checkpoint(writer))?;
@@ -149,14 +148,13 @@ impl RedbEngine {
 
     /// Moves the log's changes into the database. Repeating it after a failure is harmless.
     fn checkpoint(&self, writer: &mut Writer) -> Result<Arc<Database>> {
-        let salt = getrandom::u64().map_err(|error| Error::Unavailable(format!("no randomness: {error}")))?;
         let database = self.database(writer)?;
-        match self.apply_log(&database, Some(salt)).and_then(|()| database.snapshot()) {
+        match self.apply_log(&database, Some(writer.wal.next_salt())).and_then(|()| database.snapshot()) {
             Ok(stored) => {
                 *self.view_mut() = View { stored: Ok(stored), logged: WriteSet::default() };
                 let is_oversized = writer.wal.bytes() > 2 * CHECKPOINT_BYTES;
-                writer.wal.restart(salt);
-                writer.failure = None;
+                writer.failure = writer.wal.restart().err();
+                writer.failure.clone().map_or(Ok(()), Err)?;
                 if is_oversized {
                     writer.wal.truncate()?;
                 }
@@ -203,7 +201,7 @@ impl Engine for RedbEngine {
         self.with_writer(|writer| {
             // Recovery reads the whole file, so it is left to `maintain` rather than tried by every commit.
             writer.failure.clone().map_or(Ok(()), Err)?;
-            if writer.wal.bytes() >= CHECKPOINT_BYTES {
+            if writer.wal.bytes() >= CHECKPOINT_BYTES || writer.wal.has_failed() {
                 self.checkpoint(writer)?;
             }
             writer.wal.append(writes)?;
@@ -214,7 +212,7 @@ impl Engine for RedbEngine {
 
     fn maintain(&self) -> Result<()> {
         self.with_writer(|writer| {
-            if writer.wal.bytes() > 0 || writer.failure.is_some() {
+            if writer.wal.bytes() > 0 || writer.wal.has_failed() || writer.failure.is_some() {
                 self.checkpoint(writer)?;
             }
             Ok(())
