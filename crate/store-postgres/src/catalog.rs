@@ -17,6 +17,15 @@ const DELETE_ROWS: &str = "
     DELETE FROM remuda_rows
     WHERE store = $1 AND key = ANY (ARRAY(SELECT key FROM remuda_rows WHERE store = $1 ORDER BY key LIMIT 500))
     RETURNING true";
+/// A removed store is not a lost one.
+const BEGIN_REMOVAL: &str = "
+    WITH noted AS (
+        INSERT INTO remuda_removals
+        SELECT name FROM remuda_stores WHERE name = $1 UNION SELECT name FROM remuda_losses WHERE name = $1
+        ON CONFLICT DO NOTHING
+    )
+    UPDATE remuda_stores SET fence = fence + 1 WHERE name = $1 RETURNING id";
+const EMPTY_COMMIT: &str = "SELECT remuda_commit(id, NULL, 0, '{}', '{}', '{}') FROM remuda_stores WHERE name = ''";
 const OWNERS: &str = "
     SELECT name, address, lease.fence, process = $2 FROM remuda_stores JOIN remuda_leases AS lease ON store = id
     WHERE name = ANY ($1) AND expires_at > clock_timestamp()";
@@ -36,6 +45,7 @@ pub struct Owner {
 #[derive(Debug)]
 pub struct Database {
     pool: Arc<Pool>,
+    exports: Arc<Pool>,
     leases: Arc<Leases>,
 }
 
@@ -45,12 +55,14 @@ impl Database {
     /// # Errors
     /// For a wrong URL, a server that cannot be reached, a later release's tables, or settings that can lose a commit.
     pub fn connect(settings: &Settings) -> std::result::Result<Self, ConnectError> {
-        let (config, tls) = settings.parse()?;
-        let pool = Arc::new(Pool::new(config.clone(), tls.clone(), settings.connections)?);
-        migrations::run(&pool)?;
+        let hosts = Arc::new(settings.parse()?);
+        // One connection is reserved for ending abandoned sessions.
+        let pool = Arc::new(Pool::new(&hosts, settings.connections.saturating_sub(1).max(1))?);
+        let exports = Arc::new(Pool::new(&hosts, 1)?);
+        migrations::run(&exports)?;
         migrations::check_durability(&pool)?;
-        let leases = Leases::start(Pool::new(config, tls, 1)?, settings.address.clone(), settings.lease)?;
-        Ok(Self { pool, leases })
+        let leases = Leases::start(Pool::new(&hosts, 1)?, settings.address.clone(), settings.lease)?;
+        Ok(Self { pool, exports, leases })
     }
 
     /// Whether this process has a store open under a lease that is still valid. It does not block.
@@ -65,7 +77,44 @@ impl Database {
 
     /// The addresses of the other processes that were running at the last renewal. It does not block.
     pub fn others(&self) -> Vec<String> {
-        lock(&self.leases.others).clone()
+        lock(&self.leases.renewed).others.clone()
+    }
+
+    /// Whether commits waited for a standby's disk at the last renewal. It does not block.
+    pub fn is_replicated(&self) -> bool {
+        lock(&self.leases.renewed).is_replicated == Some(true)
+    }
+
+    /// The names of the stores that had lost commits at the last renewal. It does not block.
+    pub fn losses(&self) -> Vec<String> {
+        lock(&self.leases.renewed).losses.clone()
+    }
+
+    /// Forgets the loss of a store that will not be continued.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn forget_loss(&self, name: &str) -> Result<()> {
+        Ok(self.pool.query("DELETE FROM remuda_losses WHERE name = $1", &[&name], TIMEOUT).map(drop)?)
+    }
+
+    /// Makes an empty commit, with the pool and the tables that every commit needs. Renewals use others.
+    ///
+    /// # Errors
+    /// When the database fails or stalls.
+    pub fn check_commits(&self) -> Result<()> {
+        Ok(self.pool.query(EMPTY_COMMIT, &[], TIMEOUT).map(drop)?)
+    }
+
+    /// Announces the end of this process, so that the others do not wait for it after a restart of the database.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn leave(&self) -> Result<()> {
+        if self.failure().is_none() {
+            self.pool.query("DELETE FROM remuda_processes WHERE id = $1", &[&self.leases.process], TIMEOUT)?;
+        }
+        Ok(())
     }
 
     /// The owner of each named store that has one.
@@ -87,16 +136,16 @@ impl Database {
     }
 
     fn engine(&self, store: i64, access: Access) -> Arc<dyn Engine> {
-        Arc::new(PostgresEngine::new(Arc::clone(&self.pool), Arc::clone(&self.leases), store, access))
+        let (pool, exports, leases) = (Arc::clone(&self.pool), Arc::clone(&self.exports), Arc::clone(&self.leases));
+        Arc::new(PostgresEngine { pool, exports, leases, store, access })
     }
 
     fn open_for_writing(&self, name: &str, store: i64) -> Result<Arc<dyn Engine>> {
         if name.is_empty() {
             return Ok(self.engine(store, Access::Shared));
         }
-        let (lease, last_commit) = self.leases.acquire(&self.pool, name, store)?;
-        let (last_commit, cache) = (Mutex::new(last_commit), Mutex::new(Cache::new()));
-        Ok(self.engine(store, Access::Leased { lease, last_commit, cache }))
+        let (lease, cache) = (self.leases.acquire(&self.pool, name, store)?, Mutex::new(Cache::new()));
+        Ok(self.engine(store, Access::Leased { lease, committing: Mutex::default(), cache }))
     }
 }
 
@@ -116,11 +165,11 @@ impl Catalog for Database {
     }
 
     fn remove(&self, name: &str) -> Result<()> {
-        let fence = "UPDATE remuda_stores SET fence = fence + 1 WHERE name = $1 RETURNING id";
-        let Some(store) = self.id(fence, name)? else { return Ok(()) };
-        while !self.pool.query(DELETE_ROWS, &[&store], TIMEOUT)?.is_empty() {}
-        self.pool.query("DELETE FROM remuda_stores WHERE id = $1", &[&store], TIMEOUT)?;
-        Ok(())
+        if let Some(store) = self.id(BEGIN_REMOVAL, name)? {
+            while !self.pool.query(DELETE_ROWS, &[&store], TIMEOUT)?.is_empty() {}
+            self.pool.query("DELETE FROM remuda_stores WHERE id = $1", &[&store], TIMEOUT)?;
+        }
+        self.forget_loss(name)
     }
 
     fn names(&self) -> Result<Vec<String>> {

@@ -1,5 +1,6 @@
 //! One open store.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -7,25 +8,27 @@ use remuda_store::{Engine, Error, Read, Result, Row, Rows, Scan, WriteSet};
 
 use crate::cache::Cache;
 use crate::leases::{lock, Lease, Leases};
-use crate::pool::{Failure, Parameters, Pool, TIMEOUT};
+use crate::pool::{Pool, TIMEOUT};
 use crate::rows::{lease_lost, Reader};
+use crate::session::{Failure, Parameters};
 
 /// The slowest transfer that a large commit is given time for, in bytes per millisecond.
 const SLOWEST_RATE: usize = 1 << 10;
 const RETRY: Duration = Duration::from_millis(100);
 const EXPORT_PAGE_BYTES: usize = 1 << 20;
-/// Measuring a store reads all its rows, so a measurement is reused for this many times its duration.
-const SIZE_REUSE: u32 = 100;
-const SIZE_TIMEOUT: Duration = Duration::from_secs(60);
-/// PostgreSQL's header of a row, and its entry in the index.
-const SIZE: &str = "
-    SELECT coalesce(sum(2 * pg_column_size(key) + pg_column_size(value) + 64), 0)::bigint
-    FROM remuda_rows WHERE store = $1";
+const SIZE: &str = "SELECT bytes FROM remuda_stores WHERE id = $1 AND is_measured";
+/// Reads all rows, once, of a store from before commits counted them. It keeps the changes of concurrent commits.
+const MEASURE: &str = "
+    UPDATE remuda_stores SET is_measured = true, bytes = bytes + (
+        SELECT (SELECT coalesce(sum(remuda_row_bytes(key, value)), 0) FROM remuda_rows WHERE store = $1) - bytes
+        FROM remuda_stores WHERE id = $1
+    ) WHERE id = $1 AND NOT is_measured";
+const MEASURE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(crate) enum Access {
     /// This process is the only writer.
-    Leased { lease: Arc<Lease>, last_commit: Mutex<i64>, cache: Mutex<Cache> },
+    Leased { lease: Arc<Lease>, committing: Mutex<()>, cache: Mutex<Cache> },
     /// Any process may write.
     Shared,
     /// Another process may be the writer.
@@ -34,23 +37,19 @@ pub(crate) enum Access {
 
 #[derive(Debug)]
 pub(crate) struct PostgresEngine {
-    pool: Arc<Pool>,
-    leases: Arc<Leases>,
-    store: i64,
-    access: Access,
-    /// The last measured size, and until when it is reused.
-    size: Mutex<Option<(u64, Instant)>>,
+    pub pool: Arc<Pool>,
+    /// The pool for transactions of several statements.
+    pub exports: Arc<Pool>,
+    pub leases: Arc<Leases>,
+    pub store: i64,
+    pub access: Access,
 }
 
 impl PostgresEngine {
-    pub fn new(pool: Arc<Pool>, leases: Arc<Leases>, store: i64, access: Access) -> Self {
-        Self { pool, leases, store, access, size: Mutex::default() }
-    }
-
     /// The fencing number that statements must check, if any.
     fn fence(&self) -> Result<Option<i64>> {
         match &self.access {
-            Access::Leased { lease, .. } if lease.is_valid() => Ok(Some(lease.fence)),
+            Access::Leased { lease, .. } if lease.is_valid() => Ok(Some(lease.seen.fence)),
             Access::Leased { .. } => Err(lease_lost()),
             Access::Shared | Access::ReadOnly => Ok(None),
         }
@@ -113,12 +112,12 @@ impl Read for PostgresEngine {
 impl Engine for PostgresEngine {
     fn commit(&self, writes: &WriteSet) -> Result<()> {
         match &self.access {
-            Access::Leased { lease, last_commit, cache } => {
-                let mut last_commit = lock(last_commit);
+            Access::Leased { lease, committing, cache } => {
+                let (_one_at_a_time, number) = (lock(committing), lease.seen.commits.load(Ordering::SeqCst) + 1);
                 lock(cache).begin_commit(writes);
-                let outcome = self.commit_leased(lease, *last_commit + 1, writes);
+                let outcome = self.commit_leased(lease, number, writes);
                 lock(cache).end_commit(outcome.is_ok().then_some(writes));
-                outcome.map(|()| *last_commit += 1)
+                outcome.map(|()| lease.seen.commits.store(number, Ordering::SeqCst))
             }
             Access::Shared => self.send(0, writes)?.then_some(()).ok_or_else(lease_lost),
             Access::ReadOnly => Err(Error::InUse),
@@ -130,7 +129,7 @@ impl Engine for PostgresEngine {
     }
 
     fn export(&self, sink: &mut dyn FnMut(Vec<Row>) -> Result<()>) -> Result<()> {
-        let transaction = self.pool.dedicated()?;
+        let transaction = self.exports.dedicated()?;
         transaction.script("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", TIMEOUT)?;
         let query = |sql: &str, parameters: &Parameters<'_>| Ok(transaction.query(sql, parameters, TIMEOUT)?);
         let reader = Reader { store: self.store, fence: None, query };
@@ -151,19 +150,23 @@ impl Engine for PostgresEngine {
 
     /// The remains of deleted rows are out of a client's reach. PostgreSQL's vacuum frees them.
     fn erase(&self) -> Result<()> {
-        *lock(&self.size) = None;
         Ok(())
     }
 
     fn stored_bytes(&self) -> Result<u64> {
-        let started = Instant::now();
-        if let Some((bytes, _)) = lock(&self.size).filter(|(_, until)| started < *until) {
-            return Ok(bytes);
+        let mut rows = self.pool.query(SIZE, &[&self.store], TIMEOUT)?;
+        if rows.is_empty() {
+            self.pool.query(MEASURE, &[&self.store], MEASURE_TIMEOUT)?;
+            rows = self.pool.query(SIZE, &[&self.store], TIMEOUT)?;
         }
-        let rows = self.pool.query(SIZE, &[&self.store], SIZE_TIMEOUT)?;
-        let bytes = rows.iter().map(|row| row.get::<_, i64>(0).unsigned_abs()).sum();
-        *lock(&self.size) = Some((bytes, Instant::now() + started.elapsed() * SIZE_REUSE));
-        Ok(bytes)
+        Ok(rows.first().map_or(0, |row| row.get::<_, i64>(0).unsigned_abs()))
+    }
+
+    fn loss(&self) -> Option<&str> {
+        match &self.access {
+            Access::Leased { lease, .. } => lease.loss.as_deref(),
+            Access::Shared | Access::ReadOnly => None,
+        }
     }
 
     fn close(&self) -> Result<()> {

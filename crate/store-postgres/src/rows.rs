@@ -2,7 +2,7 @@
 
 use remuda_store::{Error, Read, Result, Row, Scan};
 
-use crate::pool::Parameters;
+use crate::session::Parameters;
 
 const GET: &str = "
     SELECT (SELECT value FROM remuda_rows WHERE store = $1 AND key = $3)

@@ -1,22 +1,21 @@
-//! The connection URL and its TLS settings.
+//! The connection URL.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::CertificateDer;
-use rustls::{ClientConfig, RootCertStore};
-use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
+use tokio_postgres::config::Host;
 use tokio_postgres::Config;
-use tokio_postgres_rustls::MakeRustlsConnect;
 
-use crate::pool::{describe, TIMEOUT};
+use crate::hosts::Hosts;
+use crate::session::describe;
+use crate::tls::{Tls, TlsSettings};
 
 /// Every statement reads by an index. Without these settings, a plan that was made for a small table would scan a large one.
 const SESSION_OPTIONS: &str = "-c enable_seqscan=off -c enable_bitmapscan=off -c plan_cache_mode=force_generic_plan \
-    -c jit=off -c client_min_messages=warning -c default_transaction_isolation=read\\ committed";
+    -c jit=off -c default_transaction_isolation=read\\ committed";
+/// The URL cannot override this, because only a warning reveals a commit that was not replicated.
+const REQUIRED_OPTIONS: &str = "-c client_min_messages=warning";
 
 /// How one process uses a database.
 #[derive(Clone)]
@@ -25,7 +24,7 @@ pub struct Settings {
     pub url: String,
     /// The password, unless the URL has one.
     pub password: Option<String>,
-    /// The size of the pool. Lease renewals and each export use one more connection.
+    /// The most sessions for statements, including one that ends stalled ones. Renewals use one more, and so do exports.
     pub connections: usize,
     /// How long a lease lasts without renewal.
     pub lease: Duration,
@@ -45,51 +44,30 @@ pub enum ConnectError {
 }
 
 impl Settings {
-    pub(crate) fn parse(&self) -> Result<(Config, MakeRustlsConnect), ConnectError> {
+    pub(crate) fn parse(&self) -> Result<Hosts, ConnectError> {
         if !self.url.starts_with("postgres://") && !self.url.starts_with("postgresql://") {
             return Err(ConnectError::Url("expected postgres://USER@HOST/DATABASE".into()));
         }
-        // The driver knows neither `sslrootcert` nor the verifying modes.
+        // The driver knows few of libpq's TLS parameters.
         let (base, query) = self.url.split_once('?').unwrap_or((&self.url, ""));
-        let (mut mode, mut authority, mut rest) = (None, None, Vec::new());
+        let (mut tls, mut rest) = (TlsSettings::from_environment(), Vec::new());
         for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
-            match parameter.split_once('=') {
-                Some(("sslmode", value)) => mode = Some(value),
-                Some(("sslrootcert", value)) => authority = Some(percent_decode_str(value).decode_utf8_lossy()),
-                _ => rest.push(parameter),
+            let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
+            if !tls.set(name, &percent_decode_str(value).decode_utf8_lossy()) {
+                rest.push(parameter);
             }
         }
         let url = if rest.is_empty() { base.to_owned() } else { format!("{base}?{}", rest.join("&")) };
         let mut config: Config = url.parse().map_err(|error| ConnectError::Url(describe(&error)))?;
-        let uses_tls = match mode {
-            Some("disable") => false,
-            Some("require" | "verify-ca" | "verify-full") => true,
-            None | Some("allow" | "prefer") => authority.is_some() || !is_local(&config),
-            Some(other) => return Err(ConnectError::Url(format!("sslmode is verify-full or disable, not {other}"))),
-        };
         if let (None, Some(password)) = (config.get_password(), &self.password) {
             config.password(password);
         }
         if config.get_application_name().is_none() {
             config.application_name("remuda-provider");
         }
-        let options = format!("{SESSION_OPTIONS} {}", config.get_options().unwrap_or_default());
-        config
-            .options(options)
-            .ssl_mode(if uses_tls { SslMode::Require } else { SslMode::Disable })
-            .target_session_attrs(TargetSessionAttrs::ReadWrite)
-            .connect_timeout(TIMEOUT / 3)
-            .keepalives_idle(Duration::from_secs(30));
-        let roots = if uses_tls { trusted_roots(authority.as_deref())? } else { RootCertStore::empty() };
-        #[allow(
-            deprecated,
-            reason = "the replacement needs a large C build; only post-quantum key exchange is missing"
-        )]
-        let crypto = Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ClientConfig::builder_with_provider(crypto)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| ConnectError::Url(error.to_string()))?;
-        Ok((config, MakeRustlsConnect::new(tls.with_root_certificates(roots).with_no_client_auth())))
+        config.options(format!("{SESSION_OPTIONS} {} {REQUIRED_OPTIONS}", config.get_options().unwrap_or_default()));
+        let tls = Tls::new(&tls, is_local(&config)).map_err(ConnectError::Url)?;
+        Hosts::new(config, tls).map_err(ConnectError::Url)
     }
 }
 
@@ -100,21 +78,6 @@ fn is_local(config: &Config) -> bool {
         Host::Unix(_) => true,
     };
     config.get_hosts().iter().all(is_local_host) && config.get_hostaddrs().iter().all(IpAddr::is_loopback)
-}
-
-fn trusted_roots(file: Option<&str>) -> Result<RootCertStore, ConnectError> {
-    let certificates = match file.filter(|file| *file != "system") {
-        Some(file) => CertificateDer::pem_file_iter(file)
-            .and_then(Iterator::collect)
-            .map_err(|error| ConnectError::Url(format!("sslrootcert {file}: {error}")))?,
-        None => rustls_native_certs::load_native_certs().certs,
-    };
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(certificates);
-    if roots.is_empty() {
-        return Err(ConnectError::Url("no certificate authority was found; set sslrootcert to a PEM file".into()));
-    }
-    Ok(roots)
 }
 
 #[cfg(test)]

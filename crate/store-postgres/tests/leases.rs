@@ -22,6 +22,7 @@ fn a_store_has_one_writer() {
     a_commit_whose_answer_is_lost_succeeds(&server);
     a_commit_in_doubt_ends_the_lease(&server);
     a_database_that_lost_commits_ends_the_lease(&server);
+    the_size_follows_the_commits(&server);
 }
 
 fn a_replaced_owner_can_neither_write_nor_read(server: &Server) {
@@ -84,4 +85,21 @@ fn a_database_that_lost_commits_ends_the_lease(server: &Server) {
     engine.commit(&put(1, "lost")).unwrap();
     server.sql("UPDATE remuda_stores SET commits = 0 WHERE name = 'promoted'");
     assert!(engine.commit(&put(2, "after a hole")).is_err() && !database.holds("promoted"));
+    engine.close().unwrap();
+    assert!(database.open("promoted").unwrap().unwrap().loss().unwrap().contains("kept 0 of 1"));
+}
+
+fn the_size_follows_the_commits(server: &Server) {
+    let engine = connect(&server.url(), "node").create("sized").unwrap();
+    let mut writes = put(1, &"large".repeat(10_000));
+    writes.set(vec![2], Some("kept".into()));
+    engine.commit(&writes).unwrap();
+    assert_eq!(engine.stored_bytes().unwrap(), 50_004 + 2 * 74);
+    // The migration leaves an earlier store so.
+    server.sql("UPDATE remuda_stores SET bytes = 0, is_measured = false WHERE name = 'sized'");
+    writes.set(vec![1], None);
+    engine.commit(&writes).unwrap();
+    assert_eq!(engine.stored_bytes().unwrap(), 4 + 74);
+    engine.commit(&put(2, "longer")).unwrap();
+    assert_eq!(engine.stored_bytes().unwrap(), 6 + 74);
 }

@@ -33,9 +33,33 @@ impl Server {
         let server = Self(TempDir::new().unwrap());
         std::fs::set_permissions(server.0.path(), PermissionsExt::from_mode(0o777)).unwrap();
         output(server.command("initdb").args(["--no-sync", "--auth=trust", "--username=test", "--locale=C"]));
-        let options = format!("-c listen_addresses= -k {}", server.0.path().display());
-        output(server.command("pg_ctl").args(["start", "--log=log", "-o", &options]));
+        server.resume("-c listen_addresses=");
         server
+    }
+
+    pub fn resume(&self, options: &str) {
+        let options = format!("{options} -k {}", self.0.path().display());
+        output(self.command("pg_ctl").args(["start", "--log=log", "-o", &options]));
+    }
+
+    pub fn stop(&self) {
+        output(self.command("pg_ctl").args(["stop", "--mode=fast"]));
+    }
+
+    /// Runs a shell script in the server's folder, as its user.
+    pub fn shell(&self, script: &str) {
+        output(self.command("/bin/sh").args(["-ec", script]));
+    }
+
+    pub fn path(&self, name: &str) -> String {
+        self.0.path().join(name).display().to_string()
+    }
+
+    /// Changes a setting, and waits until new sessions have it.
+    pub fn set(&self, setting: &str, value: &str) {
+        self.sql(&format!("ALTER SYSTEM SET {setting} = '{value}'"));
+        self.sql("SELECT pg_reload_conf()");
+        until(|| self.sql(&format!("SHOW {setting}")) == value);
     }
 
     /// PostgreSQL refuses to run as root.

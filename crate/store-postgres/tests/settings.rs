@@ -21,6 +21,12 @@ fn a_database_that_is_unsafe_or_newer_is_refused() {
             assert!(is_durable || refusal(&server.url()).contains(&format!("Set {setting} = on")));
         }
     }
+    server.sql("CREATE ROLE app LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO app");
+    server.sql("REVOKE CREATE ON SCHEMA public FROM PUBLIC");
+    let limited = server.url().replace("user=test", "user=app");
+    connect(&limited, "node").create("b").unwrap().commit(&WriteSet::default()).unwrap();
+    server.sql("DELETE FROM remuda_migrations WHERE version > 1");
+    assert!(refusal(&limited).contains("has CREATE on their schema"));
     server.sql("INSERT INTO remuda_migrations VALUES (999)");
     assert!(refusal(&server.url()).contains("upgrade the provider"));
 }
