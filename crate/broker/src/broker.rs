@@ -72,14 +72,19 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Begins the next epoch of the stream.
+    /// Begins the next epoch of the stream, unless its storage has lost commits.
     ///
     /// # Errors
     /// When the store fails.
     pub(crate) fn open(env: Arc<Env>) -> anyhow::Result<Self> {
-        let head = watch::Sender::new(epoch::begin(&env)?);
+        let head = watch::Sender::new(if env.store.loss().is_some() { epoch::last(&env) } else { epoch::begin(&env) }?);
         let (open, provisional, tails, changed, recent) = Default::default();
         Ok(Self { env, open, provisional, tails, changed, head, recent })
+    }
+
+    /// False while an append or a commit runs.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.open.try_lock().is_ok()
     }
 
     /// The charge for the records that are not durable yet.
@@ -322,6 +327,14 @@ impl Broker {
         let batch = Arc::new(Batch::restore(receipt, records)?);
         self.keep(Arc::clone(&batch));
         Ok(Some(batch))
+    }
+
+    /// Whether a position is at the head, or in a recent batch. Neither is behind a floor.
+    pub(crate) fn is_in_memory(&self, epoch: u64, sequence: u64) -> bool {
+        let head = self.head.borrow().clone();
+        let recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        epoch == head.epoch && sequence >= head.next_sequence
+            || recent.iter().rev().any(|it| it.covers(epoch, sequence))
     }
 
     /// The signed floor of an epoch, when it has one.

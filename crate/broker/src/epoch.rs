@@ -6,8 +6,11 @@
 //! otherwise             -> Void, the provisional end unknown: a killed process cannot say it
 //! ```
 
+use anyhow::Context;
+
 use crate::batches::{last_checkpoint, CLEAN, EPOCH, TRANSITIONS};
 use crate::env::Env;
+use crate::groups::INDEXED_EPOCH;
 use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::transition::{BrokerEpochTransition, FastLineage, TransitionKind};
 use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};
@@ -25,6 +28,26 @@ pub struct Head {
     pub checkpoint: Bytes32,
     /// The last sequence of that checkpoint; `None` for genesis.
     pub last_durable_sequence: Option<u64>,
+}
+
+/// The head of the last stored epoch. It signs nothing, because a lost commit may have held a later epoch or checkpoint.
+///
+/// # Errors
+/// When the store fails, or has no epoch.
+pub(crate) fn last(env: &Env) -> anyhow::Result<Head> {
+    let store = &*env.store;
+    let (epoch, transition) = TRANSITIONS.last(store, 0..=u64::MAX)?.context("its storage has lost every record")?;
+    let last = last_checkpoint(store)?;
+    let checkpoint = last.as_ref().map_or(transition.last_durable_checkpoint, Signed::digest);
+    let of_epoch = last.as_ref().filter(|receipt| receipt.broker_epoch == epoch);
+    let (next_sequence, tail) = of_epoch.map_or((0, transition.digest()), |it| (it.last_sequence + 1, checkpoint));
+    Ok(Head {
+        epoch,
+        next_sequence,
+        tail,
+        checkpoint,
+        last_durable_sequence: last.map(|receipt| receipt.last_sequence),
+    })
 }
 
 /// Durably begins the next epoch.
@@ -56,6 +79,7 @@ pub(crate) fn begin(env: &Env) -> anyhow::Result<Head> {
     transition.signature = env.sign(&transition);
     env.write(|transaction| {
         EPOCH.put(transaction, &epoch);
+        INDEXED_EPOCH.put(transaction, &epoch);
         CLEAN.delete(transaction);
         TRANSITIONS.put(transaction, epoch, &transition);
         Ok(())

@@ -35,6 +35,7 @@ mod long_poll;
 mod maintenance;
 mod monitor;
 mod open;
+mod stopped;
 mod wait;
 
 pub use connection::{Connection, Ended};
@@ -97,6 +98,8 @@ pub struct Exchange {
     lane_changes: tokio::sync::Mutex<()>,
     /// Locked while the storage is erased.
     erasing: Mutex<()>,
+    /// The authorization generation at the opening, if the storage has lost commits.
+    stopped_at: Option<u64>,
     /// Becomes true when the provider shuts down.
     pub closing: watch::Receiver<bool>,
 }
@@ -104,27 +107,32 @@ pub struct Exchange {
 impl Exchange {
     /// Opens a stream and begins its next broker epoch. `closing` ends its connections.
     ///
+    /// A stream whose storage has lost commits can only be read, so that its owner can copy it.
+    ///
     /// # Errors
     /// When the store fails.
     pub fn open(env: Env, options: Options, closing: watch::Receiver<bool>) -> anyhow::Result<Self> {
         let env = Arc::new(env);
         upgrade::run(&env)?;
-        let log = |of, stream_id| Arc::new(Log { of, stream_id, env: Arc::clone(&env) });
-        let main = log(LogOf::Main, env.stream_id());
+        let log = |of, stream_id| Log::open(of, stream_id, Arc::clone(&env)).map(Arc::new);
+        let main = log(LogOf::Main, env.stream_id())?;
+        let groups = Arc::new(Groups::open(Arc::clone(&main))?);
         let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
+        let key_log = key_stream_id.map(|id| log(LogOf::Key, id)).transpose()?;
         Ok(Self {
             broker: Broker::open(Arc::clone(&env))?,
             options,
             monitor: Monitor::default(),
             append_window: Mutex::default(),
             sessions: Sessions::default(),
-            key_stream: key_stream_id.map(|id| Arc::new(KeyStream::new(log(LogOf::Key, id), main.stream_id))),
-            groups: Arc::new(Groups::new(Arc::clone(&main))),
+            key_stream: key_log.map(|log| Arc::new(KeyStream::new(log, main.stream_id))),
+            groups,
             log: main,
             lanes: LaneBook::new(Arc::clone(&env.store)),
             presence: Relay::default(),
             lane_changes: tokio::sync::Mutex::default(),
             erasing: Mutex::default(),
+            stopped_at: env.store.loss().map(|_| env.stream().authorization_generation),
             closing,
             env,
         })
@@ -222,7 +230,7 @@ impl Exchange {
         if stream.status == StreamStatus::Suspended && body::is_refused_while_suspended(&request.body) {
             return Err(Refusal::new(Code::StreamSuspended, "the stream is suspended"));
         }
-        Ok(())
+        self.check_stopped(&request.body, &session.admitted)
     }
 
     /// Waits until a request's changes are durable, and returns its answer.

@@ -19,8 +19,14 @@ pub(crate) fn prune(broker: &Broker, cutoff: Cutoff, forced: Option<Place>) -> R
     while let Some(((epoch, _), _)) = RECORDS.first(store, (from, 0)..=(u64::MAX, u64::MAX))? {
         let pruned =
             Step::repeat(store, |transaction, step| prune_step(broker, transaction, step, epoch, cutoff, forced));
-        broker.forget(epoch, broker.floor_of(epoch)?.map_or(0, |anchor| anchor.first_retained_sequence));
+        let floor = broker.floor_of(epoch)?.map_or(0, |anchor| anchor.first_retained_sequence);
+        broker.forget(epoch, floor);
         has_pruned |= pruned?;
+        // Later epochs are younger than a batch that stays, unless the clock has stepped back.
+        let kept = batches::checkpoint_covering(store, epoch, floor)?;
+        if forced.is_none() && kept.is_some_and(|receipt| receipt.committed_at_ms <= cutoff.now_ms) {
+            break;
+        }
         from = epoch + 1;
     }
     Ok(has_pruned)

@@ -11,8 +11,7 @@
 //! ```
 //! Every mutation is one transaction: rows, update, receipt, index and tail.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use remuda_store::{Read, Transaction};
 use remuda_wire::frame::ServerMessage;
@@ -28,17 +27,23 @@ use crate::table::Table;
 
 mod admin;
 mod cycle;
+mod hints;
+mod index;
 mod lease;
 mod retention;
 mod rows;
 mod settle;
 mod status;
+mod transfer;
 
+pub(crate) use index::INDEXED_EPOCH;
 pub use lease::{Attempt, Consumer};
 pub use rows::GroupId;
 pub use settle::Settlement;
-pub use status::GroupStatus;
+pub use status::{Depth, GroupStatus};
+pub use transfer::{ExportedGroup, Job};
 
+use hints::Hints;
 use rows::{CycleRow, GroupRow};
 
 const GROUPS: Table<GroupId, GroupRow> = Table::new("groups");
@@ -52,12 +57,14 @@ const HOLDERS: Table<Bytes32, u32> = Table::new("holders");
 pub(crate) const UPDATE_BYTES: u64 = 1_000;
 pub(crate) const CYCLE_BYTES: u64 = 450;
 
+/// A newcomer is sent a chain of up to this many updates whole, which saves it a round trip.
+const NEWCOMER_UPDATES: u64 = 128;
+
 /// The groups of one stream.
 #[derive(Debug)]
 pub struct Groups {
     log: Arc<Log>,
-    /// When something of a group falls due, in milliseconds since 1970. The number is the store's count of failed commits.
-    due: Mutex<(u64, HashMap<GroupId, u64>)>,
+    hints: Hints,
 }
 
 /// A receipt in the making: what it says beside its place in the chain.
@@ -69,18 +76,9 @@ struct Said {
 }
 
 impl Groups {
-    pub(crate) fn new(log: Arc<Log>) -> Self {
-        Self { log, due: Mutex::default() }
-    }
-
-    /// The times are noted inside transactions, so a failed commit invalidates them.
-    fn due<T>(&self, work: impl FnOnce(&mut HashMap<GroupId, u64>) -> T) -> T {
-        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
-        let failed_commits = self.log.env.store.failed_commits();
-        if due.0 != failed_commits {
-            *due = (failed_commits, HashMap::new());
-        }
-        work(&mut due.1)
+    pub(crate) fn open(log: Arc<Log>) -> anyhow::Result<Self> {
+        index::ensure(&log.env)?;
+        Ok(Self { log, hints: Hints::default() })
     }
 
     fn key<'a>(&'a self, group: &'a GroupId) -> GroupKey<'a> {
@@ -140,6 +138,7 @@ impl Groups {
         Budget::Bookkeeping.charge(transaction, Member::NOBODY, UPDATE_BYTES)?;
         row.updates = index.saturating_add(1);
         row.tail = digest;
+        self.note_updates(group, row.updates);
         Ok(index)
     }
 
@@ -174,6 +173,27 @@ impl Groups {
 
     /// The signed floor of a group: its latest receipt.
     pub fn anchor(&self, group: &GroupId, row: &GroupRow) -> GroupRetentionAnchor {
+        self.anchor_at(group, row, row.tail)
+    }
+
+    /// The anchor from which a newcomer starts: the latest receipt before every dead letter. `None` while the chain is short.
+    pub(crate) fn newcomer_anchor(
+        &self,
+        group: &GroupId,
+        row: &GroupRow,
+    ) -> anyhow::Result<Option<GroupRetentionAnchor>> {
+        let end = self.dead_letter(group, 0)?.map_or(row.updates, |(index, _)| index.min(row.updates));
+        if row.deleted || end <= NEWCOMER_UPDATES {
+            return Ok(None);
+        }
+        Ok(match self.update(group, end - 1)? {
+            Some(ServerMessage::GroupState(update)) => Some(self.anchor_at(group, row, update.receipt.digest())),
+            Some(ServerMessage::DeliveryState(update)) => Some(self.anchor_at(group, row, update.receipt.digest())),
+            _ => None,
+        })
+    }
+
+    fn anchor_at(&self, group: &GroupId, row: &GroupRow, receipt: Bytes32) -> GroupRetentionAnchor {
         let mut anchor = GroupRetentionAnchor {
             context: self.log.env.chain.context().clone(),
             served_at: self.log.env.chain.view(),
@@ -181,7 +201,7 @@ impl Groups {
             provider_epoch: ProviderEpoch,
             lane_id: group.lane_id,
             group_id: group.group_id,
-            latest_retained_receipt: row.tail,
+            latest_retained_receipt: receipt,
             group_queue_sequence: row.next_queue.saturating_sub(1),
             committed_at_ms: self.log.env.now_ms(),
             signature: Signature::ZERO,
@@ -204,25 +224,6 @@ impl Groups {
             }
         }
         Ok(None)
-    }
-
-    /// When the next lease, deadline or delay of any group runs out.
-    pub fn next_due_ms(&self) -> Option<u64> {
-        self.due(|due| due.values().min().copied()).filter(|due| *due != u64::MAX)
-    }
-
-    fn due_of(&self, group: &GroupId) -> Option<u64> {
-        self.due(|due| due.get(group).copied())
-    }
-
-    /// Nothing of the group falls due before this.
-    fn set_due(&self, group: &GroupId, due: u64) {
-        self.due(|known| known.insert(*group, due));
-    }
-
-    /// Something may fall due then; a group that was never looked through stays so.
-    fn note_due(&self, group: &GroupId, due: u64) {
-        self.due(|known| known.get_mut(group).map(|known| *known = due.min(*known)));
     }
 
     /// Live leases of a holder.

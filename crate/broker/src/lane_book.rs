@@ -1,6 +1,6 @@
 //! The lanes of the stream (§8): which there are, who may make more, and the event that tells of each change.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use remuda_store::{Read, Store, Transaction};
@@ -11,6 +11,7 @@ use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::request::CreateLaneRequest;
 use remuda_wire::response::LaneMutation;
+use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes, Bytes24, Bytes32, Canonical};
 
 use crate::record::StoredRecord;
@@ -89,7 +90,7 @@ impl LaneBook {
         Ok(lane_id.is_zero() || self.row(lane_id)?.is_some())
     }
 
-    /// The lanes after `after` that `listed` lets through, at most `limit`; and whether there are more.
+    /// The lanes of `scope` after `after`, at most `limit`; and whether there are more.
     ///
     /// # Errors
     /// When the store fails.
@@ -97,20 +98,23 @@ impl LaneBook {
         &self,
         after: Option<&Bytes32>,
         limit: usize,
-        listed: impl Fn(&Bytes32) -> bool,
+        scope: &LaneScope,
     ) -> anyhow::Result<(Vec<LaneRecord>, bool)> {
-        let mut lanes = Vec::new();
-        for row in LANES.range(&*self.store, *after.unwrap_or(&Bytes32::ZERO)..=Bytes32([0xff; 32])) {
-            let lane = row?.1.lane;
-            if after.is_some_and(|after| lane.lane_id <= *after) || !listed(&lane.lane_id) {
-                continue;
+        let (store, wanted) = (&*self.store, limit.saturating_add(1));
+        let rows: anyhow::Result<Vec<_>> = match scope.lanes() {
+            Some(named) => {
+                let later: BTreeSet<_> = named.iter().filter(|lane| Some(*lane) > after).collect();
+                later.into_iter().filter_map(|lane| self.row(lane).transpose()).take(wanted).collect()
             }
-            if lanes.len() == limit {
-                return Ok((lanes, true));
+            None => {
+                let rows = LANES.range(store, *after.unwrap_or(&Bytes32::ZERO)..=Bytes32([0xff; 32]));
+                let later = rows.filter(|row| !row.as_ref().is_ok_and(|(lane, _)| Some(lane) == after));
+                later.map(|row| Ok(row?.1)).take(wanted).collect()
             }
-            lanes.push(lane);
-        }
-        Ok((lanes, false))
+        };
+        let rows = rows?;
+        let has_more = rows.len() > limit;
+        Ok((rows.into_iter().take(limit).map(|row| row.lane).collect(), has_more))
     }
 
     /// Whether a lane may be created, and what then is.

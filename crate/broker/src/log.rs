@@ -9,6 +9,7 @@
 //! ```
 //! Whatever §14.3 commits together is one transaction here: callers hand it in.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use remuda_store::{Read, Transaction};
@@ -26,9 +27,11 @@ use crate::table::{size, Raw, Table};
 
 mod append;
 mod retention;
+mod tail;
 
 pub(crate) use append::Accepted;
 pub use retention::cursor_too_old;
+pub(crate) use tail::{Recent, Tail};
 
 pub(crate) const LOG: Table<(u8, u64), LogRecord> = Table::new("log");
 /// Rows from before usage was counted per member are empty.
@@ -105,9 +108,16 @@ pub struct Log {
     /// The id of the stream.
     pub stream_id: Bytes32,
     pub(crate) env: Arc<Env>,
+    pub(crate) tail: Tail,
 }
 
 impl Log {
+    pub(crate) fn open(of: LogOf, stream_id: Bytes32, env: Arc<Env>) -> anyhow::Result<Self> {
+        let state = STATE.get(&*env.store, of.number())?;
+        let (floor, end) = state.map_or((0, 0), |state| (state.first_retained, state.next_sequence));
+        Ok(Self { of, stream_id, env, tail: Tail::new(floor, end) })
+    }
+
     pub(crate) fn state(&self, source: &dyn Read) -> anyhow::Result<LogState> {
         Ok(STATE.get(source, self.of.number())?.unwrap_or_else(|| {
             let tail = stream_receipt_genesis(self.env.chain.context(), &self.stream_id);
@@ -134,7 +144,9 @@ impl Log {
         LANES.put(transaction, (number, record.header.lane_id, sequence), &Raw(author.to_bytes()));
         let row = LogRecord { header: record.header, payload: record.payload, receipt };
         LOG.put(transaction, (number, sequence), &row);
-        Ok(row.receipt)
+        let (tail, receipt) = (self.tail.clone(), row.receipt.clone());
+        transaction.after_commit(move || tail.push(row));
+        Ok(receipt)
     }
 
     /// Signs the receipt of a record under `id` and stores `state` with both tails moved to it.
@@ -183,22 +195,18 @@ impl Log {
         LOG.get(source, (self.of.number(), sequence))
     }
 
-    /// The first record of `scope` at or after `sequence`.
-    ///
-    /// # Errors
-    /// When the store fails.
-    pub fn next_in(&self, scope: &LaneScope, sequence: u64) -> anyhow::Result<Option<(u64, LogRecord)>> {
-        let (store, number) = (&*self.env.store, self.of.number());
-        // A commit between two lanes' reads must not let a later record overtake an earlier one.
-        let Some(last) = self.state(store)?.next_sequence.checked_sub(1).filter(|last| *last >= sequence) else {
-            return Ok(None);
-        };
-        let mut found = scope.lanes().is_none().then_some(sequence);
-        for lane in scope.lanes().unwrap_or_default() {
-            let first = LANES.first(store, (number, *lane, sequence)..=(number, *lane, found.unwrap_or(last)))?;
-            found = first.map(|((_, _, sequence), _)| sequence).or(found);
-        }
-        let Some(sequence) = found else { return Ok(None) };
-        Ok(self.record(store, sequence)?.map(|record| (sequence, record)))
+    /// The first of `sequences` that is a record of `lane`.
+    pub(crate) fn first_of_lane(&self, lane: Bytes32, sequences: Range<u64>) -> anyhow::Result<Option<u64>> {
+        let (number, Some(last)) = (self.of.number(), sequences.clone().next_back()) else { return Ok(None) };
+        let first = LANES.first(&*self.env.store, (number, lane, sequences.start)..=(number, lane, last))?;
+        Ok(first.map(|((_, _, sequence), _)| sequence))
+    }
+
+    /// The number of a lane's records at or after `sequence`. It reads those that are not in memory.
+    pub(crate) fn count_of_lane(&self, lane: Bytes32, sequence: u64) -> anyhow::Result<u64> {
+        let (number, (first, recent)) = (self.of.number(), self.tail.count(&LaneScope::Exact(lane), sequence));
+        let Some(last) = (sequence..first).next_back() else { return Ok(recent) };
+        let mut older = LANES.range(&*self.env.store, (number, lane, sequence)..=(number, lane, last));
+        older.try_fold(recent, |count, row| row.map(|_| count + 1))
     }
 }

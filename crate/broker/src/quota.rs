@@ -60,6 +60,11 @@ impl Budget {
         }
     }
 
+    /// The budget's size in a stream whose `retained_bytes_limit` is `limit`.
+    pub const fn size(self, limit: u64) -> u64 {
+        limit.saturating_add(if matches!(self, Self::Bookkeeping) { BOOKKEEPING_SLACK } else { 0 })
+    }
+
     /// The bytes in use by all members.
     ///
     /// # Errors
@@ -110,7 +115,7 @@ impl Budget {
         pending: u64,
         bytes: u64,
     ) -> Result<Result<(), Refusal>> {
-        let limit = limit.saturating_add(if self == Self::Bookkeeping { BOOKKEEPING_SLACK } else { 0 });
+        let limit = self.size(limit);
         let used = self.used(source)?.saturating_add(pending);
         // The share is judged as after the write, so one large write cannot take the others' room.
         let after = used.saturating_add(bytes);

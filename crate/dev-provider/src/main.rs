@@ -4,6 +4,7 @@ use clap::{Args, Parser, Subcommand};
 use remuda_dev_provider::server::{self, BesideSettings};
 use remuda_dev_provider::settings::Settings;
 use remuda_provider::host::{self, HostSettings};
+use remuda_provider::server::{run, LogFormat};
 
 /// A provider of CBQS streams.
 #[derive(Debug, Parser)]
@@ -31,7 +32,7 @@ enum Command {
 
 fn main() -> std::process::ExitCode {
     match Arguments::parse().command {
-        Command::Serve(serve) => remuda_provider::server::run(server::serve(serve.settings, serve.beside)),
-        Command::Host(settings) => remuda_provider::server::run(host::serve("remuda-dev-provider", *settings)),
+        Command::Serve(serve) => run(LogFormat::Text, server::serve(serve.settings, serve.beside)),
+        Command::Host(settings) => host::run("remuda-dev-provider", *settings),
     }
 }

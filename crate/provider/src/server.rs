@@ -27,15 +27,28 @@ const SILENCE: Duration = Duration::from_secs(30);
 /// A failing `accept` is logged at most this often.
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
+/// The format of the log on standard error.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum LogFormat {
+    /// Lines for people.
+    #[default]
+    Text,
+    /// One JSON object on each line.
+    Json,
+}
+
 /// Sets up the log and the runtime, and runs a server to its end.
-pub fn run(server: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
-    tracing_subscriber::fmt()
+pub fn run(format: LogFormat, server: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
+    let log = tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "info".into()))
         .with_ansi(std::io::stderr().is_terminal())
         // A log on a full disk must not end the provider.
         .log_internal_errors(false)
-        .with_writer(std::io::stderr)
-        .init();
+        .with_writer(std::io::stderr);
+    match format {
+        LogFormat::Text => log.init(),
+        LogFormat::Json => log.json().flatten_event(true).with_span_list(false).init(),
+    }
     // Services usually start with a soft limit of 1,024, which is fewer than one stream's sessions.
     if let Err(error) = rlimit::increase_nofile_limit(1 << 20) {
         tracing::warn!("the limit on open files could not be raised: {error}");
@@ -43,7 +56,10 @@ pub fn run(server: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
     match tokio::runtime::Runtime::new().map_err(Into::into).and_then(|runtime| runtime.block_on(server)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("Error: {error:#}");
+            match format {
+                LogFormat::Text => eprintln!("Error: {error:#}"),
+                LogFormat::Json => tracing::error!("{error:#}"),
+            }
             ExitCode::FAILURE
         }
     }
@@ -178,6 +194,18 @@ async fn stdin_closed() {
     if let Ok(Err(error)) = wait.await {
         tracing::warn!(%error, "cannot read standard input");
     }
+}
+
+/// Log rotation and a closed terminal send SIGHUP, which would otherwise end the process.
+#[cfg(unix)]
+pub(crate) fn ignore_hangups() -> anyhow::Result<()> {
+    let mut hangups = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup())?;
+    tokio::spawn(async move {
+        while hangups.recv().await.is_some() {
+            tracing::info!("SIGHUP was ignored. Restart the provider to change its settings.");
+        }
+    });
+    Ok(())
 }
 
 /// Ends at the first SIGTERM or SIGINT after this call.

@@ -31,6 +31,23 @@ async fn a_damaged_or_missing_stream_is_quarantined_and_can_be_deleted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn compacting_gives_the_space_of_expired_records_back() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    for _ in 0..30 {
+        world.write(id, &"x".repeat(100_000)).await.unwrap();
+    }
+    sleep(Duration::from_secs(9)).await;
+    world.write(id, "kept").await.unwrap();
+    sleep(Duration::from_secs(3)).await;
+    let (kept, before) = (world.record_bytes(id), world.exchange(id).usage().unwrap().disk_bytes);
+    let (status, answer) = world.call("POST", &format!("/admin/streams/{id}/compact"), Vec::new()).await;
+    let after = world.exchange(id).usage().unwrap().disk_bytes;
+    assert_eq!((status, answer), (200, json!({ "diskBytes": after, "freedBytes": before - after })));
+    assert!(after < before && kept > 0 && world.record_bytes(id) == kept, "{before} to {after}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_lost_root_never_gets_a_new_key_beside_streams() {
     let world = World::new();
     world.create(1, Fast).await;

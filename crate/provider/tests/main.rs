@@ -1,7 +1,9 @@
 //! The registry and its brokers on a simulated disk and clock.
 
+mod cost;
 mod faults;
 mod files;
+mod peer;
 mod presence;
 mod retention;
 mod topics;

@@ -15,6 +15,7 @@ use remuda_provider::identity::{public_key, Identity};
 use remuda_provider::registry::{Options, Registry};
 use remuda_registry::instruction::{Action, CreateStream, Instruction, StreamRef};
 use remuda_store::conformance::{FaultyVolume, Harness};
+use remuda_store::Catalog;
 use remuda_wire::chain::{DeliveryClass, StreamConfig};
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::preimage::stream_id;
@@ -35,18 +36,27 @@ pub struct World {
 }
 
 pub fn open(volume: &FaultyVolume, clock: &Clock) -> anyhow::Result<Arc<Registry>> {
+    open_on(volume.connect(), clock)
+}
+
+pub fn open_on(catalog: Arc<dyn Catalog>, clock: &Clock) -> anyhow::Result<Arc<Registry>> {
     Registry::open(Options {
         address: "127.0.0.1:1".into(),
         operator_tokens: Vec::new(),
-        max_streams: 8,
+        max_streams: 10,
         streams: exchange::Options { history_ms: 60_000, ..exchange::Options::DEFAULT },
         cors: remuda_provider::http::cors(),
-        catalog: volume.connect(),
+        catalog,
         backups: None,
         spawn: |task| drop(tokio::spawn(task)),
         sockets: |_, _| Router::new(),
         clock: clock.clone(),
     })
+}
+
+pub fn record(stream: &Bytes32, lane: &Bytes32, now_ms: u64) -> StoredRecord {
+    let header = application_header(stream, lane, &random32().unwrap(), now_ms);
+    StoredRecord { header, payload: Bytes::new(vec![7; 100]).unwrap() }
 }
 
 impl World {

@@ -3,11 +3,13 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { createStream, generateOwnerKeys } from "remuda/admin";
 import { auditTogether } from "remuda/verify";
 import { FULL } from "../../support/machine.mjs";
 import { CLASSES } from "../lifecycle/servers.mjs";
 import { Team } from "../lifecycle/team.mjs";
 import { Cluster, type Node } from "../support/cluster.js";
+import { follow, put } from "../support/hosted.js";
 import { runNginx } from "../support/nginx.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, freePort, TOKEN, test } from "../support/programs.js";
@@ -47,9 +49,28 @@ function manualNginx({ port, nodes }: Cluster) {
   const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/cluster.md"), "utf8"));
   const hosts = nodes.map(({ url }) => new URL(url).host);
   return block
-    .replace(/10\.0\.0\.\d:8339/g, () => hosts.shift())
+    .replace(/10\.0\.0\.(\d):8339/g, (_, number) => hosts[number - 1])
     .replace(/listen 443 ssl;.*/, `listen 127.0.0.1:${port};`);
 }
+
+test("new visitors pass a frozen node", async ({ programs }) => {
+  test.skip(!FULL, "runs with --full");
+  const cluster = new Cluster(programs, await Postgres.start(programs), await freePort()).writeKey();
+  await Promise.all([1, 2, 3].map(() => cluster.add(["--trust-proxy"])));
+  await runNginx(programs, manualNginx(cluster));
+  const owner = { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: cluster.database.url };
+  const admin = await createStream({ ...owner, name: "team", class: "standard" });
+  const visit = async () => put(await programs.own(admin.connect()), "hello");
+  await visit();
+  const signing = await cluster.owner(admin.streamId);
+  const frozen = cluster.nodes.find((node) => node !== signing);
+  frozen.child.kill("SIGSTOP");
+  // A request that reaches the frozen node is never answered, and these visitors do not try again.
+  await Promise.all(Array.from({ length: 6 }, visit));
+  frozen.child.kill("SIGCONT");
+  const { texts } = follow(await programs.own(admin.connect()));
+  await expect.poll(() => texts).toHaveLength(7);
+});
 
 for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
   test(`${FAULTS} faults lose nothing and fork nothing, seed ${seed}.`, async ({ programs }) => {

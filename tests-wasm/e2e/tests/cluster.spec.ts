@@ -1,4 +1,5 @@
 /** Several provider nodes on a real PostgreSQL server. `cluster-faults.spec.ts` has the seeded faults. */
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import {
   listStreams,
   openStream,
   postgresStore,
+  recoverStream,
 } from "remuda/admin";
 import { getFileBlob, putFile } from "remuda/files";
 import { openMls } from "remuda/streaming/mls";
@@ -59,6 +61,55 @@ test("another node continues after the stream's node is killed, and after the ne
   expect(await cluster.database.sql("SELECT count(*) > 0 FROM remuda_state")).toBe("t");
   const key = readFileSync(join(programs.folder, "provider.key"), "utf8").trim();
   expect(await cluster.database.sql(`SELECT key FROM remuda_rows WHERE position('\\x${key}' IN value) > 0`)).toBe("");
+});
+
+test("a database that went back stops its streams on every node, until the owner recovers them", async ({
+  programs,
+}) => {
+  test.skip(!FULL, "runs with --full");
+  const { cluster, ...started } = await startCluster(programs, 2, ["--lease-ms", "3000"]);
+  const [owner, { database }] = [{ ...started.owner, state: join(programs.folder, "state") }, cluster];
+  const names = ["standard", "fast"] as const;
+  const streams = await Promise.all(names.map((name) => createStream({ ...owner, name, class: name })));
+  const write = async (admin, text: string) => {
+    const client = await admin.connect();
+    await put(client, text).finally(() => client.close());
+  };
+  await Promise.all(streams.map((admin) => write(admin, "replicated")));
+  const restart = async (script: string) => {
+    await database.crash();
+    execFileSync("sh", ["-ec", script], { cwd: database.folder });
+    await database.resume();
+    await expect.poll(() => refusal(Promise.all(streams.map((admin) => admin.read())))).toBe("accepted");
+  };
+  await restart("cp -Rp data replica");
+  await Promise.all(streams.map((admin) => write(admin, "lost")));
+  await restart("mv data primary; mv replica data");
+
+  const health = () => Promise.all(cluster.nodes.map(async ({ url }) => (await fetch(`${url}/health`)).json()));
+  await expect.poll(health).toEqual(Array(2).fill({ status: "degraded", quarantined: 2 }));
+  for (const node of cluster.nodes) expect(await metric(node, "stopped_streams")).toBe(2);
+  const report = async ({ streamId }) => (await listStreams(owner)).find((it) => it.streamId === streamId);
+  for (const admin of streams) {
+    await expect
+      .poll(() => report(admin))
+      .toMatchObject({ status: "quarantined", problem: expect.stringContaining("went back") });
+    const client = await admin.connect();
+    const writing = refusal(put(client, "a second history"));
+    const refused = new RegExp(`refused: the provider's storage has lost records.*${admin.streamId}`);
+    await expect.poll(() => cluster.nodes.map(({ output }) => output).join()).toMatch(refused);
+    await client.close();
+    expect(await writing).not.toBe("accepted");
+  }
+
+  for (const name of names) {
+    const { stream } = await recoverStream({ ...owner, name, confirm: () => true });
+    const client = await programs.own(stream.connect());
+    const { texts } = follow(client, "chat", { from: "start" });
+    await put(client, "after");
+    await expect.poll(() => texts).toEqual(["replicated", "after"]);
+  }
+  await expect.poll(health).toEqual(Array(2).fill({ status: "ok" }));
 });
 
 test("an interrupted import moves a data folder, and its clients continue", async ({ programs }) => {
@@ -203,6 +254,17 @@ test.describe(() => {
     await admin.removeMember("mallory");
   });
 
+  test("/health fails while commits stall, although leases are renewed", async ({ programs }) => {
+    const { cluster } = await startCluster(programs, 1);
+    const health = async () => (await fetch(`${cluster.url}/health`)).status;
+    const session = new pg.Client(cluster.database.url);
+    await session.connect();
+    await session.query("BEGIN; LOCK remuda_rows");
+    await expect.poll(health, { timeout: 30_000 }).toBe(503);
+    await session.end();
+    await expect.poll(health, { timeout: 30_000 }).toBe(200);
+  });
+
   test("a node checks the database's certificate and its own key", async ({ programs }) => {
     const database = await Postgres.start(programs, { tls: true });
     const key = { REMUDA_PROVIDER_SECRET_KEY: randomBytes(32).toString("hex") };
@@ -214,7 +276,7 @@ test.describe(() => {
     expect(await database.sql(`SELECT bool_and(ssl) FROM ${sessions}`)).toBe("t");
     writeFileSync(join(programs.folder, "windows.key"), `\ufeff${randomBytes(32).toString("hex")}\r\n`, "utf16le");
     for (const [command, env, cause] of [
-      [node(`${named}?sslmode=require`), key, "UnknownIssuer"],
+      [node(`${named}?sslmode=verify-full`), key, "UnknownIssuer"],
       [node(`${database.url}?${authority}`), key, "not valid for name"],
       [node(database.url), {}, "pass --key-file"],
       [[...node(database.url), "--key-file", "windows.key"], {}, "Give every node the same key"],

@@ -1,6 +1,6 @@
 /** What an operator does with `remuda-provider`, as `pkg/docs/operations.md` describes it. */
 import { once } from "node:events";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { connect as dial } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -68,6 +68,45 @@ test("the next token works beside the current one", async ({ programs }) => {
   expect(await statuses(both)).toEqual([200, 200]);
   await both.end("SIGTERM");
   expect(await statuses(await start({ REMUDA_OPERATOR_TOKEN: next }))).toEqual([401, 200]);
+});
+
+test("a provider runs from variables and a token file, logs JSON, and outlasts SIGHUP", async ({ programs }) => {
+  const { stdout: help } = await programs.run([PRODUCTION, "--help"]);
+  expect(help.match(/\[env: REMUDA_/g)).toHaveLength(help.match(/^ {6}--/gm).length);
+  writeFileSync(join(programs.folder, "token"), `${TOKEN}\n`);
+  const host = await programs.start([PRODUCTION], /listening on/, {
+    REMUDA_OPERATOR_TOKEN: "",
+    REMUDA_OPERATOR_TOKEN_FILE: "token",
+    REMUDA_PROVIDER_DATA: "data",
+    REMUDA_PROVIDER_DATABASE: "",
+    REMUDA_PROVIDER_BACKUPS: "backups",
+    REMUDA_PROVIDER_LISTEN: "127.0.0.1:0",
+    REMUDA_PROVIDER_ORIGIN: "https://a.example, https://b.example",
+    REMUDA_PROVIDER_TRUST_PROXY: "1",
+    REMUDA_PROVIDER_LOG_FORMAT: "json",
+  });
+  host.child.kill("SIGHUP");
+  const logged = () => host.output.match(/^\{.*\}$/gm)?.map((line) => JSON.parse(line));
+  await expect.poll(logged).toMatchObject([{ level: "INFO", message: expect.stringContaining("SIGHUP") }]);
+  expect((await fetch(`${host.url}/health`, { headers: { origin: "https://b.example" } })).status).toBe(200);
+
+  const admin = await createStream({ ...ownerAt(host.url), class: "standard" });
+  const [client, jobs] = [await programs.own(admin.connect()), { lane: "jobs", group: "workers" }];
+  await client.createGroup(jobs);
+  for (const job of ["rejected", "second", "third"]) await put(client, job, "jobs");
+  for await (const delivery of client.group(jobs)) {
+    await delivery.reject("no");
+    break;
+  }
+  await call(`${host.url}/admin/backups`, "POST");
+  const metrics = await (await call(`${host.url}/metrics`)).text();
+  const series = (name: string) => [...metrics.matchAll(new RegExp(`^remuda_${name}(\\{.*\\})? (\\d+)`, "gm"))];
+  const [waiting, dead, backup] = ["queue_waiting_jobs", "queue_dead_letters", "last_backup_timestamp_seconds"].map(
+    (name) => Number(series(name)[0][2]),
+  );
+  expect([waiting, dead, Math.abs(backup - Date.now() / 1_000) < 600]).toEqual([2, 1, true]);
+  const labels = (name: string) => new Set(series(name).map(([, labels]) => labels));
+  expect(labels("stream_limit_bytes")).toEqual(labels("stream_used_bytes"));
 });
 
 test("small records fill the files only in proportion to the limit", async ({ programs }) => {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use remuda_store::Transaction;
+use remuda_verify::group::is_newcomer;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::Verb;
 use remuda_wire::group::{DeliveryLeaseRef, DeliveryStateUpdate};
@@ -90,6 +91,12 @@ impl Exchange {
         let Some(row) = self.groups.row(&group)? else {
             return Ok(Err(Refusal::new(Code::GroupNotFound, "no such group")));
         };
+        if is_newcomer(&body.subscription_id) && body.after_group_receipt.is_none() && dead_letters.is_none() {
+            if let Some(anchor) = self.groups.newcomer_anchor(&group, &row)? {
+                let refusal = Refusal::new(Code::CursorTooOld, "a newcomer starts at this anchor");
+                return Ok(Err(refusal.with_details(anchor.to_bytes())));
+            }
+        }
         let Some(cursor) = self.groups.after(&group, body.after_group_receipt.as_ref())? else {
             let refusal = Refusal::new(Code::CursorTooOld, "this receipt is not retained");
             return Ok(Err(refusal.with_details(self.groups.anchor(&group, &row).to_bytes())));

@@ -107,8 +107,7 @@ impl Exchange {
             return Ok(Err(Refusal::new(Code::VerbDenied, "listing needs CONSUME, REPLAY or LANE_ADMIN")));
         }
         let limit = usize::try_from(body.limit.clamp(1, MAX_PAGE))?;
-        let listed = |lane: &Bytes32| grant.lane_scope.contains(lane);
-        let (lanes, has_more) = self.lanes.page(body.after_lane_id.as_ref(), limit, listed)?;
+        let (lanes, has_more) = self.lanes.page(body.after_lane_id.as_ref(), limit, &grant.lane_scope)?;
         let next_after_lane_id = lanes.last().map(|last| last.lane_id).filter(|_| has_more);
         Ok(Ok(LanePage { lanes: List::new(lanes)?, next_after_lane_id }))
     }

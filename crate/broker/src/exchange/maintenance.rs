@@ -107,8 +107,14 @@ impl Exchange {
         let (records, now_ms) = (self.env.chain.records(), self.env.now_ms());
         let cutoff = |retention_ms| Cutoff::new(now_ms, keep_ms.unwrap_or(retention_ms));
         let retention_ms = records.stream.config.retention_ms;
+        self.log.tail.age();
+        self.key_stream.iter().for_each(|keys| keys.log().tail.age());
         if matches!(records.stream.status, StreamStatus::Closed | StreamStatus::DataExpired) {
             return self.purge(cutoff(retention_ms));
+        }
+        // Pruning signs floors and the ends of leases.
+        if self.env.store.loss().is_some() {
+            return Ok(false);
         }
         let mut has_pruned = match records.stream.delivery_class {
             DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms), None)?,

@@ -9,6 +9,7 @@ use remuda_wire::group::{DeliveryStateAction, GroupConfig, GroupMutableConfig, G
 use remuda_wire::preimage::{group_config_state, group_deleted_state};
 use remuda_wire::scope::LaneScope;
 
+use super::index::Order;
 use super::rows::{GroupId, GroupRow, Phase};
 use super::{Groups, Said, GROUPS};
 use crate::log::cursor_too_old;
@@ -124,7 +125,7 @@ impl Groups {
             };
             return Ok(Ok(update));
         }
-        for live in Self::live_cycles_in(transaction, *group, row.first_live) {
+        for live in Order::LIVE.cycles(transaction, *group, 0..=u64::MAX) {
             if let Phase::Leased(lease) = &live?.1.phase {
                 Self::release_lease_in(transaction, &mut row, &lease.holder)?;
             }
@@ -169,7 +170,7 @@ impl Groups {
         Ok(update)
     }
 
-    fn check_config(&self, config: &GroupMutableConfig) -> Result<(), Refusal> {
+    pub(super) fn check_config(&self, config: &GroupMutableConfig) -> Result<(), Refusal> {
         let stream = self.log.env.chain.records().stream.config.clone();
         match first_violation(config, &stream, self.log.env.now_ms()) {
             None => Ok(()),

@@ -1,5 +1,7 @@
 //! Cycles: how records enter the queue, and what falls due (§11.2).
 
+use std::collections::BTreeMap;
+
 use remuda_store::Transaction;
 use remuda_verify::group_config::mutable_part;
 use remuda_wire::frame::ServerMessage;
@@ -8,24 +10,40 @@ use remuda_wire::preimage::{delivery_result_state_digest, initial_delivery_cycle
 use remuda_wire::record::StandardRecordId;
 use remuda_wire::{Bytes32, ProviderEpoch};
 
+use super::index::{self, Order};
 use super::rows::{CycleRow, End, Ended, GroupId, GroupRow, Phase, Waiting};
 use super::{Groups, Said, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS};
-use crate::log::LANES;
+use crate::log::{LogRecord, LANES};
 use crate::quota::{Budget, Member};
-use crate::table::Step;
+use crate::table::{Step, STEP_ROWS};
 
 pub(super) const fn record_id(sequence: u64) -> StandardRecordId {
     StandardRecordId { provider_epoch: ProviderEpoch, sequence }
 }
 
 impl Groups {
+    /// Stores a cycle with its index entries.
+    pub(super) fn put_cycle_in(
+        &self,
+        transaction: &Transaction<'_>,
+        key: (GroupId, u64),
+        old: Option<&CycleRow>,
+        cycle: &CycleRow,
+    ) -> anyhow::Result<()> {
+        let now = self.log.env.now_ms();
+        CYCLES.put(transaction, key, cycle);
+        self.note_due(&key.0, cycle.due_ms(now));
+        index::replace(transaction, key, old, Some(cycle), now)
+    }
+
     pub(super) fn add_cycle_in(
+        &self,
         transaction: &Transaction<'_>,
         group: &GroupId,
         queue: u64,
         cycle: &CycleRow,
     ) -> anyhow::Result<()> {
-        CYCLES.put(transaction, (*group, queue), cycle);
+        self.put_cycle_in(transaction, (*group, queue), None, cycle)?;
         CYCLE_IDS.put(transaction, (*group, cycle.cycle_id), &queue);
         Budget::Bookkeeping.charge(transaction, Member::NOBODY, CYCLE_BYTES)
     }
@@ -40,16 +58,34 @@ impl Groups {
         Ok(CYCLES.get(transaction, (*group, queue))?.map(|cycle| (queue, cycle)))
     }
 
-    /// The cycles that are not over, ascending.
-    pub(super) fn live_cycles_in<'a>(
-        transaction: &'a Transaction<'_>,
+    /// The first cycle that is not over. It passes each finished cycle once, because `row.first_live` then moves past it.
+    pub(super) fn first_live_in(
+        transaction: &Transaction<'_>,
         group: GroupId,
-        from: u64,
-    ) -> impl Iterator<Item = anyhow::Result<(u64, CycleRow)>> + 'a {
-        let cycles = CYCLES.range(transaction, (group, from)..=(group, u64::MAX));
-        cycles
-            .map(|row| row.map(|((_, queue), cycle)| (queue, cycle)))
-            .filter(|row| !matches!(row, Ok((_, CycleRow { phase: Phase::Ended(_), .. }))))
+        row: &GroupRow,
+    ) -> anyhow::Result<Option<(u64, CycleRow)>> {
+        let mut cycles = CYCLES.range(transaction, (group, row.first_live)..=(group, u64::MAX));
+        let first = cycles.find(|row| !matches!(row, Ok((_, CycleRow { phase: Phase::Ended(_), .. }))));
+        Ok(first.transpose()?.map(|((_, queue), cycle)| (queue, cycle)))
+    }
+
+    /// The cycle with which a record enters the queue.
+    pub(super) fn first_cycle(&self, group: &GroupId, row: &GroupRow, sequence: u64, record: &LogRecord) -> CycleRow {
+        let terms = mutable_part(&row.config);
+        let application_deadline = Some(record.header.expires_at_ms).filter(|at| *at > 0).unwrap_or(u64::MAX);
+        CycleRow {
+            record_sequence: sequence,
+            cycle_id: initial_delivery_cycle_id(&self.key(group), &record_id(sequence)),
+            attempts: 0,
+            deadline_ms: record
+                .receipt
+                .committed_at_ms
+                .saturating_add(terms.record_deadline_ms)
+                .min(application_deadline),
+            terms,
+            phase: Phase::Waiting(Waiting { available_at_ms: 0 }),
+            settled: None,
+        }
     }
 
     /// The next records of the lane enter the queue, in record order.
@@ -67,20 +103,8 @@ impl Groups {
             let ((_, _, sequence), _) = entry?;
             let Some(record) = self.log.record(transaction, sequence)?.filter(|_| !step.is_full()) else { break };
             step.spend(record.payload.len());
-            let terms = mutable_part(&row.config);
-            let entered_at_ms = record.receipt.committed_at_ms;
-            let application_deadline = Some(record.header.expires_at_ms).filter(|at| *at > 0).unwrap_or(u64::MAX);
-            let cycle = CycleRow {
-                record_sequence: sequence,
-                cycle_id: initial_delivery_cycle_id(&self.key(group), &record_id(sequence)),
-                attempts: 0,
-                deadline_ms: entered_at_ms.saturating_add(terms.record_deadline_ms).min(application_deadline),
-                terms,
-                phase: Phase::Waiting(Waiting { available_at_ms: 0 }),
-                settled: None,
-            };
-            Self::add_cycle_in(transaction, group, row.next_queue, &cycle)?;
-            self.note_due(group, cycle.deadline_ms);
+            let cycle = self.first_cycle(group, row, sequence, &record);
+            self.add_cycle_in(transaction, group, row.next_queue, &cycle)?;
             row.next_queue = row.next_queue.saturating_add(1);
             row.next_record = sequence.saturating_add(1);
         }
@@ -88,7 +112,7 @@ impl Groups {
     }
 
     /// Records enter; leases, attempts and deadlines that ran out are over, each with its receipt. Everything else of a
-    /// transaction comes after this. Cycles are looked through only when one of them may be due.
+    /// transaction comes after this.
     pub(super) fn sweep_in(
         &self,
         transaction: &Transaction<'_>,
@@ -108,19 +132,16 @@ impl Groups {
     ) -> anyhow::Result<()> {
         let (before, now) = (row.clone(), self.log.env.now_ms());
         self.enter_in(transaction, group, row, step)?;
-        // Nothing is known of a group that was not looked through since the start.
-        if self.due_of(group).is_none_or(|due| due <= now) {
-            let (mut due, mut expired) = (u64::MAX, Step::default());
-            for live in Self::live_cycles_in(transaction, *group, row.first_live) {
-                let (queue, mut cycle) = live?;
-                if cycle.due_ms(now) <= now && !expired.is_full() {
+        if self.may_be_due(group, now) {
+            let due = Order::DUE.cycles(transaction, *group, 0..=now).take(STEP_ROWS).inspect(|_| step.spend(0));
+            for (queue, mut cycle) in due.collect::<anyhow::Result<BTreeMap<_, _>>>()? {
+                if cycle.due_ms(now) <= now {
                     self.expire_in(transaction, group, row, (queue, &mut cycle), now)?;
-                    expired.spend(0);
-                    step.spend(0);
+                } else {
+                    index::replace(transaction, (*group, queue), Some(&cycle), Some(&cycle), now)?;
                 }
-                due = due.min(cycle.due_ms(now));
             }
-            self.set_due(group, due);
+            self.set_due(group, Order::DUE.least(transaction, *group)?);
         }
         if *row == before {
             return Ok(());
@@ -216,8 +237,7 @@ impl Groups {
         if cycle.is_dead_letter(0) {
             DEAD_LETTERS.put(transaction, (*group, index), &queue);
         }
-        CYCLES.put(transaction, (*group, queue), cycle);
-        self.note_due(group, cycle.due_ms(self.log.env.now_ms()));
+        self.put_cycle_in(transaction, (*group, queue), CYCLES.get(transaction, (*group, queue))?.as_ref(), cycle)?;
         Ok((index, update))
     }
 
@@ -228,7 +248,10 @@ impl Groups {
         group: &GroupId,
         row: &mut GroupRow,
     ) -> anyhow::Result<()> {
-        let first = Self::live_cycles_in(transaction, *group, row.first_live).next().transpose()?;
+        let first = match index::counts(transaction, *group)?.live {
+            0 => None,
+            _ => Self::first_live_in(transaction, *group, row)?,
+        };
         row.first_live = first.map_or(row.next_queue, |(queue, _)| queue);
         GROUPS.put(transaction, *group, row);
         Ok(())

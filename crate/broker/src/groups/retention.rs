@@ -4,12 +4,13 @@ use anyhow::Result;
 use remuda_store::Transaction;
 use remuda_wire::frame::ServerMessage;
 
-use super::rows::{CycleRow, Ended, GroupId, GroupRow, Phase};
+use super::index::{self, Order};
+use super::rows::{Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
 use crate::expiry::Cutoff;
 use crate::log::LANES;
 use crate::quota::{Budget, Member};
-use crate::table::Step;
+use crate::table::{Step, STEP_ROWS};
 
 /// No pin can be set further ahead than the longest retention. One that is was set before the clock stepped back.
 const LONGEST_PIN_MS: u64 = 30 * 86_400_000;
@@ -19,6 +20,7 @@ impl Groups {
     pub(crate) fn collect(&self, cutoff: Cutoff) -> Result<bool> {
         let store = &*self.log.env.store;
         self.log.forget_accepted()?;
+        self.each_group(|transaction, step, group, row| self.expire_dead_letters_in(transaction, step, group, row))?;
         let mut has_changed =
             self.each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;
         has_changed |= Step::repeat(store, |transaction, step| {
@@ -73,14 +75,14 @@ impl Groups {
             return Ok(());
         }
         let before = row.updates;
-        for live in Self::live_cycles_in(transaction, group, row.first_live) {
+        for live in Order::LIVE.cycles(transaction, group, 0..=u64::MAX) {
             let (queue, mut cycle) = live?;
             if step.is_full() {
                 break;
             }
             if let Some(record) = self.log.record(transaction, cycle.record_sequence)? {
                 if !self.log.has_expired(transaction, cutoff, cycle.record_sequence, &record)? {
-                    continue;
+                    break;
                 }
             }
             cycle.deadline_ms = 0;
@@ -95,24 +97,49 @@ impl Groups {
 
     /// The first record that a group still needs: one that is about to enter, a live one or a dead letter.
     fn first_pinned_in(&self, transaction: &Transaction<'_>) -> Result<u64> {
-        let (now, number, mut first) = (self.log.env.now_ms(), self.log.of.number(), u64::MAX);
+        let (number, mut first) = (self.log.of.number(), u64::MAX);
         for row in GROUPS.all(transaction) {
             let (group, row @ GroupRow { deleted: false, .. }) = row? else { continue };
             let waiting = LANES
                 .first(transaction, (number, group.lane_id, row.next_record)..=(number, group.lane_id, u64::MAX))?;
             first = waiting.map_or(first, |((_, _, sequence), _)| first.min(sequence));
-            for live in Self::live_cycles_in(transaction, group, row.first_live) {
-                first = first.min(live?.1.record_sequence);
-            }
-            for letter in DEAD_LETTERS.range(transaction, (group, 0)..=(group, u64::MAX)) {
-                let cycle = CYCLES.get(transaction, (group, letter?.1))?.filter(|cycle| cycle.is_dead_letter(now));
-                first = cycle.map_or(first, |cycle| first.min(cycle.record_sequence));
-            }
+            first =
+                first.min(Order::LIVE.least(transaction, group)?).min(Order::DEAD_RECORD.least(transaction, group)?);
         }
         Ok(first)
     }
 
-    /// Deletes the entries of dead letters that are over, and the ended cycles of pruned records.
+    /// Removes the dead letters that are over from the indexes.
+    fn expire_dead_letters_in(
+        &self,
+        transaction: &Transaction<'_>,
+        step: &mut Step,
+        group: GroupId,
+        row: &GroupRow,
+    ) -> Result<()> {
+        let now = self.log.env.now_ms();
+        for letter in Order::DEAD.cycles(transaction, group, 0..=now.saturating_sub(1)).take(STEP_ROWS) {
+            let (queue, cycle) = letter?;
+            index::replace(transaction, (group, queue), Some(&cycle), None, now)?;
+            step.spend(0);
+        }
+        // After the clock has stepped back, a dead letter's time to live starts again. It would otherwise pin the log for longer.
+        let late = now.saturating_add(row.config.dead_letter_ttl_ms).saturating_add(1)..=u64::MAX;
+        for letter in Order::DEAD.cycles(transaction, group, late) {
+            let (queue, old) = letter?;
+            let (mut cycle, latest) = (old.clone(), now.saturating_add(old.terms.dead_letter_ttl_ms));
+            if let Phase::Ended(Ended { expires_at_ms, .. }) = &mut cycle.phase {
+                if *expires_at_ms > latest && !step.is_full() {
+                    *expires_at_ms = latest;
+                    self.put_cycle_in(transaction, (group, queue), Some(&old), &cycle)?;
+                    step.spend(0);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes the oldest entries of dead letters that are over, and the ended cycles of pruned records.
     fn prune_cycles_in(
         &self,
         transaction: &Transaction<'_>,
@@ -123,16 +150,12 @@ impl Groups {
         let (now, floor) = (self.log.env.now_ms(), self.log.state(transaction)?.first_retained);
         for letter in DEAD_LETTERS.range(transaction, (group, 0)..=(group, u64::MAX)) {
             let (key, queue) = letter?;
-            if step.is_full() {
+            let cycle = CYCLES.get(transaction, (group, queue))?;
+            if step.is_full() || cycle.is_some_and(|cycle| !row.deleted && cycle.is_dead_letter(now)) {
                 break;
             }
-            match CYCLES.get(transaction, (group, queue))?.filter(|cycle| !row.deleted && cycle.is_dead_letter(now)) {
-                Some(cycle) => clamp_dead_letter(transaction, (group, queue), cycle, now),
-                None => {
-                    DEAD_LETTERS.delete(transaction, key);
-                    step.spend(0);
-                }
-            }
+            DEAD_LETTERS.delete(transaction, key);
+            step.spend(0);
         }
         for cycle in CYCLES.range(transaction, (group, 0)..=(group, u64::MAX)) {
             let (key, cycle) = cycle?;
@@ -140,6 +163,7 @@ impl Groups {
                 break;
             }
             CYCLES.delete(transaction, key);
+            index::replace(transaction, key, Some(&cycle), None, now)?;
             CYCLE_IDS.delete(transaction, (group, cycle.cycle_id));
             Budget::Bookkeeping.refund(transaction, Member::NOBODY, CYCLE_BYTES)?;
             step.spend(0);
@@ -180,16 +204,5 @@ impl Groups {
             step.spend(0);
         }
         Ok(())
-    }
-}
-
-/// After the clock has stepped back, a dead letter's time to live starts again. It would otherwise pin the log for longer.
-fn clamp_dead_letter(transaction: &Transaction<'_>, key: (GroupId, u64), mut cycle: CycleRow, now_ms: u64) {
-    let latest = now_ms.saturating_add(cycle.terms.dead_letter_ttl_ms);
-    if let Phase::Ended(Ended { expires_at_ms, .. }) = &mut cycle.phase {
-        if *expires_at_ms > latest {
-            *expires_at_ms = latest;
-            CYCLES.put(transaction, key, &cycle);
-        }
     }
 }

@@ -88,7 +88,7 @@ impl Groups {
         Ok(Ok(update))
     }
 
-    fn apply_in(
+    pub(super) fn apply_in(
         &self,
         transaction: &Transaction<'_>,
         group: &GroupId,
@@ -182,7 +182,7 @@ impl Groups {
             phase: Phase::Waiting(Waiting { available_at_ms: now }),
             settled: None,
         };
-        Self::add_cycle_in(transaction, &group, position, &successor)?;
+        self.add_cycle_in(transaction, &group, position, &successor)?;
         let mut state = self.state_of(&group, position, &cycle, DeliveryStateAction::Redrive);
         (state.available_at_ms, state.successor_cycle_id) = (Some(now), Some(successor_id));
         let (_, update) = self.change_in(transaction, &group, &mut row, (queue, &cycle), state)?;

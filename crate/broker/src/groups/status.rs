@@ -5,9 +5,20 @@ use remuda_wire::group::{GroupConfig, GroupMode, GroupStart};
 use remuda_wire::Signed;
 use serde::Serialize;
 
-use super::rows::{GroupId, Phase};
-use super::{Groups, CYCLES, DEAD_LETTERS};
-use crate::log::LANES;
+use super::index::{self, Counts, Order};
+use super::rows::{GroupId, GroupRow};
+use super::{Groups, GROUPS};
+
+/// The unfinished jobs and the dead letters of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Depth {
+    /// Jobs that no worker holds, including delayed ones.
+    pub waiting: u64,
+    /// Jobs that a worker holds.
+    pub leased: u32,
+    /// Dead letters that can be redriven.
+    pub dead: u64,
+}
 
 /// The answer of the `group` route.
 #[derive(Debug, Serialize)]
@@ -17,9 +28,8 @@ pub struct GroupStatus {
     /// The settings that the group was created with, and the digest of that receipt.
     created: Config,
     receipt: String,
-    waiting: u64,
-    leased: u32,
-    dead: u64,
+    #[serde(flatten)]
+    depth: Depth,
 }
 
 /// 64-bit numbers are decimal text, because JavaScript would round them.
@@ -64,35 +74,40 @@ impl From<&GroupConfig> for Config {
 }
 
 impl Groups {
-    /// The status of a group, or `None` if it does not exist or was deleted. The time grows with the group's backlog.
+    /// The status of a group, or `None` if it does not exist or was deleted.
     ///
     /// # Errors
     /// When the store fails.
     pub fn status(&self, group: GroupId) -> anyhow::Result<Option<GroupStatus>> {
-        let (store, now) = (&*self.log.env.store, self.log.env.now_ms());
         let Some(row) = self.row(&group)?.filter(|row| !row.deleted) else { return Ok(None) };
         let Some(ServerMessage::GroupState(first)) = self.update(&group, 0)? else {
             anyhow::bail!("a group begins with its creation");
         };
-        let (number, mut waiting, mut dead) = (self.log.of.number(), 0, 0);
-        // Records enter the queue only when the group is next swept.
-        for entry in LANES.range(store, (number, group.lane_id, row.next_record)..=(number, group.lane_id, u64::MAX)) {
-            entry?;
-            waiting += 1;
-        }
-        for cycle in CYCLES.range(store, (group, row.first_live)..=(group, u64::MAX)) {
-            waiting += u64::from(matches!(cycle?.1.phase, Phase::Waiting(_)));
-        }
-        for letter in DEAD_LETTERS.range(store, (group, 0)..=(group, u64::MAX)) {
-            dead += u64::from(CYCLES.get(store, (group, letter?.1))?.is_some_and(|cycle| cycle.is_dead_letter(now)));
-        }
         Ok(Some(GroupStatus {
             config: (&row.config).into(),
             created: first.config.as_ref().unwrap_or(&row.config).into(),
             receipt: first.receipt.digest().to_string(),
-            waiting,
-            leased: row.in_flight,
-            dead,
+            depth: self.depth(group, &row)?,
         }))
+    }
+
+    /// The depth of each group that is not deleted.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn depths(&self) -> anyhow::Result<Vec<(GroupId, Depth)>> {
+        let rows = GROUPS.all(&*self.log.env.store).filter(|row| !row.as_ref().is_ok_and(|(_, row)| row.deleted));
+        rows.map(|row| row.and_then(|(group, row)| Ok((group, self.depth(group, &row)?)))).collect()
+    }
+
+    /// It reads only what has been appended or has expired since the last maintenance.
+    fn depth(&self, group: GroupId, row: &GroupRow) -> anyhow::Result<Depth> {
+        let store = &*self.log.env.store;
+        let Counts { live, dead } = index::counts(store, group)?;
+        // Records enter the queue only when the group is next swept.
+        let entering = self.log.count_of_lane(group.lane_id, row.next_record)?;
+        let mut expired = Order::DEAD.range(store, group, 0..=self.log.env.now_ms().saturating_sub(1));
+        let dead = expired.try_fold(dead, |dead, row| row.map(|_| dead.saturating_sub(1)))?;
+        Ok(Depth { waiting: (live + entering).saturating_sub(row.in_flight.into()), leased: row.in_flight, dead })
     }
 }

@@ -70,6 +70,8 @@ impl Log {
             LANE_FLOORS.put(transaction, (number, lane), &self.anchor(floor, tail, Some((lane, lane_tail))));
         }
         STATE.put(transaction, number, &state);
+        let recent = self.tail.clone();
+        transaction.after_commit(move || recent.prune(state.first_retained));
         Ok(())
     }
 

@@ -70,7 +70,7 @@ impl Fast {
     }
 
     pub(super) fn owed(&mut self, id: &Bytes32, window: Window, broker: &Broker) -> anyhow::Result<Option<Owed>> {
-        if self.opened.is_none() {
+        if self.opened.is_none() && !broker.is_in_memory(self.cursor.epoch, self.cursor.next_sequence) {
             if let Some(refusal) = broker.floor_above(self.cursor.epoch, self.cursor.next_sequence)? {
                 // Retention overtook a reader that took nothing for so long.
                 let message = refusal.ending(*id).unasked();

@@ -82,14 +82,16 @@ impl Group {
         let owed = |message, then| Ok(Some(Owed { message, then: super::Then::Group(then) }));
         loop {
             let cursor = cursors.get(&self.group).copied().unwrap_or(0);
-            if let Some(update) = self.groups.update(&self.group, cursor)? {
-                return owed(update, Then::Update);
+            if cursor < self.follow_ons || self.groups.may_have_new_update(&self.group, cursor) {
+                if let Some(update) = self.groups.update(&self.group, cursor)? {
+                    return owed(update, Then::Update);
+                }
+                // Ends the connection. The next subscription is refused with the signed anchor.
+                anyhow::ensure!(
+                    !self.groups.is_pruned(&self.group, cursor)?,
+                    "a session fell behind a group's retention floor"
+                );
             }
-            // Ends the connection. The next subscription is refused with the signed anchor.
-            anyhow::ensure!(
-                !self.groups.is_pruned(&self.group, cursor)?,
-                "a session fell behind a group's retention floor"
-            );
             match &mut self.reads {
                 Reads::Leases => {
                     let consumer = Consumer {
@@ -107,8 +109,10 @@ impl Group {
                         Attempt::Nothing => return Ok(None),
                     }
                 }
+                Reads::DeadLetters { next_update, .. } if *next_update >= cursor => return Ok(None),
                 Reads::DeadLetters { next_update, above } => {
                     let Some((at, sequence)) = self.groups.dead_letter(&self.group, *next_update)? else {
+                        *next_update = cursor;
                         return Ok(None);
                     };
                     if at >= cursor {

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, Result};
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
-use axum::http::{header, StatusCode, Version};
+use axum::http::{header, Method, StatusCode, Version};
 use axum::response::Response;
-use futures_util::{stream, StreamExt};
+use futures_util::{stream, FutureExt, StreamExt};
 use hyper::upgrade::OnUpgrade;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -19,6 +19,7 @@ use super::owners::Route;
 use super::peers::PeerKey;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+const DELETION_GRACE: Duration = Duration::from_secs(5);
 /// Shorter than the time after which a node closes a silent connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Failures are logged at most this often, because waiting requests are tried again.
@@ -59,6 +60,12 @@ impl Forwarder {
         }
     }
 
+    /// Fails for a node that is frozen. Without the database, no lease would end a request to it.
+    pub async fn check(&self, route: &Route) -> Result<()> {
+        let answer = self.client.get(format!("https://{}/alive", route.address).parse()?);
+        Ok(tokio::time::timeout(CONNECT_TIMEOUT, answer).await?.map(drop)?)
+    }
+
     /// The request, its response and an upgraded connection all end with the owner's lease.
     pub async fn send(&self, route: Route, mut request: Request) -> Result<Response, Unanswered> {
         let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
@@ -69,11 +76,14 @@ impl Forwarder {
         if upgrade.is_none() {
             request.headers_mut().remove(header::CONNECTION);
         }
+        // Deleting a stream ends its lease before the owner answers.
+        let grace = if request.method() == Method::DELETE { DELETION_GRACE } else { Duration::ZERO };
+        let ended = route.clone().ended().then(|()| tokio::time::sleep(grace));
         let mut response = tokio::select! {
             answer = self.client.request(request) => {
                 answer.map_err(|error| Unanswered { was_sent: !error.is_connect(), cause: error.into() })?
             }
-            () = route.clone().ended() => return Err(Unanswered { cause: anyhow!("its lease ended"), was_sent: true }),
+            () = ended => return Err(Unanswered { cause: anyhow!("its lease ended"), was_sent: true }),
         };
         if let Some(client) = upgrade.filter(|_| response.status() == StatusCode::SWITCHING_PROTOCOLS) {
             tokio::spawn(tunnel(client, hyper::upgrade::on(&mut response), route));

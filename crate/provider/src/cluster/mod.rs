@@ -6,6 +6,7 @@
 //! A node opens a stream when a request needs it and nobody has its lease. It closes the stream when that is idle.
 
 mod forward;
+mod health;
 mod owners;
 mod peers;
 mod pending;
@@ -23,6 +24,7 @@ use remuda_wire::Bytes32;
 use tokio::sync::watch;
 
 use self::forward::Forwarder;
+use self::health::Health;
 use self::owners::Owners;
 pub use self::peers::PeerKey;
 pub use self::routing::Caller;
@@ -51,6 +53,7 @@ pub struct Node {
     registry: Arc<Registry>,
     topics: Option<LeasedTopics>,
     database: Arc<Database>,
+    health: Health,
     owners: Owners,
     forwarder: Forwarder,
     /// Changes while the database answers, which ends the relayed connections. Nothing watches their next node.
@@ -67,8 +70,12 @@ pub struct Node {
 /// The figures of a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Report {
-    /// Whether the last renewal of its leases succeeded.
+    /// Whether the last renewal of its leases and the last test commit succeeded.
     pub is_database_up: bool,
+    /// Whether commits wait for a standby's disk.
+    pub is_database_replicated: bool,
+    /// The streams of the whole cluster that have lost commits and await their recovery. The topics count as one.
+    pub stopped_streams: u64,
     /// The streams that it has open.
     pub open_streams: u64,
     /// Requests that it passed to another node.
@@ -89,12 +96,13 @@ impl Node {
         key: &PeerKey,
         timeouts: Timeouts,
     ) -> Result<Arc<Self>> {
-        let (owners, relays, is_leaving, loading, forwarded, lost_leases) = Default::default();
+        let (health, owners, relays, is_leaving, loading, forwarded, lost_leases) = Default::default();
         let forwarder = Forwarder::new(key)?;
         let node = Arc::new(Self {
             registry,
             topics,
             database,
+            health,
             owners,
             forwarder,
             relays,
@@ -111,7 +119,9 @@ impl Node {
     /// The current figures.
     pub fn report(&self) -> Report {
         Report {
-            is_database_up: self.database.failure().is_none(),
+            is_database_up: self.is_database_up(),
+            is_database_replicated: self.database.is_replicated(),
+            stopped_streams: u64::try_from(self.database.losses().len()).unwrap_or(u64::MAX),
             open_streams: u64::try_from(self.registry.loaded().len()).unwrap_or(u64::MAX),
             forwarded: self.forwarded.load(Ordering::Relaxed),
             lost_leases: self.lost_leases.load(Ordering::Relaxed),

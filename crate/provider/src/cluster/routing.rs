@@ -65,8 +65,11 @@ impl Node {
     async fn answer(self: &Arc<Self>, local: Router, caller: Caller, request: Request) -> Result<Response, Problem> {
         let mut pending = Pending::new(request);
         let is_relayed = pending.parts.headers.remove(RELAYED).is_some() && caller == Caller::Peer;
-        if pending.parts.uri.path() == "/health" && self.database.failure().is_some() {
-            return Err(database_down());
+        if pending.parts.uri.path() == "/health" {
+            if !self.is_database_up() {
+                return Err(database_down());
+            }
+            return Ok(self.with_losses(local.oneshot(pending.request()?).await.into_response()));
         }
         let Some(unit) = self.unit_of(&mut pending).await? else {
             return Ok(local.oneshot(pending.request()?).await.into_response());
@@ -99,6 +102,10 @@ impl Node {
         let others = self.database.others();
         let Some(address) = others.into_iter().cycle().nth(attempt) else { return Ok(None) };
         let route = Route::via(address, self.relays.subscribe());
+        if let Err(cause) = self.forwarder.check(&route).await {
+            self.forwarder.log(&route.address, &cause);
+            return Ok(None);
+        }
         pending.parts.headers.insert(RELAYED, HeaderValue::from_static("1"));
         let response = self.forward(route, pending).await;
         pending.parts.headers.remove(RELAYED);

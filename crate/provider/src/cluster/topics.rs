@@ -51,6 +51,11 @@ impl LeasedTopics {
         let _changing = lock(&self.changing);
         if lock(&self.open).is_none() {
             let store = Arc::new(Store::new(catalog.open_or_create(ENGINE)?));
+            // New envelopes would get the ids of the lost ones.
+            if let Some(cause) = store.loss() {
+                store.close()?;
+                anyhow::bail!("the topics are stopped: {cause}. See \"A database that went back\" in the manual");
+            }
             let (stop, stopped) = watch::channel(false);
             let topics = Topics::open(Arc::clone(&store), &self.options, self.clock.clone(), stopped)?;
             tokio::spawn(Arc::clone(&topics).run());

@@ -16,6 +16,7 @@ use crate::topics::ENGINE;
 /// How often leases are checked, both this node's and those that it forwards to.
 const WATCH: Duration = Duration::from_millis(250);
 const IDLE_CHECK: Duration = Duration::from_secs(1);
+const HEALTH_CHECK: Duration = Duration::from_secs(2);
 /// How often streams that need maintenance are looked for.
 const SWEEP: Duration = Duration::from_secs(5);
 /// How many streams are closed at once.
@@ -31,6 +32,8 @@ pub(super) fn start(node: &Arc<Node>) {
         }
         node.blocking(|node| Ok(node.owners.refresh(&node.database)?)).await
     });
+    repeat(node, "a test commit", HEALTH_CHECK, async |node| node.blocking(Node::check_commits).await);
+    repeat(node, "reporting lost commits", IDLE_CHECK, async |node| node.blocking(Node::check_losses).await);
     repeat(node, "closing idle streams", IDLE_CHECK, async |node| {
         node.unload_all(Unloading::Idle(node.timeouts.idle_ms)).await
     });
@@ -79,7 +82,7 @@ impl Node {
         let topics =
             self.blocking(|node| node.topics.as_ref().map_or(Ok(false), |topics| topics.unload_unless(|| false))).await;
         let streams = self.unload_all(Unloading::Handover).await;
-        topics.and(streams)
+        topics.and(streams).and(self.blocking(|node| Ok(node.database.leave()?)).await)
     }
 
     async fn unload_all(&self, reason: Unloading) -> Result<()> {

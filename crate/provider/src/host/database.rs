@@ -35,7 +35,7 @@ pub(super) struct DatabaseSettings {
     /// The address at which other nodes reach --peer-listen, if it is not that address itself.
     #[arg(long, value_name = "HOST:PORT", requires = "database")]
     peer_address: Option<Authority>,
-    /// The size of this node's connection pool.
+    /// The limit on this node's connections for statements. Leases use one more, and so does a backup.
     #[arg(long, value_name = "COUNT", default_value_t = 16, value_parser = value_parser!(u16).range(1..))]
     database_connections: u16,
     /// How long the streams of a failed node wait for another node, in milliseconds.

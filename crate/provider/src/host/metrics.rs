@@ -12,6 +12,7 @@ use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Metric, Registry as Metrics};
+use remuda_broker::quota::Budget;
 
 use super::guard::Guard;
 use crate::cluster::{self, LeasedTopics, Node};
@@ -31,7 +32,7 @@ pub(super) enum Sources {
 
 pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>, sources: Sources) -> Router {
     let scrape = async move || {
-        let work = tokio::task::spawn_blocking(move || anyhow::Ok(render(&registry.reports(), &guard, &sources)?));
+        let work = tokio::task::spawn_blocking(move || anyhow::Ok(render(&registry, &guard, &sources)?));
         let text = work.await.map_err(anyhow::Error::from)??;
         Ok::<_, Problem>(
             ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], text)
@@ -50,7 +51,7 @@ where
     family
 }
 
-fn render(reports: &[Report], guard: &Guard, sources: &Sources) -> Result<String, std::fmt::Error> {
+fn render(registry: &Registry, guard: &Guard, sources: &Sources) -> Result<String, std::fmt::Error> {
     let metrics = &mut Metrics::with_prefix("remuda");
     let up = family::<Level>(metrics, "stream_up", "1 unless the stream is quarantined or its storage fails");
     let used = family::<Level>(metrics, "stream_used_bytes", "The use of each budget");
@@ -62,23 +63,22 @@ fn render(reports: &[Report], guard: &Guard, sources: &Sources) -> Result<String
     let refusals = family::<Counter>(metrics, "refusals", "Refused requests and sessions");
     let commits = family::<Counter>(metrics, "commits", "Durable commits");
     let failures = family::<Counter>(metrics, "failed_commits", "Commits that the storage refused");
-    for Report { stream_id, problem, usage, counters, commits: (succeeded, failed), .. } in reports {
+    for Report { stream_id, problem, usage, counters, commits: (succeeded, failed), .. } in &registry.reports() {
         let stream = vec![("stream", stream_id.clone())];
         let with = |name, value: &str| [stream.clone(), vec![(name, value.to_owned())]].concat();
         let open = u64::try_from(usage.sessions).unwrap_or(u64::MAX);
-        for (family, value) in
-            [(&up, problem.is_none().into()), (&limit, usage.limit_bytes), (&disk, usage.disk_bytes), (&sessions, open)]
-        {
+        for (family, value) in [(&up, problem.is_none().into()), (&disk, usage.disk_bytes), (&sessions, open)] {
             family.get_or_create(&stream).set(value);
         }
-        for (budget, bytes) in [
-            ("records", usage.record_bytes),
-            ("snapshots", usage.snapshot_bytes),
-            ("archive", usage.archive_bytes),
-            ("bookkeeping", usage.bookkeeping_bytes),
-            ("files", usage.file_bytes),
+        for (name, budget, bytes) in [
+            ("records", Budget::Records, usage.record_bytes),
+            ("snapshots", Budget::Snapshots, usage.snapshot_bytes),
+            ("archive", Budget::Archive, usage.archive_bytes),
+            ("bookkeeping", Budget::Bookkeeping, usage.bookkeeping_bytes),
+            ("files", Budget::Files, usage.file_bytes),
         ] {
-            used.get_or_create(&with("budget", budget)).set(bytes);
+            used.get_or_create(&with("budget", name)).set(bytes);
+            limit.get_or_create(&with("budget", name)).set(budget.size(usage.limit_bytes));
         }
         for (family, count) in
             [(&requests, counters.requests), (&appends, counters.appends), (&commits, *succeeded), (&failures, *failed)]
@@ -94,6 +94,11 @@ fn render(reports: &[Report], guard: &Guard, sources: &Sources) -> Result<String
         "Requests over --requests-per-second",
         ConstCounter::new(guard.rate_limited.load(Ordering::Relaxed)),
     );
+    register_queues(metrics, registry);
+    // A scrape must not wait for a database that is down.
+    if !matches!(sources, Sources::Node(node) if !node.report().is_database_up) {
+        register_backup(metrics, registry);
+    }
     let topics = match sources {
         Sources::Alone(topics) => topics.as_ref().map(|topics| topics.report()),
         Sources::Node(node) => {
@@ -109,9 +114,37 @@ fn render(reports: &[Report], guard: &Guard, sources: &Sources) -> Result<String
     Ok(text)
 }
 
+fn register_queues(metrics: &mut Metrics, registry: &Registry) {
+    let waiting = family::<Level>(metrics, "queue_waiting_jobs", "The depth of a group's queue, without leased jobs");
+    let leased = family::<Level>(metrics, "queue_leased_jobs", "Jobs that a worker holds");
+    let dead = family::<Level>(metrics, "queue_dead_letters", "Dead letters that can be redriven");
+    for (stream, group, depth) in registry.queues() {
+        let ids = [("stream", stream), ("lane", group.lane_id), ("group", group.group_id)];
+        let labels = ids.map(|(name, id)| (name, id.to_string())).to_vec();
+        for (family, count) in [(&waiting, depth.waiting), (&leased, depth.leased.into()), (&dead, depth.dead)] {
+            family.get_or_create(&labels).set(count);
+        }
+    }
+}
+
+fn register_backup(metrics: &mut Metrics, registry: &Registry) {
+    match registry.last_backup() {
+        Ok((at_ms, skipped)) => {
+            let time = ConstGauge::new(at_ms / 1_000);
+            metrics.register("last_backup_timestamp_seconds", "When the last backup ended, or 0", time);
+            metrics.register("last_backup_skipped_streams", "Streams that it lacks", ConstGauge::new(skipped));
+        }
+        Err(error) => tracing::warn!("the last backup is missing from the metrics: {error:#}"),
+    }
+}
+
 fn register_node(metrics: &mut Metrics, report: &cluster::Report) {
     let up = ConstGauge::new(u64::from(report.is_database_up));
-    metrics.register("database_up", "1 unless the last renewal of the leases failed", up);
+    metrics.register("database_up", "1 unless renewals of the leases or commits fail", up);
+    let replicated = ConstGauge::new(u64::from(report.is_database_replicated));
+    metrics.register("database_replicated", "1 while commits wait for a standby's disk", replicated);
+    let stopped = ConstGauge::new(report.stopped_streams);
+    metrics.register("stopped_streams", "Streams of the cluster that lost commits and need a recovery", stopped);
     metrics.register("open_streams", "Streams that this node signs for", ConstGauge::new(report.open_streams));
     metrics.register("forwarded_requests", "Requests passed to another node", ConstCounter::new(report.forwarded));
     metrics.register("lost_leases", "Leases that ran out", ConstCounter::new(report.lost_leases));

@@ -2,6 +2,7 @@
 
 mod backups;
 mod database;
+mod environment;
 mod guard;
 mod import;
 mod key;
@@ -10,11 +11,13 @@ mod topics;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{ensure, Context, Result};
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::from_fn_with_state;
+use axum::routing::get;
 use axum::Router;
 use clap::Args;
 use remuda_broker::clock::Clock;
@@ -30,14 +33,13 @@ use self::metrics::Sources;
 use crate::cluster::{Caller, LeasedTopics, Node, PeerKey};
 use crate::problem::Problem;
 use crate::registry::{Backups, Options, Registry, MAX_STREAMS};
-use crate::server::{bind, serve_peers, serve_until_stopped};
+use crate::server::{self, bind, serve_peers, serve_until_stopped, LogFormat};
 use crate::topics::{Options as TopicsOptions, TopicsSettings};
 use crate::{http, websocket};
 
-const MIN_TOKEN_BYTES: usize = 32;
-
 /// Arguments of `host`.
 #[derive(Clone, Debug, Args)]
+#[command(mut_args = environment::with_variable)]
 pub struct HostSettings {
     /// The folder for the provider key and all streams; created when missing.
     #[arg(long, required_unless_present = "database")]
@@ -48,8 +50,8 @@ pub struct HostSettings {
     /// The public URL, with any path prefix that the proxy removes. Defaults to the listening address.
     #[arg(long, value_parser = public_address)]
     url: Option<String>,
-    /// An origin whose pages may connect; repeat it for several. Requests from other pages are refused.
-    #[arg(long = "origin", value_name = "ORIGIN", value_parser = origin)]
+    /// An origin whose pages may connect; repeat it or use commas for several. Requests from other pages are refused.
+    #[arg(long = "origin", value_name = "ORIGIN", value_parser = origin, value_delimiter = ',')]
     origins: Vec<HeaderValue>,
     /// The limit on streams that are not closed.
     #[arg(long, default_value_t = MAX_STREAMS)]
@@ -66,6 +68,12 @@ pub struct HostSettings {
     /// The folder that `POST /admin/backups` writes to.
     #[arg(long, value_name = "FOLDER")]
     backups: Option<PathBuf>,
+    /// A file with the operator token, instead of REMUDA_OPERATOR_TOKEN. Further lines are accepted as tokens too.
+    #[arg(long, value_name = "FILE", env = "REMUDA_OPERATOR_TOKEN_FILE")]
+    operator_token_file: Option<PathBuf>,
+    /// The format of the log.
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
+    log_format: LogFormat,
     #[command(flatten)]
     topics: TopicsSettings,
     /// Offsets the clock, to open data from another time.
@@ -79,16 +87,18 @@ pub struct HostSettings {
 }
 
 /// Serves until SIGTERM or SIGINT. With `--import` it returns after the import instead.
-///
-/// # Errors
-/// Without a usable token, address or storage.
-pub async fn serve(program: &str, host: HostSettings) -> Result<()> {
+/// It fails without a usable token, address or storage.
+pub fn run(program: &str, host: HostSettings) -> ExitCode {
+    server::run(host.log_format, serve(program, host))
+}
+
+async fn serve(program: &str, host: HostSettings) -> Result<()> {
+    #[cfg(unix)]
+    server::ignore_hangups()?;
     if host.database.import()? {
         return Ok(());
     }
-    const NEXT: &str = "REMUDA_OPERATOR_TOKEN_NEXT";
-    let mut operator_tokens = vec![token("REMUDA_OPERATOR_TOKEN")?];
-    operator_tokens.extend(std::env::var_os(NEXT).filter(|next| !next.is_empty()).map(|_| token(NEXT)).transpose()?);
+    let operator_tokens = environment::operator_tokens(host.operator_token_file.as_deref())?;
     ensure!(
         host.url.is_some() || host.listen.ip().is_loopback(),
         "Pass --url with the provider's public https:// URL."
@@ -109,7 +119,9 @@ pub async fn serve(program: &str, host: HostSettings) -> Result<()> {
             None => registry.close().await,
         }
     };
-    let routes = routes.layer(from_fn_with_state(guard, guard::admit));
+    // A proxy asks this before each request, so it is outside the limits.
+    let alive = Router::new().route("/alive", get(StatusCode::NO_CONTENT));
+    let routes = alive.fallback_service(routes.layer(from_fn_with_state(guard, guard::admit)));
     let served = serve_until_stopped(listener, routes, &greeting, host.stop_on_stdin_close, close).await;
     served.and(registry.release())
 }
@@ -178,18 +190,9 @@ impl Start<'_> {
     }
 }
 
-fn token(variable: &str) -> anyhow::Result<String> {
-    let token = std::env::var(variable).unwrap_or_default().trim().to_owned();
-    ensure!(
-        token.len() >= MIN_TOKEN_BYTES && token.bytes().all(|byte| byte.is_ascii_graphic()),
-        "Set {variable} to at least {MIN_TOKEN_BYTES} random ASCII characters, such as the output of `openssl rand -hex 32`."
-    );
-    Ok(token)
-}
-
 /// The origin as a browser writes it, and the path without its final slash.
 fn split_url(text: &str) -> anyhow::Result<(String, String)> {
-    let uri: Uri = text.parse()?;
+    let uri: Uri = text.trim().parse()?;
     let (Some(scheme @ ("http" | "https")), Some(authority), None) = (uri.scheme_str(), uri.authority(), uri.query())
     else {
         anyhow::bail!("expected a URL such as https://example.com");

@@ -3,11 +3,16 @@
 use std::sync::{Arc, PoisonError};
 
 use anyhow::{Context, Result};
+use remuda_broker::table::Cell;
 use remuda_store::{Catalog, Store};
 use remuda_wire::Bytes32;
 
 use super::{Entry, Registry};
 use crate::http::bytes32;
+
+/// When the last backup ended, in milliseconds since 1970, and how many streams it lacks.
+const LAST_BACKUP: Cell<u64> = Cell::new("last-backup");
+const LAST_SKIPPED: Cell<u64> = Cell::new("last-backup-skipped");
 
 /// A place for backups.
 pub trait Backups: Send + Sync {
@@ -42,7 +47,21 @@ impl Registry {
             Ok(())
         })?;
         tracing::info!(location, skipped = skipped.len(), "a backup was written");
+        self.root.write(|transaction| {
+            LAST_BACKUP.put(transaction, &self.options.clock.now_ms());
+            LAST_SKIPPED.put(transaction, &skipped.len().try_into()?);
+            anyhow::Ok(())
+        })?;
         Ok((location, skipped))
+    }
+
+    /// The time of the last backup by any node, in milliseconds since 1970, and the number of streams that it lacks.
+    /// Both are zero before the first.
+    ///
+    /// # Errors
+    /// When the storage fails.
+    pub fn last_backup(&self) -> Result<(u64, u64)> {
+        Ok((LAST_BACKUP.get(&*self.root)?.unwrap_or(0), LAST_SKIPPED.get(&*self.root)?.unwrap_or(0)))
     }
 
     /// A cluster's root lacks the key. Its backup gets it, and is then a complete data folder.

@@ -19,6 +19,7 @@ use tracing::Instrument;
 
 use super::notes::Note;
 use super::on_demand::schedule;
+use super::operator::LOSS_ADVICE;
 use super::{Entry, Options, Registry, Serving, Status};
 use crate::chain::LocalChain;
 use crate::http::{bytes32, stream_routes};
@@ -75,6 +76,10 @@ impl Registry {
     pub(super) fn try_start(&self, id: &Bytes32) -> Result<()> {
         let span = tracing::error_span!("stream", %id);
         let serving = span.in_scope(|| self.open_stream(id))?;
+        let env = &serving.stream.exchange.env;
+        if let Some(cause) = env.store.loss().filter(|_| env.stream().status == StreamStatus::Active) {
+            tracing::error!(stream = %id, "the stream is quarantined: {cause}. {LOSS_ADVICE}");
+        }
         self.spawn(serving.stop.subscribe(), Arc::clone(&serving.stream.exchange).run().instrument(span));
         self.set(id, Some(Entry::Serving(Arc::new(serving))));
         Ok(())
@@ -113,8 +118,11 @@ impl Registry {
         let (cause, heals) =
             (format!("{error:#}"), matches!(error.downcast_ref(), Some(Error::Unavailable(_) | Error::InUse)));
         if !matches!(self.find(id), Some(Entry::Quarantined { cause: known, .. }) if known == cause) {
-            let fix =
-                if heals { "It will be tried again" } else { "Restore its folder and restart, or delete the stream" };
+            let fix = match (heals, self.is_shared) {
+                (true, _) => "It will be tried again",
+                (false, true) => "Run `remuda stream recover --lost`, or delete the stream",
+                (false, false) => "Restore its folder and restart, or delete the stream",
+            };
             tracing::error!(stream = %id, "the stream is quarantined: {cause}. {fix}.");
         }
         self.set(id, Some(Entry::Quarantined { cause, heals }));

@@ -48,6 +48,21 @@ impl Registry {
         self.write_notes(&[*id]).map(|()| true)
     }
 
+    /// Has some node open and report a stream whose storage has lost commits. The loss may include its place in the list.
+    ///
+    /// # Errors
+    /// When the storage fails.
+    pub fn schedule_lost(&self, id: &Bytes32) -> Result<()> {
+        self.index.advance(id, Status::Active)?;
+        self.root.write(|transaction| schedule(transaction, id, 0))
+    }
+
+    /// The ids of the streams that are quarantined here.
+    pub fn quarantined(&self) -> Vec<Bytes32> {
+        let entries = self.entries().into_iter();
+        entries.filter(|(_, entry)| matches!(entry, Entry::Quarantined { .. })).map(|(id, _)| id).collect()
+    }
+
     /// Starts a request for a stream that is open or quarantined here.
     pub fn visit(&self, id: &Bytes32) -> Option<Visit> {
         let streams = self.streams.read().unwrap_or_else(PoisonError::into_inner);

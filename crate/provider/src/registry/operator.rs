@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_broker::exchange::{Counters, Exchange, Usage};
+use remuda_broker::groups::{Depth, GroupId};
 use remuda_wire::chain::{DeliveryClass, StreamStatus};
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,7 @@ use crate::http::bytes32;
 use crate::problem::Problem;
 
 const MAX_LANES: usize = 64;
+pub(super) const LOSS_ADVICE: &str = "The stream can be read, but takes no more records. Run `remuda stream recover`.";
 
 /// The state of one stream.
 #[derive(Debug, Default, Serialize)]
@@ -27,7 +29,7 @@ const MAX_LANES: usize = 64;
 pub struct Report {
     /// Its id in hexadecimal digits.
     pub stream_id: String,
-    /// `active`, `closed` or `quarantined`.
+    /// `active`, `closed` or `quarantined`. A stream whose storage has lost commits is quarantined, but can be read.
     pub status: &'static str,
     /// Why it is quarantined, or why its storage fails.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -56,10 +58,16 @@ impl Report {
             }
         };
         let (stream, store, usage) = (exchange.env.stream(), &exchange.env.store, exchange.usage());
+        let (is_active, failure) = (stream.status == StreamStatus::Active, store.failure());
+        let loss = store.loss().filter(|_| is_active).map(|cause| format!("{cause}. {LOSS_ADVICE}"));
         Self {
             stream_id,
-            status: if stream.status == StreamStatus::Active { "active" } else { "closed" },
-            problem: store.failure().map(|error| error.to_string()).or(usage.as_ref().err().map(ToString::to_string)),
+            status: match (is_active, &loss) {
+                (true, None) => "active",
+                (true, Some(_)) => "quarantined",
+                (false, _) => "closed",
+            },
+            problem: loss.or(failure.map(|error| error.to_string())).or(usage.as_ref().err().map(ToString::to_string)),
             class: Some(stream.delivery_class.name().to_lowercase()),
             usage: usage.unwrap_or_default(),
             counters: exchange.counters(),
@@ -72,6 +80,21 @@ impl Registry {
     /// The state of every stream that is open or quarantined here. It blocks on the storage.
     pub fn reports(&self) -> Vec<Report> {
         self.entries().into_iter().map(|(id, entry)| Report::of(&id, entry)).collect()
+    }
+
+    /// The depth of each group of the streams that are open here. It blocks on the storage.
+    pub fn queues(&self) -> Vec<(Bytes32, GroupId, Depth)> {
+        let mut queues = Vec::new();
+        for (id, serving) in self.serving() {
+            let exchange = &serving.stream.exchange;
+            if exchange.env.stream().delivery_class == DeliveryClass::Standard {
+                match exchange.groups.depths() {
+                    Ok(depths) => queues.extend(depths.into_iter().map(|(group, depth)| (id, group, depth))),
+                    Err(error) => tracing::warn!(stream = %id, "the groups are missing from the metrics: {error:#}"),
+                }
+            }
+        }
+        queues
     }
 
     /// The state of every stream. One that is not open here has its last stored report.
@@ -100,6 +123,9 @@ impl Registry {
 
     fn active_stream(&self, id: &str) -> Result<Arc<Exchange>, Problem> {
         match self.main_stream(id)? {
+            (_, Entry::Serving(serving)) if serving.stream.exchange.env.store.loss().is_some() => {
+                Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "stream-quarantined", LOSS_ADVICE))
+            }
             (_, Entry::Serving(serving)) if serving.stream.exchange.env.stream().status == StreamStatus::Active => {
                 Ok(Arc::clone(&serving.stream.exchange))
             }
@@ -119,6 +145,7 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         .route("/admin/streams/{id}", get(report).delete(delete))
         .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
+        .route("/admin/streams/{id}/compact", post(compact))
         .route("/admin/backups", post(back_up))
         .layer(DefaultBodyLimit::max(32 << 10))
 }
@@ -195,6 +222,15 @@ async fn reopen_lanes(
         Problem::new(StatusCode::CONFLICT, "lane-deleted", format!("The lane {lane} was deleted. Use another name."))
     };
     exchange.reopen_lanes(&lanes).await?.map(|()| StatusCode::NO_CONTENT).map_err(deleted)
+}
+
+async fn compact(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<Json<Value>, Problem> {
+    let (id, Entry::Serving(serving)) = registry.main_stream(&id)? else { return Err(Problem::quarantined()) };
+    let store = Arc::clone(&serving.stream.exchange.env.store);
+    let rewrite = move || Ok((store.stored_bytes()?, store.erase().and_then(|()| store.stored_bytes())?));
+    let (before, after) = registry.options.clock.write(rewrite).await?;
+    tracing::info!(stream = %id, before, after, "the stream was compacted");
+    Ok(Json(json!({ "diskBytes": after, "freedBytes": before.saturating_sub(after) })))
 }
 
 async fn back_up(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {

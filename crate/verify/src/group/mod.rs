@@ -20,6 +20,7 @@
 mod chain;
 mod cycle;
 mod dead_letter;
+mod newcomer;
 mod queue;
 mod segment;
 mod subscription;
@@ -29,5 +30,6 @@ mod tests;
 pub use chain::{Applied, GroupChain, GroupName};
 pub(crate) use dead_letter::admit_dead_letter;
 pub use dead_letter::DeadLetterSubscription;
+pub use newcomer::{is_newcomer, mark_newcomer};
 pub use segment::GroupSegment;
 pub use subscription::{GroupSubscription, GroupSubscriptionConfig};
