@@ -32,6 +32,7 @@ pub struct AdmittedGrant {
 /// The start of a nonce that carries Remuda's caveats. A byte of flags and a 12-byte member tag follow.
 const CAVEATS: &[u8; 7] = b"remuda\x01";
 const NO_CLOSING: u8 = 1;
+const OWNER: u8 = 2;
 
 impl AdmittedGrant {
     fn has_caveats(&self) -> bool {
@@ -43,10 +44,17 @@ impl AdmittedGrant {
         !self.has_caveats() || self.grant.grant_nonce.0[CAVEATS.len()] & NO_CLOSING == 0
     }
 
+    /// Whether the owner issued the grant to itself. It then has no member's share, and may move groups.
+    pub fn is_owner(&self) -> bool {
+        self.has_caveats() && self.grant.grant_nonce.0[CAVEATS.len()] & OWNER != 0
+    }
+
     /// The member that the issuer named, or else the holder key.
     pub fn member(&self) -> Member {
         let tagged = Member::at(&self.grant.grant_nonce, CAVEATS.len() + 1);
-        if self.has_caveats() && tagged != Member::NOBODY {
+        if self.is_owner() {
+            Member::NOBODY
+        } else if self.has_caveats() && tagged != Member::NOBODY {
             tagged
         } else {
             Member::at(&self.grant.holder_signing_key.0, 0)

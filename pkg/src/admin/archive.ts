@@ -1,11 +1,10 @@
 /** The owner's verified access to what the snapshot store holds of one lane. It does not interpret the content. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { request } from "../cbqs/store/http.js";
 import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import { generateHolderKey } from "../keys/holder-key.js";
 import type { Owner } from "./owner.js";
+import { storeRequest } from "./store-request.js";
 
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
 const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
@@ -114,23 +113,7 @@ export class LaneArchive extends LaneReader {
     return file.length > 0 ? file : null;
   }
 
-  /** Members never ask for earlier versions, so these requests are made here and add nothing to the client. */
-  async #request(action: string, body: string): Promise<Uint8Array> {
-    const { owner, remuda } = this;
-    const [{ stream }, { publicKey, privateKey }, member] = await Promise.all([
-      owner.read(),
-      generateHolderKey(),
-      owner.chain.platform.client.generateMemberKey(),
-    ]);
-    const access = {
-      nodes: [owner.chain.node],
-      streamId: owner.streamId,
-      grant: () => owner.grant(stream, { holderKey: publicKey, memberKey: member.publicKey, verbs: ["REPLAY"] }),
-      sign: async (digest: Uint8Array) =>
-        new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
-      nowMs: () => Date.now() + remuda.status.clockOffsetMs,
-      relearnClock: () => void remuda.worker.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
-    };
-    return request(access, `${this.lane}/${action}`, body);
+  #request(action: string, body: string): Promise<Uint8Array> {
+    return storeRequest(this.owner, this.remuda, `${this.lane}/${action}`, body);
   }
 }

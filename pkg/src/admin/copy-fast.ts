@@ -8,6 +8,7 @@ import { LaneReader } from "./archive.js";
 import { copiesOf } from "./copy-authors.js";
 import { appendAll, copyDocument, type LaneContent, readLane } from "./copy-document.js";
 import { copyLanes, finishLanes, isEqual, requireListedAsCreated, withinRate } from "./copy-lanes.js";
+import type { Progress } from "./copy-progress.js";
 import { RetainedBatches } from "./copy-proof.js";
 import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
@@ -17,7 +18,12 @@ import type { MigrationResult } from "./state.js";
 const PART_OVERHEAD_BYTES = 13 + 84 + 16;
 
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
-export async function copyFast(source: Remuda, target: Remuda, maxMessageBytes: number): Promise<MigrationResult> {
+export async function copyFast(
+  source: Remuda,
+  target: Remuda,
+  maxMessageBytes: number,
+  progress: Progress,
+): Promise<MigrationResult> {
   const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
   const lanes = await copyLanes(source, target);
   const end = await withinRate(source, () => markEnd(source));
@@ -42,6 +48,7 @@ export async function copyFast(source: Remuda, target: Remuda, maxMessageBytes: 
       ? copyDocument(content.entries, copy, { partBytes, marks })
       : copyInOrder(content, copy, isDocument ? marks : null));
     result.records += count;
+    progress.add("copy", count, 0);
     result.hasGap ||= content.hasGap;
     if (isDocument) result.documents += 1;
     if (isDocument && content.hasGap) result.incomplete.push(to);

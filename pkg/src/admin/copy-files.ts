@@ -6,6 +6,7 @@ import { chunkIndexes } from "../files/format.js";
 import { type ListedFile, listAll } from "../files/manage.js";
 import { Transfer } from "../files/transfer.js";
 import { createMissing, mapLanes } from "./copy-lanes.js";
+import type { Progress } from "./copy-progress.js";
 import { adminError } from "./error.js";
 import type { StreamAdmin } from "./stream.js";
 
@@ -16,7 +17,7 @@ export interface Side {
 }
 
 /** Returns how many files there are. Chunks from an interrupted run are not sent again. */
-export async function copyFiles(from: Side, to: Side, { signal }: Abortable): Promise<number> {
+export async function copyFiles(from: Side, to: Side, { signal }: Abortable, progress: Progress): Promise<number> {
   const [source, target] = [new Transfer(from.remuda, { signal }), new Transfer(to.remuda, { signal })];
   // A proxy may also answer 404 while its provider is down, so that answer counts only after the provider has answered.
   const files = (await listSource(source)) ?? (await from.admin.read().then(() => listSource(source))) ?? [];
@@ -38,6 +39,7 @@ export async function copyFiles(from: Side, to: Side, { signal }: Abortable): Pr
       const differs = hasCode(thrown, "client/file-corrupt") || hasCode(thrown, "client/file-not-found");
       throw differs ? adminError("admin/migration-mismatch", `file ${file.hash}`, thrown) : thrown;
     }
+    progress.add("files", 1, file.size);
   }
   return files.length;
 }

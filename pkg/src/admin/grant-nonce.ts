@@ -4,7 +4,7 @@
  * | Bytes | Content |
  * |---|---|
  * | 0-6 | "remuda" and the version 1 |
- * | 7 | Flags. Bit 0 forbids closing lanes. |
+ * | 7 | Flags. Bit 0 forbids closing lanes. Bit 1 marks the owner, who has no member's share and may move groups. |
  * | 8-19 | The member tag, or zeros for a member who is known by the holder key |
  * | 20-31 | Random |
  */
@@ -13,8 +13,8 @@ import { deriveSecret, randomHex } from "./keys.js";
 const PREFIX = "72656d75646101";
 const TAG_BYTES = 12;
 
-export function grantNonce(closeLanes: boolean, tag = "00".repeat(TAG_BYTES)): string {
-  return PREFIX + (closeLanes ? "00" : "01") + tag + randomHex(12);
+export function grantNonce(closeLanes: boolean, isOwner: boolean, tag = "00".repeat(TAG_BYTES)): string {
+  return `${PREFIX}0${(closeLanes ? 0 : 1) + (isOwner ? 2 : 0)}${tag}${randomHex(12)}`;
 }
 
 /** The same for all devices of a user in one stream. Without `secret`, a guessed user id cannot be tested against it. */

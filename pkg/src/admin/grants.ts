@@ -64,6 +64,7 @@ export function issueGrant(
   request: GrantRequest,
   providerLagMs = 0,
   predecessors: readonly Predecessor[] = [],
+  isOwner = false,
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
@@ -89,7 +90,7 @@ export function issueGrant(
       context,
       streamId,
       authorizationGeneration: stream.authorizationGeneration,
-      grantNonce: grantNonce(closeLanes, tag),
+      grantNonce: grantNonce(closeLanes, isOwner, tag),
       holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
       holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
       verbs: request.verbs ?? DEFAULT_VERBS,

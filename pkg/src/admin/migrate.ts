@@ -6,7 +6,8 @@ import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { enableAuthors } from "./authors.js";
 import { copyFast } from "./copy-fast.js";
-import { copyFiles } from "./copy-files.js";
+import { copyFiles, type Side } from "./copy-files.js";
+import { type CopyProgress, Progress } from "./copy-progress.js";
 import { copyRecords } from "./copy-records.js";
 import { requireCurrent } from "./generation.js";
 import { revoke } from "./revocation.js";
@@ -14,8 +15,14 @@ import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 import { succeed } from "./succession.js";
 
+/** Options of every copy of a stream. */
+export interface CopyOptions extends Abortable {
+  /** Called as records and files are copied, and at once when the copy has to wait. */
+  onProgress?(progress: CopyProgress): void;
+}
+
 /** Options of `migrateStream`: the two streams, and how clients and data move between them. */
-export interface MigrateOptions extends Abortable {
+export interface MigrateOptions extends CopyOptions {
   from: StreamAdmin;
   /** A new stream that nobody uses yet. */
   to: StreamAdmin;
@@ -23,15 +30,17 @@ export interface MigrateOptions extends Abortable {
   redirect(to: StreamAdmin): unknown;
   /**
    * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
-   * The default copies every document and retained record between streams of one class. Files are always copied.
+   * The default copies every document, retained record and group between streams of one class. Files are always copied.
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
 }
 
 /** The lanes that a copy creates to mark the ends of both streams. */
-const MARKER_LANES = 4;
+const MARKER_LANES = 6;
+/** With a tenth of the limit, the room for those lanes and for the owner's signatures. */
+const HEADROOM_BYTES = 1n << 16n;
 
-type Progress = NonNullable<StreamState["migration"]>;
+type Migration = NonNullable<StreamState["migration"]>;
 
 /**
  * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
@@ -40,7 +49,7 @@ type Progress = NonNullable<StreamState["migration"]>;
 export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await checkOptions(options);
-  const progress = await from.state.exclusive(async (change): Promise<Progress> => {
+  const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
     if (migration && migration.step !== "copy") {
@@ -48,14 +57,14 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
       return migration;
     }
     const { stream } = await from.read();
-    const started: Progress = { target: to.streamId, step: "copy" };
+    const started: Migration = { target: to.streamId, step: "copy" };
     await revoke(from.owner, change, (state) => {
       requireCurrent(state, stream);
       state.migration = started;
     });
     return started;
   });
-  const advance = (step: Progress["step"]): Promise<void> =>
+  const advance = (step: Migration["step"]): Promise<void> =>
     from.state.change((state) => {
       state.migration = Object.assign(progress, { step });
     });
@@ -99,50 +108,67 @@ async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions
     throw invalid("copy", "a function for streams of different classes", copy);
 }
 
-async function copyData({ from, to, copy, signal }: MigrateOptions): Promise<MigrationResult> {
-  if (!copy) return copyStream(from, to, { signal });
+async function copyData(options: MigrateOptions): Promise<MigrationResult> {
+  const { from, to, copy } = options;
+  if (!copy) return copyStream(from, to, options);
   {
     await using source = await from.connect();
-    await using target = await to.connect();
-    await abortable({ signal }, () => copy(source, target));
+    await using target = await to.owner.connect(undefined, true);
+    await abortable(options, () => copy(source, target));
   }
-  return withFiles(from, to, { signal }, async () => ({ records: 0, hasGap: false, lanes: {} }));
+  return withFiles(from, to, options, async () => ({ records: 0, hasGap: false, lanes: {} }));
 }
 
 /** The default copy. Each lane without a name gets its old id as its nonce. */
-export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: Abortable): Promise<MigrationResult> {
+export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: CopyOptions): Promise<MigrationResult> {
   const [{ stream }, { stream: successor }] = await Promise.all([from.read(), to.read()]);
-  const { maxMessageBytes } = successor.config;
-  const copy = (): Promise<MigrationResult> =>
-    withFiles(from, to, options, (source, target) =>
-      stream.deliveryClass === "fast" ? copyFast(source, target, maxMessageBytes) : copyRecords(source, target),
-    );
-  return copy().catch(async (thrown: unknown) => {
-    if (RemudaError.from(thrown).code !== "provider/lane-limit-exceeded") throw thrown;
-    // Only a new lane gives a stream a signed end, and nothing is closed without one.
-    for (const [admin, { config }] of [
-      [from, stream],
-      [to, successor],
-    ] as const)
-      if (config.maxLanes <= stream.config.maxLanes + MARKER_LANES)
-        await admin.configure({ maxLanes: stream.config.maxLanes + MARKER_LANES }, options);
-    return copy();
-  });
+  const { maxLanes, retainedBytesLimit } = stream.config;
+  // Only a new lane gives a stream a signed end, and nothing is closed without one. A full stream needs room for it.
+  const remedies = new Map<string, ["maxLanes", number] | ["retainedBytesLimit", bigint]>([
+    ["provider/lane-limit-exceeded", ["maxLanes", maxLanes + MARKER_LANES]],
+    ["provider/backpressure", ["retainedBytesLimit", retainedBytesLimit + retainedBytesLimit / 10n + HEADROOM_BYTES]],
+  ]);
+  for (;;) {
+    try {
+      return await withFiles(from, to, options, (source, target, progress) =>
+        stream.deliveryClass === "fast"
+          ? copyFast(source.remuda, target.remuda, successor.config.maxMessageBytes, progress)
+          : copyRecords(source, target, progress),
+      );
+    } catch (thrown) {
+      const { code } = RemudaError.from(thrown);
+      const [name, raised] = remedies.get(code) ?? [];
+      // A target that was made smaller keeps its limit.
+      if (!name || raised === undefined || successor.config[name] < stream.config[name]) throw thrown;
+      remedies.delete(code);
+      await from.configure({ [name]: raised }, options);
+      if (successor.config[name] < raised) await to.configure({ [name]: raised }, options);
+    }
+  }
 }
 
 /** Runs `copy` with the owner's clients, and then copies the files. */
 function withFiles(
   from: StreamAdmin,
   to: StreamAdmin,
-  options: Abortable,
-  copy: (source: Remuda, target: Remuda) => Promise<MigrationResult>,
+  options: CopyOptions,
+  copy: (source: Side, target: Side, progress: Progress) => Promise<MigrationResult>,
 ): Promise<MigrationResult> {
-  const copyAll = async (source: Remuda, target: Remuda): Promise<MigrationResult> => {
-    const result = await copy(source, target);
-    const files = await copyFiles({ admin: from, remuda: source }, { admin: to, remuda: target }, options);
+  const progress = new Progress(options.onProgress);
+  const copyAll = async (source: Side, target: Side): Promise<MigrationResult> => {
+    const result = await copy(source, target, progress);
+    const files = await copyFiles(source, target, options, progress);
     return files > 0 ? { ...result, files } : result;
   };
   return from.owner.withClient((source) =>
-    to.owner.withClient((target) => abortable(options, () => copyAll(source, target))),
+    to.owner.withClient((target) =>
+      abortable(options, () =>
+        Promise.race([
+          progress.watch(source),
+          progress.watch(target),
+          copyAll({ admin: from, remuda: source }, { admin: to, remuda: target }),
+        ]),
+      ),
+    ),
   );
 }

@@ -136,7 +136,7 @@ export class Owner {
     });
   }
 
-  async grant(stream: StreamRecord, request: GrantRequest): Promise<Uint8Array> {
+  async grant(stream: StreamRecord, request: GrantRequest, isOwner = false): Promise<Uint8Array> {
     if (stream.status === "closed" || stream.status === "data-expired")
       throw adminError("admin/stream-closed", this.streamId);
     return issueGrant(
@@ -145,6 +145,7 @@ export class Owner {
       request,
       this.chain.providerLagMs,
       request.documents && (await this.predecessors()),
+      isOwner,
     );
   }
 
@@ -168,7 +169,7 @@ export class Owner {
   }
 
   /** A client in memory, with every verb and every data key. With `follower` it also follows the key stream. */
-  async connect(follower?: MemberKey): Promise<Remuda> {
+  async connect(follower?: MemberKey, isOwner = false): Promise<Remuda> {
     const { chain, streamId } = this;
     const { client } = chain.platform;
     const [state, holder, member] = await Promise.all([
@@ -197,11 +198,11 @@ export class Owner {
       providerKey: state.stream.providerSigningKey,
       facts: await this.clientFacts(own),
       signer: holder.privateKey,
-      grant: await this.grant(state.stream, request),
+      grant: await this.grant(state.stream, request, isOwner),
       renewGrant: async () => {
         const { stream } = await this.read();
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
-        return this.grant(stream, request);
+        return this.grant(stream, request, isOwner);
       },
       storage: "memory",
       laneNames: true,
@@ -217,9 +218,9 @@ export class Owner {
     return connecting;
   }
 
-  /** Runs `task` with a client of `connect` that has a session, and closes that client afterwards. */
+  /** Runs `task` with a client of `connect` that has a session and no member's share, and closes that client afterwards. */
   async withClient<T>(task: (remuda: Remuda) => Promise<T>): Promise<T> {
-    const remuda = await this.connect();
+    const remuda = await this.connect(undefined, true);
     try {
       await whenOpen(remuda);
       return await task(remuda);

@@ -1,11 +1,10 @@
 /** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
-import type { Abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { adminError } from "./error.js";
 import { isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
-import { copyStream } from "./migrate.js";
+import { type CopyOptions, copyStream } from "./migrate.js";
 import { type NamedStream, NameRecord } from "./names.js";
 import {
   type CreateStreamOptions,
@@ -26,7 +25,7 @@ import { succeed, successorNonce } from "./succession.js";
 import type { StreamRecord } from "./types.js";
 
 /** Options of `recoverStream`: the stream's name, and corrections to its member list. */
-export interface RecoverOptions extends OwnerOptions, Abortable {
+export interface RecoverOptions extends OwnerOptions, CopyOptions {
   name: string;
   /** The stream is gone or quarantined, and `node` may be a new provider. Documents then return from browsers alone. */
   lost?: boolean;

@@ -78,6 +78,13 @@ export interface MigrationResult {
   documents?: number;
   /** How many files were copied. Absent if there were none. */
   files?: number;
+  /**
+   * The groups that were copied, with their unfinished jobs and dead letters. Absent if there were none.
+   * The provider says which jobs are finished. No signature proves it.
+   */
+  groups?: { count: number; waiting: number; deadLetters: number };
+  /** What the old provider could not export. Absent if nothing. */
+  leftOut?: "groups"[];
   /** The new lanes of documents that had lost history. A member who has a copy adds the rest. */
   incomplete?: string[];
   /**

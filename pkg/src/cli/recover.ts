@@ -1,10 +1,13 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
-import type { OpenStreamOptions, RecoveryPlan } from "../admin-node.js";
+import type { CopyProgress, OpenStreamOptions, RecoveryPlan } from "../admin-node.js";
 import { recoverStream } from "../admin-node.js";
 import { invalid } from "../common/arguments.js";
 import { printJson } from "./owner.js";
+
+const PROGRESS_MS = 5_000;
+const STEPS = { copy: "Records copied", verify: "Records verified", files: "Files copied" };
 
 interface Flags {
   yes?: boolean | undefined;
@@ -22,12 +25,29 @@ export async function recover(
     console.error(describePlan(plan));
     return yes || (await ask());
   };
-  const { stream, lanes: _, ...result } = await recoverStream({ ...options, lost, add, remove, confirm });
+  const {
+    stream,
+    lanes: _,
+    ...result
+  } = await recoverStream({ ...options, lost, add, remove, confirm, onProgress: progressPrinter() });
   printJson({ streamId: stream.streamId, ...result });
+  if (result.leftOut) console.error(`The provider could not export its ${result.leftOut}. They were not copied.`);
   console.error(
     "Recovered. Members bring their documents and unsent appends when they next connect. Make a backup now.",
   );
   return 0;
+}
+
+/** Prints each new step and obstacle at once, and otherwise a line every few seconds. */
+function progressPrinter(): (progress: CopyProgress) => void {
+  let last = { topic: "", atMs: 0 };
+  return ({ step, count, bytes, obstacle }) => {
+    const topic = obstacle ?? step;
+    if (topic === last.topic && Date.now() < last.atMs + PROGRESS_MS) return;
+    last = { topic, atMs: Date.now() };
+    const size = bytes > 0 ? ` (${(bytes / 1e6).toFixed(1)} MB)` : "";
+    console.error(obstacle ? `Waiting: ${JSON.stringify(obstacle)}` : `${STEPS[step]}: ${count}${size}`);
+  };
 }
 
 /** Names are quoted, because they may hold control characters. */

@@ -3,6 +3,9 @@
 //! ```text
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
 //! POST /snapshots/STREAM/group          CONSUME   or GROUP_ADMIN; a lane id and a group id in, JSON out: settings and depth
+//! POST /snapshots/STREAM/groups/list    owner     JSON: every group's settings
+//! POST /snapshots/STREAM/groups/jobs    owner     JSON: a page of a group's unfinished jobs and dead letters
+//! POST /snapshots/STREAM/groups/import  owner     JSON in: a group of the preceding stream, with a page of its jobs
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
@@ -28,6 +31,7 @@ use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
 use remuda_wire::grant::Verb;
+use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::RangeQuery;
 use remuda_wire::Canonical;
 use tracing::Instrument;
@@ -61,6 +65,7 @@ async fn request(
         match route.split('/').collect::<Vec<_>>()[..] {
             ["range"] => return range_request(endpoint, caller).await,
             ["group"] => return group_request(exchange, caller).await,
+            ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,
             ["presence-poll"] => return presence::poll(&exchange, caller).await,
             ["files", ref path @ ..] => {
@@ -100,6 +105,22 @@ async fn group_request(exchange: Arc<Exchange>, mut caller: Caller) -> Result<Re
         return Err(Denied::new(StatusCode::FORBIDDEN, "the group is outside the grant"));
     }
     blocking(exchange, move |exchange| Ok(Json(exchange.groups.status(group)?).into_response())).await
+}
+
+async fn transfer_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
+    caller.require(Verb::GroupAdmin, None)?;
+    if !caller.admitted.is_owner() || exchange.env.stream().delivery_class != DeliveryClass::Standard {
+        return Err(Denied::new(StatusCode::FORBIDDEN, "only the owner of a standard stream moves groups"));
+    }
+    let body = caller.body(MAX_QUERY_BYTES).await?;
+    let holder = signing_key_id(&caller.admitted.grant.holder_signing_key);
+    blocking(exchange, move |Exchange { groups, .. }| match action.as_str() {
+        "list" => Ok(Json(groups.export()?).into_response()),
+        "jobs" => Ok(Json(groups.export_jobs(&body)?).into_response()),
+        "import" => Ok(groups.import(&body, &holder)?.into_response()),
+        _ => Err(Denied::no_route()),
+    })
+    .await
 }
 
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {

@@ -1,0 +1,74 @@
+/** Copies the groups of a standard stream, with their unfinished jobs and dead letters. It needs Remuda's provider. */
+import { RemudaError } from "../common/error.js";
+import type { Side } from "./copy-files.js";
+import { adminError } from "./error.js";
+import type { MigrationResult } from "./state.js";
+import { storeRequest } from "./store-request.js";
+
+/** `ExportedGroup` of the broker crate. Its settings pass through unread. */
+interface ExportedGroup {
+  lane: string;
+  group: string;
+  isDeleted: boolean;
+  nextRecord: number;
+}
+
+interface Job {
+  sequence: number;
+}
+
+/** Where the copies of the source's lanes and records are. */
+export interface Copies {
+  lanes: Record<string, string>;
+  /** The copy of the record with this sequence, or else of the next one. */
+  sequenceOf(sequence: number): number;
+}
+
+export async function copyGroups(
+  from: Side,
+  to: Side,
+  { lanes, sequenceOf }: Copies,
+): Promise<Pick<MigrationResult, "groups" | "leftOut">> {
+  // A proxy may also answer 404 while its provider is down, so that answer counts only after the provider has answered.
+  const exported = (await list(from)) ?? (await from.admin.read().then(() => list(from)));
+  if (!exported) return { leftOut: ["groups"] };
+  const groups = { count: 0, waiting: 0, deadLetters: 0 };
+  for (const { nextRecord, ...group } of exported) {
+    const lane = lanes[group.lane];
+    if (!lane) throw adminError("admin/copy-incomplete", `lane ${group.lane} has a group, but is not listed`);
+    const send = (page: object): Promise<Uint8Array> =>
+      storeRequest(to.admin.owner, to.remuda, "groups/import", JSON.stringify({ ...group, lane, ...page }));
+    for (let after = 0; !group.isDeleted; ) {
+      const page = await askForList<Job>(from, "jobs", { lane: group.lane, group: group.group, after });
+      // Later records have entered the queue since it was listed. They enter the new one by themselves.
+      const jobs = page.filter(({ sequence }) => after < sequence && sequence < nextRecord);
+      const last = jobs.at(-1);
+      if (!last) break;
+      await send({ jobs: jobs.map((job) => ({ ...job, sequence: sequenceOf(job.sequence) })) });
+      after = last.sequence;
+    }
+    await send({ jobs: [], nextRecord: sequenceOf(nextRecord) });
+    const status = await to.remuda.readGroup({ lane, group: group.group });
+    if (!status !== group.isDeleted) throw adminError("admin/migration-mismatch", `group ${group.group}`);
+    if (!status) continue;
+    groups.count += 1;
+    groups.waiting += status.waiting;
+    groups.deadLetters += status.dead;
+  }
+  return groups.count > 0 ? { groups } : {};
+}
+
+/** Returns null for a provider that cannot list groups. */
+function list(from: Side): Promise<ExportedGroup[] | null> {
+  return askForList<ExportedGroup>(from, "list", {}).catch((thrown: unknown) => {
+    if (!/HTTP 40[45],/.test(RemudaError.from(thrown).message)) throw thrown;
+    return null;
+  });
+}
+
+async function askForList<T>({ admin, remuda }: Side, action: string, query: object): Promise<T[]> {
+  const bytes = await storeRequest(admin.owner, remuda, `groups/${action}`, JSON.stringify(query));
+  const answer: unknown = await new Response(new Uint8Array(bytes)).json().catch(String);
+  if (Array.isArray(answer) && answer.every((it) => it instanceof Object)) return answer;
+  throw adminError("admin/copy-incomplete", `its answer to groups/${action} is not a list`);
+}

@@ -1,0 +1,97 @@
+/** A recovery or a migration moves the groups of a stream, and finishes on a stream that is full. */
+import { randomBytes } from "node:crypto";
+import { createStream, migrateStream, recoverStream } from "remuda/admin";
+import { follow, put, refusal, startHosted } from "../support/hosted.js";
+import { expect, test } from "../support/programs.js";
+
+const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN", "GROUP_ADMIN", "REDRIVE"];
+const JOBS = { lane: "jobs", group: "workers" };
+const textOf = ({ payload }) => new TextDecoder().decode(payload);
+
+async function recover(team, options = {}) {
+  const result = await recoverStream({ ...team.owner, confirm: () => true, ...options });
+  team.admin = result.stream;
+  return result;
+}
+
+test("groups keep their settings, jobs, attempts and dead letters through two recoveries", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "standard", encrypted: true, authors: true });
+  team.rights.worker = { verbs: ALL_VERBS };
+  const before = await team.join("worker");
+  const created = { ...JOBS, mode: "concurrent", maxAttempts: 2 };
+  await put(before, "before the group", "jobs");
+  const { config } = await before.createGroup(created);
+  await before.updateGroup({ ...config, maxAttempts: 3 });
+  await before.createGroup({ lane: "jobs", group: "retired" });
+  await before.deleteGroup({ lane: "jobs", group: "retired" });
+  // Each new lane shifts the sequences of the copy.
+  for (const job of ["done", "rejected", "exhausted", "retried", "done too", "held"]) {
+    await put(before, job, "jobs");
+    await put(before, "other", `lane of ${job}`);
+  }
+  let left = 8;
+  let reason: string;
+  for await (const delivery of before.group(JOBS)) {
+    const job = textOf(delivery.record);
+    if (job.startsWith("done")) await delivery.ack();
+    if (job === "rejected") ({ reason } = await delivery.reject("ab".repeat(32)));
+    if (job === "exhausted") await delivery.nack();
+    if (job === "retried") await delivery.nack(3_000n);
+    if (--left === 0) break;
+  }
+  const waiting = Array.from({ length: 140 }, (_, index) => `waiting ${index}`);
+  await Promise.all(waiting.map((job) => put(before, job, "jobs")));
+  await before.close();
+
+  const groups = { count: 1, waiting: 142, deadLetters: 2 };
+  expect(await recover(team)).toMatchObject({ records: 153, groups });
+  expect(await recover(team)).toMatchObject({ records: 153, groups });
+
+  const after = await team.join("worker");
+  const failures = [];
+  after.addEventListener("failure", ({ detail }) => failures.push(detail.failure));
+  await after.createGroup(created);
+  expect((await after.readGroup(JOBS)).config.maxAttempts).toBe(3);
+  expect(await refusal(after.createGroup({ lane: "jobs", group: "retired" }))).toContain("was deleted");
+  const dead = [];
+  for await (const letter of after.deadLetters(JOBS)) if (dead.push(letter) === 2) break;
+  expect(dead.map(({ record: it }) => [textOf(it), it.action, it.attempt, it.reason])).toEqual([
+    ["rejected", "reject", 1, reason],
+    ["exhausted", "nack", 3, null],
+  ]);
+  await dead[0].redrive();
+  const ran = {};
+  for await (const delivery of after.group(JOBS)) {
+    ran[textOf(delivery.record)] = delivery.record.attempt;
+    await delivery.ack();
+    if (Object.keys(ran).length === 143) break;
+  }
+  expect(ran).toEqual({ ...Object.fromEntries(waiting.map((job) => [job, 1])), rejected: 1, retried: 2, held: 2 });
+  expect([await after.readGroup(JOBS), failures]).toMatchObject([{ waiting: 0, leased: 0, dead: 1 }, []]);
+});
+
+for (const streamClass of ["standard", "fast"]) {
+  test(`a ${streamClass} stream that its members have filled is recovered, with progress`, async ({ programs }) => {
+    const team = await startHosted(programs, { class: streamClass, config: { retainedBytesLimit: 1 << 20 } });
+    // A member who holds nothing may write whatever fits.
+    const sizes = [500_000, 250_000, 200_000, 90_000].flatMap((bytes) => [bytes / 2, bytes / 2]);
+    for (const [index, bytes] of sizes.entries()) await put(await team.join(`user${index}`), randomBytes(bytes));
+    const steps = new Map();
+    const result = await recover(team, { onProgress: ({ step, count }) => steps.set(step, count) });
+    expect([result.records, steps.get("copy")]).toEqual([8, 8]);
+    const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
+    await expect.poll(() => texts.length).toBe(8);
+  });
+
+  test(`a migration to a smaller ${streamClass} stream says at once that it is full`, async ({ programs }) => {
+    const team = await startHosted(programs, { class: streamClass });
+    const alice = await team.join("alice");
+    for (let count = 0; count < 8; count++) await put(alice, randomBytes(200_000));
+    const config = { retainedBytesLimit: 1 << 20 };
+    const to = await createStream({ ...team.owner, name: "small", class: streamClass, config });
+    const migrate = () => migrateStream({ from: team.admin, to, redirect: () => null });
+    expect(await refusal(migrate())).toMatch(/^provider\/backpressure.*retainedBytesLimit/);
+    await to.configure({ retainedBytesLimit: 4 << 20 });
+    expect((await migrate()).records).toBe(8);
+  });
+}
