@@ -22,6 +22,9 @@ import type {
   Stream,
   WrappedDekAad,
 } from "./types.js";
+import { unsent } from "./unsent.js";
+
+type Signing = Omit<FeedPublisherOptions, "signer" | "storage">;
 
 /** Composes, seals and signs the messages of one stream. Whoever has it submits them. */
 export class FeedPublisher {
@@ -31,13 +34,18 @@ export class FeedPublisher {
   /** Why nothing more is signed. */
   #ended: RemudaError | null = null;
   readonly #use: Use<FeedsModule>;
-  readonly #wasm: WasmFeedPublisher;
+  #wasm: WasmFeedPublisher;
+  /** The stream and the current key, with the last sequence that cannot be dismissed. */
+  #of: Signing;
+  #last: bigint;
   #signer: MessageSigner;
   #turn: Promise<unknown> = Promise.resolve();
 
   /** @internal Use `feedPublisher`. */
-  constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner, journal: Journal | null) {
+  constructor(use: Use<FeedsModule>, wasm: WasmFeedPublisher, signer: MessageSigner, journal: Journal | null, of: Signing) {
     allowProxy(this);
+    this.#of = of;
+    this.#last = journal?.unsubmitted.at(-1)?.sequence ?? BigInt(of.headSequence);
     this.#journal = journal;
     this.unsubmitted = journal?.unsubmitted ?? [];
     this.#use = use;
@@ -61,8 +69,30 @@ export class FeedPublisher {
         this.#ended = error;
         throw error;
       });
+      this.#last = published.sequence;
+      // A later message may have been sent.
+      unsent.set(published, () => this.#inOrder(async () => (this.#last === published.sequence ? this.#rewind(this.#last) : undefined)));
       return published;
     }, options);
+  }
+
+  /**
+   * Deletes a message that the actor has refused, and every later one, so that their sequences are signed again.
+   * A node that kept such a message can show it beside the new one as equivocation. Throws `client/invalid-argument` or a `store/…` code.
+   */
+  dismiss({ sequence }: Pick<Published, "sequence">, options?: Abortable): Promise<void> {
+    return this.#inOrder(() => this.#rewind(toU64(sequence, "sequence")), options);
+  }
+
+  async #rewind(sequence: bigint): Promise<void> {
+    if (this.#ended) throw this.#ended;
+    const head = BigInt(this.#of.headSequence);
+    if (sequence <= head || sequence > this.#last) throw invalid("sequence", `that of a signed message after ${head}`, sequence);
+    await this.#journal?.deleteFrom(sequence);
+    this.#last = sequence - 1n;
+    const wasm = await this.#use((module) => new module.FeedPublisher({ ...this.#of, headSequence: this.#last }));
+    this.#wasm.free();
+    this.#wasm = wasm;
   }
 
   /** Waits for the calls in progress, and frees the `storage` folder for other processes. */
@@ -78,6 +108,7 @@ export class FeedPublisher {
     return this.#inOrder(async () => {
       this.#wasm.rotate(toU64(signingKeyId, "signingKeyId"), toText(publicKey, "publicKey"));
       this.#signer = signer;
+      this.#of = { ...this.#of, signingKeyId, publicKey };
     }, options);
   }
 
@@ -149,7 +180,7 @@ export function watchtowerApi(
       const journal = storage && openJournal ? await openJournal(given) : null;
       const last = journal?.unsubmitted.at(-1);
       if (last) wasm = await use((module) => new module.FeedPublisher({ ...of, headSequence: last.sequence }));
-      return new FeedPublisher(use, wasm, signer, journal);
+      return new FeedPublisher(use, wasm, signer, journal, of);
     },
     evidence: (of, options) => use((module) => module.watchtowerEvidence(of) ?? null, options),
     checkEvidence: (file, trusted = {}, options) => use((module) => module.checkWatchtowerEvidence(trusted, toBytes(file, "file")), options),

@@ -44,6 +44,11 @@ export class Journal {
     });
   }
 
+  /** Deletes the messages from a sequence on. */
+  deleteFrom(sequence: bigint): Promise<void> {
+    return this.#transact("readwrite", (store) => void store.delete(this.#range(sequence, 2n ** 64n)));
+  }
+
   /** Closes the connection after its transactions. */
   async close(): Promise<void> {
     this.database.close();

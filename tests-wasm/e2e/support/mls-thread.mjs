@@ -1,4 +1,10 @@
 /** The worker thread of an MLS client in Node. */
 import { serveMls } from "remuda/streaming/mls/worker";
 
-serveMls({ checkCredential: () => true });
+const isAdmin = ({ identity }) => new TextDecoder().decode(identity).startsWith("admin");
+
+// In a group that has an admin, only admins change the members.
+serveMls({
+  checkCredential: () => true,
+  checkChange: ({ sender, removed, members }) => isAdmin(sender) || ![...members, ...removed].some(isAdmin),
+});

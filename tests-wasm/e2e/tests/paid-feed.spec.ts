@@ -117,3 +117,17 @@ for (const [viewport, colorScheme] of [
     await inspect("paid");
   });
 }
+
+test("a refused message does not block its publisher", async ({ provide }) => {
+  const seller = await Seller.open(await provide(CHAIN), 2);
+  const { actor, publisher } = seller;
+  const draft = { kind: "note", payload: Uint8Array.of(1) };
+  await expect(actor.publish(await publisher.publish(draft))).rejects.toMatchObject({ code: "actor/refused" });
+  await seller.publish("first");
+  const stored = { ...(await publisher.publish(draft)) };
+  await expect(actor.publish(stored)).rejects.toThrow("dismiss");
+  await publisher.dismiss(stored);
+  await seller.publish("second");
+  expect((await actor.head()).headSequence).toBe(2n);
+  await expect(publisher.dismiss({ sequence: 3n })).rejects.toMatchObject({ code: "client/invalid-argument" });
+});

@@ -41,6 +41,10 @@ export interface Notes {
   lastCommit?: { sequenceId: string; messageHash?: string };
   /** Whether that commit was ours, and no other member has been readable since. */
   isOwnEpoch?: boolean;
+  /** The messages of this epoch so far, by all members. */
+  count?: number;
+  /** The messages that others have counted, and that never arrived here. */
+  missed?: number;
   /** Installations that others added or removed, with the resulting epoch. Oldest first. */
   changed?: [installation: string, epoch: string][];
   /** Invitees who have sent nothing readable. */
@@ -86,11 +90,12 @@ export function unreadSends({ problem, unanswered, unread }: Notes): SendRange |
 
 /** The notes that outlive a membership. */
 export function lastingNotes(notes: Notes, epoch: bigint | string): Notes {
-  const { used, unlistedEpoch, joins = 0, lostCommits = [], problem } = notes;
+  const { used, unlistedEpoch, joins = 0, lostCommits = [], missed = 0, problem } = notes;
   return {
     used: used ?? [],
     unlistedEpoch: used ? unlistedEpoch : String(epoch),
     joins,
+    missed,
     unread: unreadSends(notes),
     lostCommits: [...lostCommits, ...(problem?.commits ?? [])].slice(-MAX_REMEMBERED),
   };
@@ -109,7 +114,15 @@ export function describeGroup(topic: Topic, state: Uint8Array): GroupInfo {
   const [notes] = readNotes(state);
   const [{ ended }, range] = [notes, unreadSends(notes)];
   const unread = range ? { first: BigInt(range[0]), last: BigInt(range[1]) } : null;
-  const quiet = { group: topic, isMember: false, problem: null, unread, unheard: [], leaving: [] };
+  const quiet = {
+    group: topic,
+    isMember: false,
+    problem: null,
+    unread,
+    missed: notes.missed ?? 0,
+    unheard: [],
+    leaving: [],
+  };
   if (ended) return { ...quiet, state: "left", epoch: BigInt(ended.epoch), members: ended.members.map(toMember) };
   return withGroup(state, (group, { problem, invited = [], leaving = [] }): GroupInfo => {
     const common = { ...quiet, epoch: group.epoch(), members: membersOf(group).map(toMember) };

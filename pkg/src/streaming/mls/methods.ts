@@ -51,6 +51,7 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
     const record = withGroup(state, (group, notes): Intent => {
       if (!group.isActive()) throw mlsError("processor/not-a-member", topic);
       const basis = { epoch: String(group.epoch()), joins: notes.joins ?? 0, queuedAtMs: Date.now() };
+      if (intent.type === "leave" && !intent.isDeclining) sender.requireRemovable(group, notes);
       if (intent.type !== "commit") return intent.type === "leave" ? { ...intent, basis } : intent;
       const present = new Set(idsOf(membersOf(group)));
       const add = intent.add
@@ -142,7 +143,7 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
           }),
         );
         const created = keys.signer.createGroup(hexToBytes(topic.slice(2)));
-        const state = encode<Notes>({ root, used: [] }, created);
+        const state = encode<Notes>({ root, used: [], count: 0 }, created);
         await topics.createGroup(topic, { state, messages });
         return topic;
       },

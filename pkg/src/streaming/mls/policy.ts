@@ -3,7 +3,8 @@ import type { Group } from "../../../generated/mls/remuda_mls.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { Topic } from "../types.js";
 import { mlsError } from "./errors.js";
-import { type StoredMember, toMember } from "./records.js";
+import { membersOf } from "./group-state.js";
+import { idsOf, type StoredMember, toMember } from "./records.js";
 import type { MlsPolicy } from "./types.js";
 
 export interface Change {
@@ -15,11 +16,15 @@ export interface Change {
 export function allows(policy: MlsPolicy, group: Group, { sender, added, removed }: Change): boolean {
   if (!added.every((member) => isTrusted(policy, member))) return false;
   if (!policy.checkChange || added.length + removed.length === 0) return true;
+  // `group` may be before or after the change.
+  const changed = new Set(idsOf([...added, ...removed]));
+  const members = [...membersOf(group).filter(({ installation }) => !changed.has(installation)), ...added];
   const change = {
     group: topicOf(group),
     sender: toMember(sender),
     added: added.map(toMember),
     removed: removed.map(toMember),
+    members: members.sort((a, b) => (a.installation < b.installation ? -1 : 1)).map(toMember),
   };
   return requireBoolean(policy.checkChange(change), "checkChange");
 }

@@ -9,6 +9,7 @@ import { mlsError } from "./errors.js";
 import { endedState, membersOf, type Notes, readNotes, saveState, withGroup } from "./group-state.js";
 import { readJoinMetadata, writeJoinMetadata } from "./join-metadata.js";
 import { type Keys, keyPackages } from "./keys.js";
+import { compareCount, countMessage } from "./message-count.js";
 import { allows, type Change, isTrusted, topicOf } from "./policy.js";
 import { consume, decode, encode, fromWasm, idsOf, type MessageHeader, type StoredMember } from "./records.js";
 import type { Staged } from "./sender.js";
@@ -85,7 +86,7 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
     if (BigInt(staged.epoch) !== group.epoch()) return rejected("epoch");
     const [sender, sentAtMs, { sequenceId }] = [this.#keys.member, timeOf(row), row];
     if (staged.type === "message")
-      return applied(group, speak(before, staged.number), [
+      return applied(group, countMessage(speak(before, staged.number)), [
         { content: encode<MessageHeader>({ sender, sentAtMs }, body) },
       ]);
     this.#observer.changing(row.topic);
@@ -129,11 +130,12 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
       if (kind === "expired") return { outcome: "blocked", on: "unsupported" };
       if (!leaf) return refuse(kind);
       const [sender, sentAtMs] = [fromWasm(leaf), timeOf(row)];
-      let notes = hear(before, sender.installation);
-      if (kind !== "application" || before.problem || before.invited?.includes(sender.installation))
+      let notes = compareCount(hear(before, sender.installation), aad);
+      const isNews = before.problem || notes.missed !== before.missed;
+      if (kind !== "application" || isNews || before.invited?.includes(sender.installation))
         this.#observer.changing(row.topic);
       if (kind === "application")
-        return applied(group, notes, [{ content: encode<MessageHeader>({ sender, sentAtMs }, content) }]);
+        return applied(group, countMessage(notes), [{ content: encode<MessageHeader>({ sender, sentAtMs }, content) }]);
       if (kind === "proposal") {
         if (isLeaving) notes.leaving = [...new Set(notes.leaving).add(sender.installation)];
         return applied(group, notes, []);
@@ -171,7 +173,7 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
       return rejected("policy");
     }
     const welcome = { id, sender, epoch: String(epoch), anchor: String(anchor) };
-    const notes: Notes = { root, welcome, used: [id], lastCommit: { sequenceId: welcome.anchor } };
+    const notes: Notes = { root, welcome, used: [id], count: 0, lastCommit: { sequenceId: welcome.anchor } };
     this.#observer.changing(topic, welcome.id);
     const messages = transcript(change, sentAtMs);
     return { outcome: "joined", group: topic, anchor, epoch, state: saveState(group, notes), messages };

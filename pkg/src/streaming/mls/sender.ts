@@ -7,6 +7,7 @@ import { mlsError } from "./errors.js";
 import { signed } from "./group-key.js";
 import { membersOf, type Notes, readNotes, saveState, withGroup } from "./group-state.js";
 import type { Keys } from "./keys.js";
+import { stateCount } from "./message-count.js";
 import { allows } from "./policy.js";
 import {
   type Basis,
@@ -93,11 +94,13 @@ export class Sender {
       }
       if (intent.type === "leave") {
         requireSameMembership(notes, intent.basis);
+        if (!intent.isDeclining) this.requireRemovable(group, notes);
         const data = group.leave(this.#keys.signer);
         const staged = encode<Staged>({ type: "leave", epoch, isDeclining: intent.isDeclining });
         return { data, state: saveState(group, notes), staged };
       }
       if (notes.problem?.isIsolated) return this.#commit(group, notes, { add: [], removed: [] }, { isInterim: true });
+      stateCount(group, notes);
       const data = group.encrypt(this.#keys.signer, body);
       const staged = encode<Staged>({ type: "message", epoch, number: String(number) }, body);
       return { data, state: saveState(group, notes), staged, shouldPush: true };
@@ -140,9 +143,25 @@ export class Sender {
     );
   }
 
+  /** A member cannot commit its own removal. Without another who may, the group would list it and encrypt to it for ever. */
+  requireRemovable(group: Group, { leaving = [] }: Notes): void {
+    const { member } = this.#keys;
+    const others = membersOf(group).filter(
+      ({ installation }) => ![member.installation, ...leaving].includes(installation),
+    );
+    const mayRemove = (sender: StoredMember): boolean =>
+      allows(this.#policy, group, { sender, added: [], removed: [member] });
+    if (others.length > 0 && !others.some(mayRemove))
+      throw mlsError(
+        "processor/not-allowed",
+        "no other member may remove this one; add one who may, or remove the others first",
+      );
+  }
+
   #commit(group: Group, notes: Notes, { add, removed }: Plan, more: Partial<Staged>): Prepared {
     const isProbe = Boolean(notes.problem?.isIsolated || more.isCommitLost);
     if (isProbe) group.setAad(new TextEncoder().encode(PROBE));
+    else stateCount(group, notes);
     const references = Object.fromEntries(
       add.map(({ member, keyPackage }) => [
         member.installation,

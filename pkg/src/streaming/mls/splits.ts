@@ -57,6 +57,7 @@ export function commit(
     lastCommit: { sequenceId: String(sequenceId), messageHash },
     isOwnEpoch: isOwn,
     owesCommit: false,
+    count: 0,
     changed: [...earlier, ...latest].slice(-MAX_REMEMBERED),
     invited: [...(rest.invited ?? []), ...added],
     leaving: (notes.leaving ?? []).filter((installation) => !removed.includes(installation)),

@@ -35,6 +35,8 @@ export interface MembershipChange {
   sender: Member;
   added: Member[];
   removed: Member[];
+  /** The members after the change, sorted by installation. */
+  members: Member[];
 }
 
 /**
@@ -61,6 +63,8 @@ export interface GroupInfo {
   problem: GroupProblem | null;
   /** The numbers of own messages from just before the latest split. Members may lack them. It stays after a repair. */
   unread: { first: bigint; last: bigint } | null;
+  /** How many messages of other members expired before this installation read them, at least. It rises when the next one arrives. */
+  missed: number;
   /** Installations that have sent nothing readable since their invitation, or since `problem`. */
   unheard: string[];
   /** Installations that have left, and whose removal is not committed yet. */

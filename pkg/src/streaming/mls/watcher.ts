@@ -107,6 +107,7 @@ export class GroupWatcher implements Observer {
         idsOf(info.members),
         unheard,
         leaving,
+        info.missed,
       ]),
       welcome: isNewWelcome ? notes.welcome?.id : last?.welcome,
       problem: problem ? `${problem.cause} ${notes.problem?.isIsolated}` : "",

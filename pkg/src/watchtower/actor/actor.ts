@@ -5,6 +5,7 @@ import { allowProxy } from "../../common/proxy.js";
 import type { MemberKey } from "../../keys/agreement.js";
 import { filterText } from "../filter.js";
 import type { ContentKey, KeyEntry, Published } from "../types.js";
+import { unsent } from "../unsent.js";
 import { FeedAccess } from "./access.js";
 import type { Calls } from "./calls.js";
 import { encode } from "./calls.js";
@@ -52,6 +53,7 @@ export class FeedActor {
   readonly overrideHash: Uint8Array | undefined;
   readonly #calls: Calls;
   readonly #committeeKey: Uint8Array | undefined;
+  #isPaid: boolean | undefined;
 
   /** @internal Use `feedActor`. */
   constructor(calls: Calls, options: FeedActorOptions) {
@@ -98,6 +100,20 @@ export class FeedActor {
     const message: unknown = wasm.decodeCbor(signed);
     const sequence: unknown = message instanceof Map && message.get("sequence");
     if (typeof sequence !== "bigint" || sequence < 1n) throw invalid("published", "a result of `publish`", published);
+    const dismiss = unsent.get(published);
+    // The node would read the plaintext before it refuses it.
+    if ((message as Map<string, unknown>).get("payload_format") === "PLAINTEXT") {
+      this.#isPaid ??= (await this.head(options)).paidStreamConfig !== null;
+      if (this.#isPaid) {
+        await dismiss?.();
+        const hint = dismiss ? "" : ". Call the publisher's `dismiss` for this one";
+        throw actorError("actor/refused", `payload_format: a paid stream needs \`seal\`${hint}`, {
+          code: "INVALID_ARGUMENT",
+          argument: "payload_format",
+        });
+      }
+    }
+    unsent.delete(published);
     try {
       return await this.#calls.submit("publish", message as object, nothing, options);
     } catch (thrown) {
