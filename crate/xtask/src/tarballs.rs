@@ -26,7 +26,13 @@ pub fn release(workspace: &Workspace, setup: &Setup, others: &[String]) -> Resul
         || targets.map(build).collect::<Result<Vec<_>>>(),
         || pages::build_package(workspace, setup, Modules::Release),
     )?;
-    pack(workspace, &programs, &workspace.root.join(RELEASE_FOLDER), &[])
+    let folder = workspace.root.join(RELEASE_FOLDER);
+    let tarballs = pack(workspace, &programs, &folder, &[])?;
+    // The wiki has its own folder, so that `npm install ./remuda-*.tgz` leaves it out.
+    let mut wiki = setup.node()?.npm();
+    wiki.args(["run", "pack", "-w", "www", "--", "--out"]).arg(folder.join("wiki")).args(&tarballs);
+    timed("tarball of the wiki", || process::run(&mut wiki))?;
+    Ok(tarballs)
 }
 
 /// Writes the package and this machine's platform package into `folder`, with development builds of the native programs.
