@@ -98,7 +98,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let Some(verifier) = &mut subscription.verifier else { return Ok(()) };
         match (work, verifier) {
-            (work, Verifier::Group(_)) => self.apply_group(key, work),
+            (work, Verifier::Group(_)) => self.apply_group(key, work, now_ms),
             (work, Verifier::DeadLetters(_)) => self.apply_dead_letters(key, work),
             (Work::Delivery(delivery), verifier) => {
                 verifier.handle_delivery(&delivery, &self.keys)?;

@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
+use remuda_verify::group::mark_newcomer;
 use remuda_wire::chain::Purpose;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::RangeStart;
@@ -240,6 +241,7 @@ impl Engine {
             holder_signing_key_id: signing_key_id(&self.config.grant.holder_signing_key),
         };
         let after_group_receipt = self.group_receipt(&key);
+        let fresh_id = if !is_recorded && self.is_new_consumer(&key) { mark_newcomer(fresh_id) } else { fresh_id };
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);

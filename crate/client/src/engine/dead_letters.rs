@@ -53,6 +53,15 @@ impl Engine {
         }
     }
 
+    /// Whether a group is consumed without a position, and without a reader of its dead letters.
+    pub(super) fn is_new_consumer(&self, key: &PositionKey) -> bool {
+        self.subscriptions.get(key).is_some_and(|it| {
+            matches!(it.spec, SubscriptionSpec::Group(_))
+                && it.boundary.group_receipt().is_none()
+                && self.letters_of(&it.spec).is_none()
+        })
+    }
+
     /// A group is consumed from now on.
     pub(super) fn consume(&mut self, key: PositionKey) {
         if let Some(subscription) = self.subscriptions.get_mut(&key) {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use remuda_position::PositionKey;
 use remuda_session::ApiMisuse;
-use remuda_verify::group::Applied;
+use remuda_verify::group::{is_newcomer, Applied};
 use remuda_wire::{Bytes32, Remedy};
 
 use super::Engine;
@@ -134,7 +134,7 @@ impl Engine {
     }
 
     /// Judges a frame of a group.
-    pub(super) fn apply_group(&mut self, key: PositionKey, work: Work) -> Result<(), Failure> {
+    pub(super) fn apply_group(&mut self, key: PositionKey, work: Work, now_ms: u64) -> Result<(), Failure> {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let Some(Verifier::Group(verifier)) = &mut subscription.verifier else { return Ok(()) };
         let consumer = &mut subscription.consumer;
@@ -157,7 +157,15 @@ impl Engine {
                 }
             },
             Work::Ended(_, failure) => return Err(failure),
-            Work::TooOld(subscription_id, too_old) => return Err(self.judge_floor(key, subscription_id, *too_old)),
+            Work::TooOld(subscription_id, too_old) => {
+                let failure = self.judge_floor(key, subscription_id, *too_old);
+                if !is_newcomer(&subscription_id) || self.subscriptions.get(&key).is_none_or(|it| it.floor.is_none()) {
+                    return Err(failure);
+                }
+                self.leave(key, now_ms);
+                self.accept_gap(key, now_ms);
+                return Ok(());
+            }
             // Of fast streams, and of no subscription.
             Work::Checkpoint(_)
             | Work::Transition(..)
