@@ -8,7 +8,7 @@ import { TOKEN, test } from "../support/programs.js";
 
 const RECOVER = `import { recoverStream } from "remuda/admin";
   await recoverStream({ ...JSON.parse(process.argv[1]), confirm: () => true });
-  console.log(process.resourceUsage().maxRSS / 1024);`;
+  process.stdout.write(String(process.resourceUsage().maxRSS / 1024));`;
 
 test("recovery", async ({ programs }) => {
   const host = await programs.host([]);

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Remuda } from "remuda";
 import * as Y from "yjs";
-import { UPDATE, encode } from "../../../pkg/src/yjs/message.js";
+import { UPDATE, encode } from "../../../pkg/src/documents/message.js";
 import { Catalog } from "../../../www/wiki/catalog.js";
 import { seeds } from "../../../www/wiki/seed/index.js";
 import { TEXT } from "../../../www/wiki/names.js";
