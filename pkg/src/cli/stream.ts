@@ -18,6 +18,7 @@ import {
   withNewAdminKey,
 } from "../admin-node.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
+import { backUpOwner, verifyBackup } from "./backup.js";
 import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js";
@@ -40,6 +41,8 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
 
   usage [NAME]          the stored bytes of one stream, or of all
   backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
+  backup-owner FOLDER   copies the key file and the state into a new, private folder there
+  verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed
   recover NAME [--remove USER]... [--add USER]... [--lost] [--yes]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
@@ -120,6 +123,11 @@ const ACTIONS: Record<string, Action> = {
       print(await (name === undefined ? listStreams(providerOf(values)) : readUsage(await locate(values, name)))),
   },
   backup: { counts: [0], run: backUp },
+  "backup-owner": {
+    counts: [1],
+    run: async ({ keys, state }, folder) => print(await backUpOwner(folder, keys, state)),
+  },
+  "verify-backup": { counts: [1], run: (_, folder) => verify(folder) },
   recover: {
     counts: [1],
     options: ["yes", "lost", "add", "remove"],
@@ -203,6 +211,14 @@ async function backUp(values: Values): Promise<number> {
   if (backup.skipped.length === 0) return 0;
   console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
   return INCOMPLETE;
+}
+
+async function verify(folder: string): Promise<number> {
+  const result = await verifyBackup(folder);
+  printJson(result);
+  const isWhole = result.damaged.length + result.missing.length + result.unlisted.length === 0;
+  console.error(isWhole ? "Every file is as it was written." : "The backup has changed. Restore another one.");
+  return isWhole ? 0 : INCOMPLETE;
 }
 
 async function restore(values: Values, name: string, document: string): Promise<number> {

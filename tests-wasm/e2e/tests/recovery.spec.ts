@@ -1,6 +1,6 @@
 /** Recovery after a restore or a lost provider, and moving one document. */
-import { readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { join, resolve } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
 import { createStream, moveDocument, openStream, recoverStream } from "remuda/admin";
 import { follow, put, refusal } from "../support/hosted.js";
@@ -36,7 +36,9 @@ async function runManual(programs: Programs, team: Team, heading: string, env = 
   const [, section] = readFileSync(join(ROOT, "pkg/docs/operations.md"), "utf8").split(`# ${heading}\n`);
   const script = /```console\n(.*?)```/s
     .exec(section)[1]
-    .replaceAll("npx remuda", REMUDA.map((it) => `"${it}"`).join(" "));
+    .replaceAll("npx remuda", REMUDA.map((it) => `"${it}"`).join(" "))
+    .replaceAll("/var/lib/remuda", programs.folder)
+    .replace("chown -R remuda:", `chown -R ${process.getuid()}`);
   const { code, stdout, stderr } = await programs.run(["sh", "-ec", script], { REMUDA_URL: team.host.url, ...env });
   expect(code, stderr).toBe(0);
   return stdout + stderr;
@@ -50,7 +52,11 @@ test("the manual's backup and restore lose nothing that a member holds", async (
   await (await team.open(bob, "no snapshot")).type("only a record").whenDurable();
   await put(bob, "hello");
   await bob.close();
-  const backup = JSON.parse(await runManual(programs, team, "Back up")).folder;
+  const printed = await runManual(programs, team, "Back up");
+  const [backup, ownerBackup] = Array.from(printed.matchAll(/"folder": "(.*)"/g), ([, it]) =>
+    resolve(programs.folder, it),
+  );
+  expect([backup, ownerBackup].map((it) => statSync(it).mode & 0o077)).toEqual([0, 0]);
 
   await team.admin.removeMember("bob");
   await before.evaluate(() => Promise.all([write("plan", " today", "whenArchived"), write("new", "after the backup")]));
@@ -59,7 +65,20 @@ test("the manual's backup and restore lose nothing that a member holds", async (
   await before.evaluate(async () => void (await client.append({ lane: "later", payload: "unsent" })));
   await before.close();
   await runManual(programs, team, "Restore", { BACKUP: backup });
+  for (const name of [".remuda-keys.json", ".remuda-state"]) rmSync(join(programs.folder, name), { recursive: true });
+  await runManual(programs, team, "Restore the owner's files", { OWNER_BACKUP: ownerBackup });
   await team.host.start();
+
+  const [first, second] = Array.from(
+    readFileSync(join(backup, "SHA256SUMS"), "utf8").matchAll(/ {2}(.*)/g),
+    ([, it]) => it,
+  );
+  appendFileSync(join(backup, first), "x");
+  renameSync(join(backup, second), join(backup, "moved"));
+  expect(await team.run(`stream verify-backup ${backup}`)).toMatchObject({
+    code: 1,
+    json: { damaged: [first], missing: [second], unlisted: ["moved"] },
+  });
 
   expect(await team.run("stream recover team")).toMatchObject({
     code: 3,

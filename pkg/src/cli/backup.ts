@@ -1,0 +1,76 @@
+/// <reference types="node" />
+/** `remuda stream backup-owner` and `verify-backup`. A backup lists its files in the format of `sha256sum`. */
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { dirname, join, relative, sep } from "node:path";
+import { folderKeys } from "../admin/folder-store.js";
+import { invalid } from "../common/arguments.js";
+import { KEYS_FILE, OWNER_OPTIONS } from "./owner.js";
+
+const CHECKSUMS = "SHA256SUMS";
+
+export interface Verification {
+  files: number;
+  damaged: string[];
+  missing: string[];
+  unlisted: string[];
+}
+
+/** Copies the key file and a state folder into a new folder below `parent`, which only this user can read. */
+export async function backUpOwner(
+  parent: string,
+  keys: string,
+  state: string,
+): Promise<{ folder: string; states: number }> {
+  const key = await readFile(keys).catch(({ code }: NodeJS.ErrnoException) => {
+    throw invalid("--keys", "a readable file from `remuda keygen`", `${keys} (${code})`);
+  });
+  const files = new Map([[KEYS_FILE, key]]);
+  const isDatabase = /^postgres(ql)?:/.test(state);
+  if (isDatabase) console.error("The state is in PostgreSQL, so only the keys are copied. Back that database up too.");
+  for (const name of isDatabase ? [] : await folderKeys(state))
+    files.set(`${OWNER_OPTIONS.state.default}/${name}.json`, await readFile(join(state, `${name}.json`)));
+  const states = files.size - 1;
+  if (states === 0 && !isDatabase) throw invalid("--state", "the folder that your servers use as `state`", state);
+  // The list is written last, so an interrupted backup does not verify.
+  const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
+  files.set(CHECKSUMS, Buffer.from(lines.join("")));
+  const folder = join(parent, `owner-${Date.now()}`);
+  for (const [name, bytes] of files) {
+    await mkdir(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
+    await writeFile(join(folder, name), bytes, { flag: "wx", mode: 0o600, flush: true });
+  }
+  return { folder, states };
+}
+
+/** Compares a backup of the provider or of the owner with its list. It changes nothing. */
+export async function verifyBackup(folder: string): Promise<Verification> {
+  const list = await readFile(join(folder, CHECKSUMS), "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw invalid(
+      "FOLDER",
+      `a finished backup of release 0.4.0 or later, which has ${CHECKSUMS}`,
+      `${folder} (${code})`,
+    );
+  });
+  const listed = new Map(
+    Array.from(list.matchAll(/^([\da-f]{64}) {2}(.+?)\r?$/gm), ([, sum, name = ""]) => [name, sum]),
+  );
+  const result: Verification = { files: 0, damaged: listed.size > 0 ? [] : [CHECKSUMS], missing: [], unlisted: [] };
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    const name = relative(folder, path).replaceAll(sep, "/");
+    if (!entry.isFile() || name === CHECKSUMS) continue;
+    result.files += 1;
+    if (!listed.has(name)) result.unlisted.push(name);
+    else if (listed.get(name) !== (await sha256(path))) result.damaged.push(name);
+    listed.delete(name);
+  }
+  return { ...result, missing: [...listed.keys()] };
+}
+
+async function sha256(path: string): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const chunk of createReadStream(path)) hash.update(chunk);
+  return hash.digest("hex");
+}
