@@ -16,22 +16,13 @@ const LEADER_MS = 2_000;
 export function topicsMethods(topics: Topics, consumerLock: string, tabs: Tabs) {
   let consumer: AbortController | undefined;
   const outbox = (group: Topic): Promise<UnsentEntry[]> => topics.outbox(group);
+  const deleted = (id: string | null): void => tabs.context.emit({ type: "deleted", id });
   return {
     idempotent: {
-      ...bind(
-        topics,
-        "standing",
-        "follow",
-        "unfollow",
-        "sync",
-        "rejections",
-        "replay",
-        "deleteMessage",
-        "prune",
-        "usage",
-        "dismiss",
-      ),
+      ...bind(topics, "standing", "follow", "unfollow", "sync", "rejections", "replay", "usage", "dismiss"),
       outbox,
+      deleteMessage: (id: string): Promise<void> => topics.deleteMessage(id).then(() => deleted(id)),
+      prune: (limits: object): ReturnType<Topics["prune"]> => topics.prune(limits).finally(() => deleted(null)),
       async catchUp(): Promise<CatchUpSnapshot> {
         if (tabs.context.isLeader) return topics.catchUp();
         const ask = (): Promise<CatchUpSnapshot> => tabs.context.callLeader("leaderCatchUp");

@@ -10,6 +10,7 @@ export type EngineEvent =
   | { type: "status"; status: TopicsStatus }
   | { type: "rewound"; topic: Topic; sequenceId: bigint }
   | { type: "failure"; failure: { grpc?: GrpcStatus } }
+  | { type: "deleted"; id: string | null }
   | { type: "progress" | "messages" | "cancelled" };
 
 type Notice = { catchUp: CatchUpStatus } | { relayed: EngineEvent } | { isWritten: true };
@@ -108,7 +109,7 @@ export class Tabs {
       this.#adopt(this.#catchUp);
       return;
     }
-    if (["progress", "messages", "rewound"].includes(event.type)) this.#broadcast({ relayed: event });
+    if (["progress", "messages", "rewound", "deleted"].includes(event.type)) this.#broadcast({ relayed: event });
     this.#deliver(event);
   }
 

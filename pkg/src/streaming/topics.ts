@@ -72,6 +72,8 @@ export interface TopicsEvents extends SourceEvents<TopicsStatus> {
   cancelled: CustomEvent<CancelledTopics>;
   /** Only with MLS: the backend was restored, or has deleted rows. */
   rewound: CustomEvent<RewoundTopic>;
+  /** Some tab has deleted a message. The `id` is null after `prune`. */
+  deleted: CustomEvent<{ type: "deleted"; id: string | null }>;
 }
 
 /**
@@ -233,18 +235,30 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
 
   async *#read({ databaseId, deliverySequence }: DeliveryCursor, through: bigint | null, { groups, filter, signal }: MessagesOptions) {
     let after = toU64(deliverySequence, "deliverySequence");
-    while (!this.#worker.isClosed && (through === null || after < through)) {
-      signal?.throwIfAborted();
-      const page: { messages: Message[]; after: bigint } = await this.#worker.call("replay", [toText(databaseId, "databaseId"), after, groups ?? null]);
-      for (const message of page.messages) {
-        if (through !== null && message.deliveryCursor.deliverySequence > through) return;
-        if (!filter || filter(message)) yield message;
+    // A page may be older than a deletion (STR-102).
+    const deleted = new Set<string | null>();
+    const end = new AbortController();
+    this.addEventListener("deleted", ({ detail }) => deleted.add(detail.id), { signal: end.signal });
+    try {
+      while (!this.#worker.isClosed && (through === null || after < through)) {
+        signal?.throwIfAborted();
+        deleted.clear();
+        const page: { messages: Message[]; after: bigint } = await this.#worker.call("replay", [toText(databaseId, "databaseId"), after, groups ?? null]);
+        for (const message of page.messages) {
+          if (deleted.has(null)) break;
+          after = message.deliveryCursor.deliverySequence;
+          if (through !== null && after > through) return;
+          if (!deleted.has(message.id) && (!filter || filter(message))) yield message;
+        }
+        if (deleted.has(null)) continue;
+        if (page.messages.length === 0 && page.after === after) {
+          if (through !== null) return;
+          await this.#more(signal);
+        }
+        after = page.after;
       }
-      if (page.after === after) {
-        if (through !== null) return;
-        await this.#more(signal);
-      }
-      after = page.after;
+    } finally {
+      end.abort();
     }
   }
 

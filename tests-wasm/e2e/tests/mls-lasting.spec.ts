@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { openMls } from "remuda/streaming/mls";
+import { FULL } from "../../support/machine.mjs";
 import { expect, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { bearer, hostTopics, metric } from "../support/topics-host.js";
@@ -54,4 +55,44 @@ test("the last admin leaves only after adding another", async ({ programs }) => 
   await invite(first, group, second);
   await confirm(first, "leave", group);
   await expect.poll(async () => (await bob.groupInfo(group)).members.length).toBe(2);
+});
+
+test("a repeated messageId sends once, and an open replay skips what was deleted", async ({ programs }) => {
+  const host = await hostTopics(programs);
+  const storage = { path: join(programs.folder, "bot") };
+  const before = await open(programs, host, "bot", { storage });
+  const group = await before.createGroup();
+  const answer = (bot, messageId) => bot.send(group, `answer to ${messageId}`, { messageId });
+  await confirm(before, "send", group, "answer to a", { messageId: "a" });
+  await host.end();
+  const [queued, repeated] = await Promise.all([answer(before, "b"), answer(before, "b")]);
+  await before.close();
+  await host.start();
+
+  const bot = await open(programs, host, "bot", { storage });
+  expect([repeated, await answer(bot, "b")]).toEqual([queued, queued]);
+  for (const id of ["a", "c", "b", "d"]) await bot.confirmed(group, (await answer(bot, id)).number);
+  const read = async (replay, count) => {
+    const messages = [];
+    while (messages.length < count) messages.push((await replay.next()).value);
+    return messages;
+  };
+  const texts = (messages) => messages.map(({ content }) => new TextDecoder().decode(content).at(-1)).join("");
+  const [, ...answers] = await read(bot.replay(), 5);
+  expect(texts(answers)).toBe("abcd");
+
+  const replay = bot.replay();
+  await read(replay, 2);
+  await bot.topics.deleteMessage(answers[2].id);
+  expect(texts(await read(replay, 2))).toBe("bd");
+});
+
+test("addMembers waits out the rate limit", async ({ programs }) => {
+  test.skip(!FULL, "runs with --full");
+  const host = await hostTopics(programs, ["--topics-requests-per-second", "2"]);
+  const [alice, bob] = await Promise.all(["alice", "bob"].map((it) => open(programs, host, it)));
+  const [group, { installation }] = await Promise.all([alice.createGroup(), bob.self(), bob.publishKeyPackage()]);
+  const invitations = Array.from({ length: 64 }, () => alice.addMembers(group, [installation]));
+  expect(await Promise.all(invitations)).toHaveLength(64);
+  expect(await metric(host, 'refusals_total{reason="rate"}')).toBeGreaterThan(0);
 });

@@ -73,19 +73,30 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
     return this.#worker.call("groupInfo", [toText(group, "group")], options.signal);
   }
 
-  /** Queues a message of at most 1,000,000 bytes. Text is encoded as UTF-8. Throws `processor/not-a-member`. */
-  async send(group: Topic, content: Uint8Array | string, options: Abortable = {}): Promise<{ number: bigint }> {
+  /**
+   * Queues a message of at most 1,000,000 bytes. Text is encoded as UTF-8. Throws `processor/not-a-member`.
+   * A repeated `messageId` queues nothing, and gives the first call's number. Each group remembers the last 1,000.
+   */
+  async send(
+    group: Topic,
+    content: Uint8Array | string,
+    options: { messageId?: string } & Abortable = {},
+  ): Promise<{ number: bigint }> {
     return {
       number: await this.#worker.call(
         "sendMessage",
-        [toText(group, "group"), toBytes(content, "content", MAX_CONTENT_BYTES)],
+        [
+          toText(group, "group"),
+          toBytes(content, "content", MAX_CONTENT_BYTES),
+          options.messageId === undefined ? undefined : toText(options.messageId, "messageId"),
+        ],
         options.signal,
       ),
     };
   }
 
   /**
-   * Fetches the installations' key packages and queues a commit that adds them. It needs the network.
+   * Fetches the installations' key packages and queues a commit that adds them. It needs the network, and waits out a rate limit.
    * One that is a member already is removed and added in that commit, so it gets a new welcome.
    * Throws `processor/no-key-package`, `processor/key-package-invalid`, `processor/group-too-large` or `processor/not-allowed`.
    */

@@ -41,6 +41,8 @@ export interface Notes {
   lastCommit?: { sequenceId: string; messageHash?: string };
   /** Whether that commit was ours, and no other member has been readable since. */
   isOwnEpoch?: boolean;
+  /** The ids and numbers of our latest messages that had an id. Oldest first. */
+  sent?: [id: string, number: string][];
   /** The messages of this epoch so far, by all members. */
   count?: number;
   /** The messages that others have counted, and that never arrived here. */
@@ -90,12 +92,13 @@ export function unreadSends({ problem, unanswered, unread }: Notes): SendRange |
 
 /** The notes that outlive a membership. */
 export function lastingNotes(notes: Notes, epoch: bigint | string): Notes {
-  const { used, unlistedEpoch, joins = 0, lostCommits = [], missed = 0, problem } = notes;
+  const { used, unlistedEpoch, joins = 0, lostCommits = [], missed = 0, sent = [], problem } = notes;
   return {
     used: used ?? [],
     unlistedEpoch: used ? unlistedEpoch : String(epoch),
     joins,
     missed,
+    sent,
     unread: unreadSends(notes),
     lostCommits: [...lostCommits, ...(problem?.commits ?? [])].slice(-MAX_REMEMBERED),
   };

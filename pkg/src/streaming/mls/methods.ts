@@ -15,6 +15,7 @@ import type { Keys } from "./keys.js";
 import { transcript } from "./processor.js";
 import { decode, encode, type Intent, idsOf, toMember } from "./records.js";
 import type { Sender } from "./sender.js";
+import { sendOnce } from "./sent-ids.js";
 import type { GroupInfo, Member } from "./types.js";
 import type { GroupWatcher } from "./watcher.js";
 
@@ -46,6 +47,11 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
 
   // A message that is sent after a removal must not overtake it.
   const enqueue = inOrder(async (topic: Topic, intent: Intent, body?: Uint8Array): Promise<bigint> => {
+    if (intent.type !== "message" || intent.id === undefined) return enqueueNew(topic, intent, body);
+    return sendOnce(topics, topic, intent.id, (id) => enqueueNew(topic, { type: "message", id }, body));
+  });
+
+  async function enqueueNew(topic: Topic, intent: Intent, body?: Uint8Array): Promise<bigint> {
     const state = await readState(topic);
     if (readNotes(state)[0].ended) throw mlsError("processor/not-a-member", topic);
     const record = withGroup(state, (group, notes): Intent => {
@@ -61,7 +67,7 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
       return { ...intent, add, basis };
     });
     return send(topic, encode(record, body));
-  });
+  }
 
   async function confirmSend(topic: Topic, number: bigint, timeoutMs?: number): Promise<void> {
     const endMs = performance.now() + (timeoutMs ?? DEFAULT_TIMEOUT_MS);
@@ -147,7 +153,8 @@ export function mlsMethods({ topics, tabs, keys, sender, watcher, send, isXmtp }
         await topics.createGroup(topic, { state, messages });
         return topic;
       },
-      sendMessage: (topic: Topic, content: Uint8Array): Promise<bigint> => enqueue(topic, { type: "message" }, content),
+      sendMessage: (topic: Topic, content: Uint8Array, messageId?: string): Promise<bigint> =>
+        enqueue(topic, { type: "message", id: messageId }, content),
       leave: (topic: Topic, isDeclining: boolean): Promise<bigint> => enqueue(topic, { type: "leave", isDeclining }),
       async addMembers(topic: Topic, installations: string[]): Promise<bigint> {
         return enqueue(topic, {

@@ -13,6 +13,7 @@ import { compareCount, countMessage } from "./message-count.js";
 import { allows, type Change, isTrusted, topicOf } from "./policy.js";
 import { consume, decode, encode, fromWasm, idsOf, type MessageHeader, type StoredMember } from "./records.js";
 import type { Staged } from "./sender.js";
+import { noteSent } from "./sent-ids.js";
 import { commit, hear, noteLaggard, PROBE, speak, succeed, suspect } from "./splits.js";
 import type { GroupProblem, MlsPolicy } from "./types.js";
 
@@ -86,7 +87,7 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
     if (BigInt(staged.epoch) !== group.epoch()) return rejected("epoch");
     const [sender, sentAtMs, { sequenceId }] = [this.#keys.member, timeOf(row), row];
     if (staged.type === "message")
-      return applied(group, countMessage(speak(before, staged.number)), [
+      return applied(group, countMessage(speak(noteSent(before, staged), staged.number)), [
         { content: encode<MessageHeader>({ sender, sentAtMs }, body) },
       ]);
     this.#observer.changing(row.topic);

@@ -31,9 +31,9 @@ export interface CommitIntent {
   basis?: Basis;
 }
 
-/** A queued send. The body of a message is its plaintext. The client queues `upkeep` by itself. */
+/** A queued send. The body of a message is its plaintext, and its `id` a digest of its `messageId`. The client queues `upkeep` by itself. */
 export type Intent =
-  | { type: "message" }
+  | { type: "message"; id?: string | undefined }
   | CommitIntent
   | { type: "leave"; isDeclining: boolean; basis?: Basis }
   | { type: "upkeep"; isCommitLost?: boolean };

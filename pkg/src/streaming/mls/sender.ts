@@ -42,6 +42,8 @@ export interface Staged {
   epoch: string;
   /** The send's number, for a message or a commit that invites nobody. */
   number?: string;
+  /** The id of a message. */
+  id?: string | undefined;
   removed?: StoredMember[];
   /** The key package reference of each invitee. */
   references?: Record<string, string>;
@@ -102,7 +104,7 @@ export class Sender {
       if (notes.problem?.isIsolated) return this.#commit(group, notes, { add: [], removed: [] }, { isInterim: true });
       stateCount(group, notes);
       const data = group.encrypt(this.#keys.signer, body);
-      const staged = encode<Staged>({ type: "message", epoch, number: String(number) }, body);
+      const staged = encode<Staged>({ type: "message", epoch, number: String(number), id: intent.id }, body);
       return { data, state: saveState(group, notes), staged, shouldPush: true };
     });
   }
