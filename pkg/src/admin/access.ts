@@ -6,7 +6,7 @@ import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import { adminError } from "./error.js";
 import { account, findRollback, isStale, requireCurrent } from "./generation.js";
-import type { GrantRequest, Permissions } from "./grants.js";
+import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
 import type { Owner } from "./owner.js";
@@ -20,6 +20,8 @@ import type { BrokerState, StreamRecord } from "./types.js";
 export interface Admission extends Permissions {
   /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
   user: string;
+  /** Sets `verbs` and `closeLanes`, unless they are given. A viewer reads, an editor also writes, and an admin also closes lanes and manages groups. */
+  role?: "viewer" | "editor" | "admin";
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
 }
@@ -36,6 +38,19 @@ export function checkAuthorIds(ids: unknown = []): string[] {
   const isId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{32}$/.test(id);
   if (Array.isArray(ids) && ids.length <= MAX_LOOKUP && ids.every(isId)) return ids;
   throw invalid("authorIds", `a list of at most ${MAX_LOOKUP} ids of 32 hex digits`, ids);
+}
+
+const ROLES = new Map<unknown, Required<Pick<Permissions, "verbs" | "closeLanes">>>([
+  ["viewer", { verbs: ["CONSUME", "REPLAY"], closeLanes: false }],
+  ["editor", { verbs: DEFAULT_VERBS, closeLanes: false }],
+  ["admin", { verbs: [...DEFAULT_VERBS, "GROUP_ADMIN", "REDRIVE"], closeLanes: true }],
+]);
+
+function withRole(request: AccessRequest): GrantRequest {
+  if (request.role === undefined) return request;
+  const rights = ROLES.get(request.role);
+  if (!rights) throw invalid("role", "viewer, editor or admin", request.role);
+  return { ...request, verbs: request.verbs ?? rights.verbs, closeLanes: request.closeLanes ?? rights.closeLanes };
 }
 
 /**
@@ -75,7 +90,7 @@ export class Access {
       providerKey: stream.providerSigningKey,
       node: owner.chain.node,
       endpoint: owner.chain.plainEndpoint(current),
-      grant: bytesToHex(await owner.grant(stream, request)),
+      grant: bytesToHex(await owner.grant(stream, withRole(request))),
       user,
       ...(facts && { facts }),
       ...(state.redirection && { redirection: state.redirection }),

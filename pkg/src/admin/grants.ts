@@ -9,7 +9,7 @@ import type { Platform } from "./platform.js";
 import type { StreamRecord, Verb, Whole } from "./types.js";
 
 const HOUR_MS = 3_600_000;
-const DEFAULT_VERBS: readonly Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN"];
+export const DEFAULT_VERBS: readonly Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN"];
 
 /** The rights that a grant gives. */
 export interface Permissions {

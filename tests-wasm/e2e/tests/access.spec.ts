@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { BrowserContext } from "@playwright/test";
 import { createStream } from "remuda/admin";
 import sirv from "sirv";
-import { follow, put, startHosted } from "../support/hosted.js";
+import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
 import { expect, freePort, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
@@ -171,4 +171,30 @@ test("the manual's recipe loads the package from another origin, under Trusted T
   await page.context().addCookies([{ name: "user", value: "alice", url: team.url }]);
   await page.goto(team.url);
   await expect(page).toHaveTitle("durable");
+});
+
+test("a role gives safe rights", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "standard" });
+  const outcomes = {};
+  for (const role of ["viewer", "editor", "admin"]) {
+    team.rights[role] = { role };
+    const client = await team.join(role);
+    await put(await team.join("bob"), "first", role);
+    const calls = [
+      () => put(client, "next", role),
+      () => client.createGroup({ lane: role, group: "g" }),
+      () => client.closeLane(role),
+    ];
+    outcomes[role] = [];
+    for (const call of calls)
+      outcomes[role].push(/^accepted|verb-denied/.exec(await refusal(call()))[0] === "accepted");
+    const { texts } = follow(client, role);
+    await expect.poll(() => texts[0]).toBe("first");
+  }
+  expect(outcomes).toEqual({ viewer: [false, false, false], editor: [true, false, false], admin: [true, true, true] });
+  team.rights.typo = { role: "veiwer" };
+  expect([await refusal(team.join("typo")), `${team.errors}`]).toEqual([
+    expect.not.stringMatching(/^accepted/),
+    expect.stringContaining("`role`"),
+  ]);
 });
