@@ -20,6 +20,8 @@ pub(crate) const TRANSITIONS: Table<u64, BrokerEpochTransition> = Table::new("tr
 pub(crate) const FLOORS: Table<u64, FastRetentionAnchor> = Table::new("fast-floors");
 /// The latest broker epoch. A new stream has none.
 pub const EPOCH: Cell<u64> = Cell::new("epoch");
+/// The last broker epoch that maintained the indexes of groups. Earlier releases begin epochs without doing so.
+pub(crate) const INDEXED_EPOCH: Cell<u64> = Cell::new("groups-indexed");
 /// Set when the latest epoch ended with nothing provisional.
 pub(crate) const CLEAN: Cell<bool> = Cell::new("clean");
 

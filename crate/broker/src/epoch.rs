@@ -8,9 +8,8 @@
 
 use anyhow::Context;
 
-use crate::batches::{last_checkpoint, CLEAN, EPOCH, TRANSITIONS};
+use crate::batches::{last_checkpoint, CLEAN, EPOCH, INDEXED_EPOCH, TRANSITIONS};
 use crate::env::Env;
-use crate::groups::INDEXED_EPOCH;
 use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::transition::{BrokerEpochTransition, FastLineage, TransitionKind};
 use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};

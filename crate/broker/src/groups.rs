@@ -36,7 +36,6 @@ mod settle;
 mod status;
 mod transfer;
 
-pub(crate) use index::INDEXED_EPOCH;
 pub use lease::{Attempt, Consumer};
 pub use rows::GroupId;
 pub use settle::Settlement;

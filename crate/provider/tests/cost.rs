@@ -131,7 +131,8 @@ async fn records(class: DeliveryClass, scale: Scale) -> BTreeMap<&'static str, C
     assert!(range::read(&exchange, &narrow.grant, &query).is_ok());
     meter.charge("a range read");
     let (caller, query) = (meter.world.admit(id, 3, &[Verb::Consume]), format!(r#"{{"lanes":["{followed}"]}}"#));
-    assert!(heads::read(&exchange, &caller, Bytes32::ZERO, query.as_bytes()).is_ok());
+    let sign = |lanes: &[_]| remuda_broker::claim::sign(&exchange, Bytes32::ZERO, lanes);
+    assert!(heads::read(&exchange.broker, &caller, query.as_bytes(), sign).is_ok());
     meter.charge("a lane's head");
 
     let mut subscribers = Vec::new();

@@ -76,7 +76,7 @@ impl<'a> Author<'a> {
         let (key, exchange) = (SigningKey::from_bytes(&[seed; 32]), world.exchange(id));
         let admitted = world.admit(id, seed, &[Verb::Append]);
         let query = format!(r#"{{"lanes":[],"documents":["{}"]}}"#, Bytes32::ZERO);
-        assert!(heads::read(&exchange, &admitted, Bytes32::ZERO, query.as_bytes()).is_ok());
+        assert!(heads::read(&exchange.broker, &admitted, query.as_bytes(), |_| Ok(None)).is_ok());
         Self { world, id, key, admitted }
     }
 

@@ -8,8 +8,9 @@ use tokio_postgres::Row;
 
 use crate::cache::Cache;
 use crate::engine::{Access, PostgresEngine};
-use crate::leases::{lock, Leases};
+use crate::leases::Leases;
 use crate::migrations;
+use crate::mutex::lock;
 use crate::pool::{Pool, TIMEOUT};
 use crate::settings::{ConnectError, Settings};
 

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use remuda_store::{Engine, Error, Read, Result, Row, Rows, Scan, WriteSet};
 
 use crate::cache::Cache;
-use crate::leases::{lock, Lease, Leases};
+use crate::leases::{Lease, Leases};
+use crate::mutex::lock;
 use crate::pool::{Pool, TIMEOUT};
 use crate::rows::{lease_lost, Reader};
 use crate::session::{Failure, Parameters};

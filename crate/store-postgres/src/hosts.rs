@@ -17,7 +17,7 @@ use tokio_postgres::config::{Host, SslMode};
 use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::Config;
 
-use crate::leases::lock;
+use crate::mutex::lock;
 use crate::session::{describe, Failure, Session};
 use crate::tls::Tls;
 

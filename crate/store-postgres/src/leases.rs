@@ -2,11 +2,12 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
 use remuda_store::{Error, Result};
 
+use crate::mutex::lock;
 use crate::pool::{Pool, TIMEOUT};
 use crate::session::Parameters;
 use crate::witness::{Seen, Witness};
@@ -36,10 +37,6 @@ const RENEW: &str = "
         remuda_record_orphans()
     WHERE remuda_server() = $6";
 const FORGET_PROCESSES: &str = "DELETE FROM remuda_processes WHERE expires_at < now() - interval '1 hour'";
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// The right to write one store. It is renewed until it is released or dropped.
 #[derive(Debug)]

@@ -13,6 +13,7 @@ mod engine;
 mod hosts;
 mod leases;
 mod migrations;
+mod mutex;
 mod pool;
 mod rows;
 mod session;

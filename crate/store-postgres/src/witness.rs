@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use remuda_store::Result;
 
-use crate::leases::lock;
+use crate::mutex::lock;
 use crate::pool::{Pool, TIMEOUT};
 
 const COMPARE: &str = "

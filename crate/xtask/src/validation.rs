@@ -173,7 +173,8 @@ impl Inputs {
         page.push_str("\n## Codes\n\nWhere each is said, and by how many vectors it is expected.\n\n| code | § | said in | vectors |\n|---|---|---|---|\n");
         for (code, section) in &self.codes {
             let named: Vec<_> = self.refused_with(code, "*").collect();
-            if named.is_empty() {
+            // Signed claims are Remuda's extension. The simulation shows their codes.
+            if named.is_empty() && section != "CLAIMS" {
                 faults.push(format!("{code}: no vector expects it"));
             }
             let said: Vec<_> = self.said.get(code).into_iter().flatten().map(|place| format!("`{place}`")).collect();

@@ -2,6 +2,7 @@
 
 use remuda_store::Read;
 use remuda_wire::bound::MAX_LANE_IDS_PER_GRANT;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
@@ -10,9 +11,7 @@ use super::versions::{DELETED, ROW_BYTES};
 use super::{parse_lane, require_lane, text, Denied};
 use crate::batches;
 use crate::broker::Broker;
-use crate::claim;
 use crate::epoch::Head;
-use crate::exchange::Exchange;
 use crate::grant::AdmittedGrant;
 use crate::lane_book;
 use crate::lane_index::{LaneState, Place, BATCHES, LANES};
@@ -58,12 +57,17 @@ struct LaneHead {
     generation: u64,
 }
 
-/// Answers a JSON query, and registers its documents. `request` is the digest that the caller has signed.
+/// Answers a JSON query, and registers its documents. `sign` makes the claim about its lanes.
 ///
 /// # Errors
 /// For a malformed query or a lane outside the grant.
-pub fn read(exchange: &Exchange, caller: &AdmittedGrant, request: Bytes32, body: &[u8]) -> Result<Heads, Denied> {
-    let (broker, grant) = (&exchange.broker, &caller.grant);
+pub fn read(
+    broker: &Broker,
+    caller: &AdmittedGrant,
+    body: &[u8],
+    sign: impl FnOnce(&[Bytes32]) -> anyhow::Result<Option<HeadClaim>>,
+) -> Result<Heads, Denied> {
+    let grant = &caller.grant;
     let query: Query = serde_json::from_slice(body).map_err(Denied::malformed)?;
     let granted = |lanes: &[String]| -> Result<Vec<_>, Denied> {
         lanes.iter().map(|lane| parse_lane(lane).and_then(|lane| require_lane(grant, &lane).map(|()| lane))).collect()
@@ -74,7 +78,7 @@ pub fn read(exchange: &Exchange, caller: &AdmittedGrant, request: Bytes32, body:
     }
     let replay = if grant.verbs.contains(Verb::Replay) { query.replay } else { 0 };
     let claimed = lanes.get(..MAX_LANE_IDS_PER_GRANT).unwrap_or(&lanes);
-    let claim = claim::sign(exchange, request, claimed)?.map(|claim| hex::encode(claim.to_bytes()));
+    let claim = sign(claimed)?.map(|claim| hex::encode(claim.to_bytes()));
     Ok(Heads { claim, ..heads(broker, &lanes, replay, query.epoch)? })
 }
 

@@ -14,14 +14,12 @@ use remuda_wire::{object, Bytes32};
 
 use super::rows::{CycleRow, GroupId, Phase};
 use super::CYCLES;
-use crate::batches::EPOCH;
+use crate::batches::{EPOCH, INDEXED_EPOCH};
 use crate::env::Env;
-use crate::table::{Cell, Step, Table, STEP_ROWS};
+use crate::table::{Step, Table, STEP_ROWS};
 
 const INDEX: Table<(GroupId, Entry, u64), bool> = Table::new("group-index");
 const COUNTS: Table<GroupId, Counts> = Table::new("group-counts");
-/// The last broker epoch that maintained the indexes. Earlier releases begin epochs without doing so.
-pub(crate) const INDEXED_EPOCH: Cell<u64> = Cell::new("groups-indexed");
 
 /// One index. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

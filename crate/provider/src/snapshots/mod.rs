@@ -128,7 +128,10 @@ async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: Str
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let Caller { admitted, digest, .. } = caller;
     blocking(exchange, move |exchange| match action.as_str() {
-        "heads" => Ok(Json(heads::read(exchange, &admitted, digest, &body)?).into_response()),
+        "heads" => {
+            let sign = |lanes: &[_]| claim::sign(exchange, digest, lanes);
+            Ok(Json(heads::read(&exchange.broker, &admitted, &body, sign)?).into_response())
+        }
         "due" => Ok(Json(heads::due(&exchange.broker, &admitted.grant)?).into_response()),
         _ => Err(Denied::no_route()),
     })
