@@ -25,7 +25,8 @@ import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js"
 import { recover } from "./recover.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
-  Manages a stream. These actions print its record and members as JSON:
+  Manages a stream. At a terminal, these actions confirm in a sentence. In a pipe or with --json, they print
+  its record and members as JSON, as show always does:
 
   create NAME [--class fast|standard] [--encrypted] [--authors] [--set FIELD=NUMBER]...
   show NAME
@@ -66,6 +67,7 @@ const OPTIONS = {
   authors: { type: "boolean" },
   set: { type: "string", multiple: true },
   yes: { type: "boolean" },
+  json: { type: "boolean" },
   lane: { type: "boolean" },
   now: { type: "boolean" },
   "admit-new": { type: "boolean" },
@@ -98,24 +100,39 @@ const ACTIONS: Record<string, Action> = {
     options: ["set"],
     run(values, name) {
       const config = configOf(values);
-      return change(values, name, (admin) => admin.configure(config));
+      return change(values, name, (admin) => admin.configure(config), "has the new configuration");
     },
   },
-  "add-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => it.addMember({ user })) },
-  "remove-member": { counts: [2], run: (values, name, user) => change(values, name, (it) => remove(it, user)) },
+  "add-member": {
+    counts: [2],
+    run: (values, name, user) =>
+      change(values, name, (it) => it.addMember({ user }), `now admits ${JSON.stringify(user)}`),
+  },
+  "remove-member": {
+    counts: [2],
+    run: (values, name, user) => change(values, name, (it) => remove(it, user), `now refuses ${JSON.stringify(user)}`),
+  },
   "confirm-members": {
     counts: "one or more",
     options: ["yes", "admit-new"],
     warning: "This admits exactly the listed users, and removes every other member.",
     run: (values, name, ...users) =>
-      change(values, name, (admin) => admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false })),
+      change(
+        values,
+        name,
+        (admin) => admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false }),
+        `has ${users.length} confirmed members`,
+      ),
   },
-  revoke: { counts: [1], run: (values, name) => change(values, name, (admin) => admin.revokeGrants()) },
+  revoke: {
+    counts: [1],
+    run: (values, name) => change(values, name, (admin) => admin.revokeGrants(), "accepts no earlier grant"),
+  },
   close: {
     counts: [1],
     options: ["yes"],
     warning: "Nobody can read a closed stream, and it cannot be reopened.",
-    run: (values, name) => change(values, name, (admin) => admin.closeStream()),
+    run: (values, name) => change(values, name, (admin) => admin.closeStream(), "is closed"),
   },
   usage: {
     counts: [0, 1],
@@ -177,7 +194,7 @@ export async function run(args: string[]): Promise<number> {
   const isComplete = action?.counts === "one or more" ? rest.length > 0 : action?.counts.includes(rest.length);
   if (!action || !isComplete) throw new Error(`usage: ${USAGE}`);
   const stray = Object.keys(values).find(
-    (option) => !(option in OWNER_OPTIONS) && !action.options?.includes(option as keyof Values),
+    (option) => !(option in OWNER_OPTIONS) && option !== "json" && !action.options?.includes(option as keyof Values),
   );
   if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
   if (action.warning && !values.yes) throw new Error(`${action.warning} Add --yes.`);
@@ -189,13 +206,26 @@ async function create(values: Values, name: string): Promise<number> {
   const options = await ownerOptions(values, name);
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
   const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
-  return show(await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false }));
+  const admin = await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false });
+  return confirm(values, name, admin, `has the id ${admin.streamId}`);
 }
 
-async function change(values: Values, name: string, task: (admin: StreamAdmin) => Promise<void>): Promise<number> {
+async function change(
+  values: Values,
+  name: string,
+  task: (admin: StreamAdmin) => Promise<void>,
+  outcome: string,
+): Promise<number> {
   const admin = await open(values, name);
   await task(admin);
-  return show(admin);
+  return confirm(values, name, admin, outcome);
+}
+
+/** A script reads a pipe, and gets JSON without asking for it. */
+async function confirm(values: Values, name: string, admin: StreamAdmin, outcome: string): Promise<number> {
+  if (values.json || !process.stdout.isTTY) return show(admin);
+  console.log(`The stream ${JSON.stringify(name)} ${outcome}.`);
+  return 0;
 }
 
 async function remove(admin: StreamAdmin, user: string): Promise<void> {

@@ -8,7 +8,7 @@ import { readDocumentAt, restoreDocument } from "remuda/yjs/keeper";
 import * as Y from "yjs";
 import { put, refusal } from "../support/hosted.js";
 import { documented, startOwned } from "../support/owner.js";
-import { expect, test } from "../support/programs.js";
+import { expect, REMUDA, test } from "../support/programs.js";
 
 /** A snapshot's content with one update, as `snapshots.md` describes it. */
 function contentOf(doc: Y.Doc): Uint8Array {
@@ -217,4 +217,12 @@ test("a quarantined stream is listed, skipped by a backup, and deleted", async (
   expect(team.filesWith("a record to delete")).not.toEqual([]);
   await team.admin.deleteStream();
   expect([team.filesWith("a record to delete"), await listStreams(team.owner)]).toEqual([[], []]);
+});
+
+test("a command confirms in a sentence at a terminal, unless it is asked for JSON", async ({ programs }) => {
+  const team = await startOwned(programs);
+  const env = { REMUDA_URL: team.host.url, NODE_OPTIONS: "--import=data:text/javascript,process.stdout.isTTY=true" };
+  const run = async (...args) => (await programs.run([...REMUDA, "stream", ...args], env)).stdout;
+  expect(await run("add-member", "team", "bob")).toBe('The stream "team" now admits "bob".\n');
+  expect(JSON.parse(await run("remove-member", "team", "bob", "--json")).members).toMatchObject([{ isRemoved: true }]);
 });
