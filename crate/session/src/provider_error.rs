@@ -110,7 +110,7 @@ kinds! {
     LaneNotFound = 3926, "provider/lane-not-found", FixRequest,
         "The lane does not exist. Create it with a grant that has LANE_ADMIN.";
     LaneClosed = 3927, "provider/lane-closed", Surface,
-        "The lane is closed for good. Use another lane.";
+        "The lane is closed. Use another lane, or have the owner restore its document.";
     LaneScopeDenied = 3928, "provider/lane-scope-denied", FixRequest,
         "The grant does not cover this lane. Get a grant that does.";
     LaneLimitExceeded = 3929, "provider/lane-limit-exceeded", Surface,

@@ -100,10 +100,10 @@ export const streams = {
       ...{ item, replica: "all of it", encode: utf8, subscription: writer.subscribe(spec), TEAM_KEY: publicKey, teamKey: privateKey },
       blobs: { put: async () => utf8("blobs/1") },
     });
-    const { generation } = await reader.runs<"generation">("docs-retention-3");
+    const { generation } = await reader.runs<"generation">("docs-history-4");
     const remuda = await reader.connect(await reader.provider.member());
     reader.supply({ remuda, generation, restore: reader.noted("restore"), apply: reader.noted("apply") });
-    reader.run("docs-retention-1");
+    reader.run("docs-history-2");
     await reader.called("restore", (bytes) => text(bytes) === "all of it");
     await live(remuda);
     await reader.provider.write(reader.lane, "after it");
@@ -123,7 +123,7 @@ export const streams = {
     })().catch(({ code }: { code: string }) => code);
     if (refused !== "provider/cursor-too-old") throw new Error(`it ended with ${refused}`);
     reader.supply({ subscription });
-    await reader.runs("docs-retention-2");
+    await reader.runs("docs-history-3");
     const items = await subscription.read(0n, 1 << 20);
     if (!items.some(({ kind }) => kind === "gap")) throw new Error("there is no gap");
   },
@@ -175,7 +175,7 @@ export const streams = {
     await deliveries.return();
     remuda.addEventListener("delivery-state", ({ detail }) => reader.noted("state")(detail.action as never));
     reader.supply({ remuda, ...name, lastItemDone: 0n, isMended: () => true });
-    reader.run("docs-dead-letters-1");
+    reader.run("docs-groups-4");
     await reader.called("warn", (_, action, __, ___, payload) => action === "reject" && payload === "given up");
     await reader.called("state", (action) => action === "redrive");
   },
@@ -228,7 +228,7 @@ export const streams = {
   async audits(reader: Reader, file: string) {
     const bytes = Uint8Array.from(atob(file), (character) => character.charCodeAt(0));
     reader.supply({ file: new Blob([bytes]), signal: new AbortController().signal, onProgress: reader.noted("onProgress") });
-    const { text: described } = await reader.runs<"text">("docs-inspect-1");
+    const { text: described } = await reader.runs<"text">("docs-auditing-4");
     await reader.called("onProgress");
     if (String(described).length < 20) throw new Error(described);
   },
