@@ -161,7 +161,8 @@ async function ownership(
   { user }: AccessOptions,
 ): Promise<"own" | "unconfirmed" | "foreign"> {
   const now = await credentialOf(token);
-  if (!now || !credential) return "unconfirmed";
+  // Earlier releases stored no credential.
+  if (!now || !credential) return now && user ? "own" : "unconfirmed";
   if (now[0] === credential[0]) return "own";
   return now[1] === credential[1] || user ? "unconfirmed" : "foreign";
 }

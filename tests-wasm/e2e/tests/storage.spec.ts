@@ -163,7 +163,8 @@ test("a consumer continues from the signed anchor after the provider pruned its 
   });
   expect(seen).toEqual([
     ["three", "provider/cursor-too-old"],
-    ["four", "provider/cursor-too-old"],
+    // A new worker has missed nothing.
+    ["four"],
   ]);
 });
 
