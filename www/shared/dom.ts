@@ -20,8 +20,17 @@ export function graphic(name: string, attributes: Record<string, string | number
   return made;
 }
 
+let root: ParentNode = document;
+
+/** Replaces the page with a message. Work that is still running draws into the detached elements, which nobody sees. */
+export function closePage(message: string): void {
+  if (root !== document) return;
+  root = element("div", {}, ...document.body.childNodes);
+  document.body.append(message);
+}
+
 export function byTestId<E extends Element = HTMLElement>(id: string): E {
-  const found = document.querySelector<E>(`[data-testid="${id}"]`);
+  const found = root.querySelector<E>(`[data-testid="${id}"]`);
   if (!found) throw new Error(`the page has no ${id}`);
   return found;
 }

@@ -1,4 +1,5 @@
 /** Clears this tab when the wiki is signed out in any tab of the browser. */
+import { closePage } from "../shared/dom.js";
 import type { Remembered } from "./memory.js";
 
 let isLeaving = false;
@@ -10,7 +11,7 @@ addEventListener("beforeunload", (event) => isLeaving && event.stopImmediateProp
 export function leave(): void {
   isLeaving = true;
   document.title = "Signed out";
-  document.body.replaceChildren("You have signed out.");
+  closePage("You have signed out.");
   location.reload();
 }
 

@@ -142,6 +142,8 @@ test("an import, pastes and comments lose nothing, and signing out clears every 
     const other = await ada.context.newPage();
     await other.goto(page.url());
     await expect(other.getByTestId("tree")).toContainText("Pictures");
+    // Makes the tab redraw after it has cleared itself and before it has reloaded.
+    await other.evaluate(() => addEventListener("storage", () => dispatchEvent(new Event("online"))));
     await ada.manage();
     await ada.part("sign-out").click();
     await ada.part("accept").click();
