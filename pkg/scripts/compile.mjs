@@ -4,9 +4,10 @@
 // An entry exports its functions as `export const { connect } = clientApi(…)`, and tsc declares those without comments.
 // Here each is declared as `ClientApi["connect"]`, with a copy of that member's comment.
 // The change happens before the declarations are printed, so their maps stay valid.
-import { dirname, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
+import { resolvePlatforms } from "./platforms.mjs";
 
 const { factory } = ts;
 
@@ -112,6 +113,10 @@ const documentExports = () => (file) =>
   ts.isSourceFile(file) ? factory.updateSourceFile(file, file.statements.flatMap(documentStatement)) : file;
 
 exitOnErrors([...config.errors, ...program.getOptionsDiagnostics(), ...program.getSyntacticDiagnostics()]);
-exitOnErrors(
-  program.emit(undefined, undefined, undefined, false, { afterDeclarations: [documentExports] }).diagnostics,
-);
+const dist = fileURLToPath(new URL("../dist", import.meta.url));
+/** @type {Map<string, string>} */
+const files = new Map();
+/** @type {ts.WriteFileCallback} */
+const collect = (path, text) => void files.set(relative(dist, path).replaceAll("\\", "/"), text);
+exitOnErrors(program.emit(undefined, collect, undefined, false, { afterDeclarations: [documentExports] }).diagnostics);
+for (const [path, text] of resolvePlatforms(files)) ts.sys.writeFile(join(dist, path), text);

@@ -1,17 +1,20 @@
 /** Creates streams, admits members and issues grants. */
+import { stateStore } from "#platform/state";
+import { compileWasm } from "#platform/wasm";
 import * as wasm from "../generated/admin/remuda_admin.js";
 import { adminApi } from "./admin/api.js";
-import { browserStore } from "./admin/browser-store.js";
 import { RemudaError } from "./common/error.js";
 import { lazily } from "./common/lazy.js";
-import { compile } from "./common/wasm.js";
 import * as client from "./index.js";
 
 export * from "./admin/exports.js";
 
 const use = lazily(async () => {
   await wasm.default({
-    module_or_path: await compile(new URL("../generated/admin/remuda_admin_bg.wasm", import.meta.url)),
+    module_or_path: await compileWasm(
+      "admin",
+      () => new URL("../generated/admin/remuda_admin_bg.wasm", import.meta.url),
+    ),
   });
   return wasm;
 }, RemudaError.from);
@@ -38,4 +41,4 @@ export const {
   basePrice,
   accruedRent,
   verifyPriceQuote,
-} = adminApi({ use, client, store: browserStore });
+} = adminApi({ use, client, store: stateStore });

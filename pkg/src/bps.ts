@@ -1,5 +1,7 @@
-/** `remuda/bps` in browsers. */
+/** `remuda/bps`. Node stores in memory, unless the `storage` option names a folder. */
+import { openSource } from "#platform/storage";
 import { bpsApi } from "./bps/api.js";
+import { Publisher, Subscriber } from "./bps/cohort.js";
 import { load } from "./feeds/load.js";
 
 export { RemudaError } from "./common/error.js";
@@ -9,4 +11,4 @@ export type { SourceEvents } from "./runtime/source.js";
 export type * from "./runtime/source-types.js";
 
 export const { openSubscriber, openPublisher, checkUpdate, evidence, checkEvidence, chunkAddress, socAddress, singleOwnerChunk, ownerOf } =
-  bpsApi(load);
+  bpsApi(load, (options) => openSource(Subscriber.open, options), (options) => openSource(Publisher.open, options));

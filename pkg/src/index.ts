@@ -1,9 +1,7 @@
-/** Receives a CBQS stream, verifies it in WebAssembly, and keeps it durably in the browser with its position. */
-import { clientApi } from "./client/api.js";
+/** Receives a CBQS stream, verifies it in WebAssembly, and stores it with its position. Node stores in memory, unless `storage` names a folder. */
+import { client } from "#platform/client";
 
+export { holderKey } from "#platform/client";
 export * from "./client/exports.js";
 
-export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(
-  () => new URL("../generated/client/remuda_client_bg.wasm", import.meta.url),
-  () => new Worker(new URL("./worker.js", import.meta.url), { type: "module" }),
-);
+export const { init, connect, signOut, memberKey, generateMemberKey } = client;

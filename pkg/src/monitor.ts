@@ -1,4 +1,4 @@
-/** `remuda/monitor` in browsers: continuous verification, and comparing checkpoints between clients. */
+/** `remuda/monitor`: continuous verification, and comparing checkpoints between clients. */
 import { connect } from "./index.js";
 import { monitorApi } from "./monitor/api.js";
 import { withVerifier } from "./verify/load.js";

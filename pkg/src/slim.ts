@@ -1,9 +1,7 @@
 /** `remuda/slim`: the client without a reference to its WebAssembly, for whoever serves `remuda/client.wasm` in a way of their own. */
 import { clientApi } from "./client/api.js";
+import { startWorker } from "./start-worker.js";
 
 export * from "./client/exports.js";
 
-export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(
-  null,
-  () => new Worker(new URL("./worker.js", import.meta.url), { type: "module" }),
-);
+export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(null, startWorker);

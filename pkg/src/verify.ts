@@ -1,4 +1,4 @@
-/** `remuda/verify` in browsers: the verifier alone, without client or storage. */
+/** `remuda/verify`: the verifier alone, without client or storage. */
 import { verifyApi } from "./verify/audit-api.js";
 import { withVerifier } from "./verify/load.js";
 

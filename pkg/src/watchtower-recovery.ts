@@ -1,4 +1,4 @@
-/** `remuda/watchtower/recovery` in browsers: the pairing, in an artefact of its own. */
+/** `remuda/watchtower/recovery`: the pairing, in an artefact of its own. */
 import { recoveryApi } from "./watchtower/recovery-api.js";
 import { withRecovery } from "./watchtower/recovery-load.js";
 

@@ -1,6 +1,9 @@
-/** `remuda/watchtower` in browsers. */
+/** `remuda/watchtower`. Node stores in memory, unless the `storage` option names a folder. */
+import { openFolder, openSource } from "#platform/storage";
 import { load } from "./feeds/load.js";
 import { watchtowerApi } from "./watchtower/api.js";
+import { Feed } from "./watchtower/feed.js";
+import { Journal } from "./watchtower/journal.js";
 
 export { RemudaError } from "./common/error.js";
 export type { Feed, FeedEvents } from "./watchtower/feed.js";
@@ -9,5 +12,9 @@ export type * from "./runtime/source-types.js";
 export type { FeedPublisher } from "./watchtower/api.js";
 export type * from "./watchtower/types.js";
 
-export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(load);
+export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(
+  load,
+  (options) => openSource(Feed.open, options),
+  (of) => openFolder(of.storage, (profile) => Journal.open(profile, of)),
+);
 export type { CustomFeedOptions, FeedQuery, FeedReader } from "./watchtower/reader.js";

@@ -1,9 +1,9 @@
 /** `remuda/watchtower/actor` over the caller's own `read` and `submit`: encodings, prices and malformed answers. */
 import { expect, test } from "vitest";
 import { encode } from "../src/watchtower/actor/calls.js";
-import { withRecovery } from "../src/watchtower/recovery-load-node.js";
-import type { ActorCall } from "../src/watchtower-actor-node.js";
-import { decodeEvent, developmentWrap, feedActor } from "../src/watchtower-actor-node.js";
+import { withRecovery } from "../src/watchtower/recovery-load.js";
+import type { ActorCall } from "../src/watchtower-actor.js";
+import { decodeEvent, developmentWrap, feedActor } from "../src/watchtower-actor.js";
 
 const wasm = await withRecovery((module) => module);
 const sender = "ab".repeat(20);

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { expect, test } from "vitest";
-import * as admin from "../src/admin-node.js";
+import * as admin from "../src/admin.js";
 
 const hex = (value) => Buffer.from(value).toString("hex");
 const bytes = (digits: string) => new Uint8Array(Buffer.from(digits, "hex"));

@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import { outline } from "../src/inspect-node.js";
+import { outline } from "../src/inspect.js";
 import { auditFiles } from "../src/verify/audit-files.js";
-import { withVerifier } from "../src/verify/load-node.js";
+import { withVerifier } from "../src/verify/load.js";
 import { precompute } from "../src/verify/worker-pool.js";
-import { audit } from "../src/verify-node.js";
+import { audit } from "../src/verify.js";
 
 const SAMPLES = new URL("../../www/public/samples/", import.meta.url);
 const sample = (name) => readFileSync(new URL(name, SAMPLES));

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { exportFork, items, outline } from "../src/inspect-node.js";
-import { audit, auditTogether, verifyLaneProof, verifyReceipt, verifySnapshotAnchor } from "../src/verify-node.js";
+import { exportFork, items, outline } from "../src/inspect.js";
+import { audit, auditTogether, verifyLaneProof, verifyReceipt, verifySnapshotAnchor } from "../src/verify.js";
 import { remuda, sample, samplePath } from "./audit-support.js";
 
 const { version } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8"));

@@ -2,7 +2,7 @@
 import { Bee, EthAddress, Identifier, PrivateKey, Reference } from "@ethersphere/bee-js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { describe, expect, test } from "vitest";
-import { RemudaError, checkEvidence, checkUpdate, chunkAddress, evidence, openSubscriber, ownerOf, singleOwnerChunk, socAddress } from "../src/bps-node.js";
+import { RemudaError, checkEvidence, checkUpdate, chunkAddress, evidence, openSubscriber, ownerOf, singleOwnerChunk, socAddress } from "../src/bps.js";
 
 // Never asked: it only makes and reads chunks.
 const bee = new Bee("http://127.0.0.1:1");

@@ -1,9 +1,9 @@
 /** `remuda/inspect` shows what is in a file, and judges nothing. */
 import { readFileSync } from "node:fs";
 import { describe as group, expect, test } from "vitest";
-import { describe, items, outline, portableEvidence } from "../src/inspect-node.js";
-import type { CheckpointLink } from "../src/inspect-node.js";
-import { audit } from "../src/verify-node.js";
+import { describe, items, outline, portableEvidence } from "../src/inspect.js";
+import type { CheckpointLink } from "../src/inspect.js";
+import { audit } from "../src/verify.js";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
 const vectors = (JSON.parse(read("../../vectors/audit.json")) as { vectors: { name: string; in: { file: string } }[] }).vectors;

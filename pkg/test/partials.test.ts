@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { bls12_381 } from "@noble/curves/bls12-381.js";
 import { expect, test } from "vitest";
-import { combinePartials } from "../src/watchtower-recovery-node.js";
+import { combinePartials } from "../src/watchtower-recovery.js";
 
 const { G1, G2, fields } = bls12_381;
 const DST = "cbss/ibe/cip7-content-key/v1";

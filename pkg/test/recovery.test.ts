@@ -1,7 +1,7 @@
 /** `remuda/watchtower/recovery` answers every vector of the recovery, and is an artefact that nobody else carries. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { RemudaError, unwrapContentKey } from "../src/watchtower-recovery-node.js";
+import { RemudaError, unwrapContentKey } from "../src/watchtower-recovery.js";
 
 interface Vector {
   name: string;

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { AuditProgress, AuditReport } from "../src/verify-node.js";
-import { audit, checkEvidence, HEADLINES, RemudaError, verifySignature } from "../src/verify-node.js";
+import type { AuditProgress, AuditReport } from "../src/verify.js";
+import { audit, checkEvidence, HEADLINES, RemudaError, verifySignature } from "../src/verify.js";
 
 interface Vector {
   name: string;

@@ -4,8 +4,8 @@ import { toBytes, toPayload, toText } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { lazily } from "../common/lazy.js";
 import type { Cohort, CohortJudgement, PublisherOptions, SubscriberOptions } from "./types.js";
-import { Publisher, Subscriber } from "./cohort.js";
-import type { FeedsModule } from "../feeds/glue.js";
+import type { Publisher, Subscriber } from "./cohort.js";
+import type { FeedsModule } from "../feeds/load.js";
 
 export interface BpsApi {
   /**
@@ -53,8 +53,8 @@ export interface BpsApi {
 
 export function bpsApi(
   load: () => Promise<FeedsModule>,
-  openSubscriber: BpsApi["openSubscriber"] = (options) => Subscriber.open(options),
-  openPublisher: BpsApi["openPublisher"] = (options) => Publisher.open(options),
+  openSubscriber: BpsApi["openSubscriber"],
+  openPublisher: BpsApi["openPublisher"],
 ): BpsApi {
   const use = lazily(load, RemudaError.from);
   return {

@@ -1,11 +1,11 @@
 /// <reference types="node" />
 /** `remuda stream copy-state`: copies a state folder into another store. */
 import { folderKeys, folderStore } from "../admin/folder-store.js";
-import { nodeStore } from "../admin/node-store.js";
+import { stateStore } from "../platform/node/state.js";
 
 /** Returns the number of entries. It replaces none, so it can run again and cannot undo a later removal. */
 export async function copyState(folder: string, to: string): Promise<number> {
-  const [source, target, keys] = [folderStore(folder), nodeStore(to), await folderKeys(folder)];
+  const [source, target, keys] = [folderStore(folder), stateStore(to), await folderKeys(folder)];
   if (keys.length === 0)
     throw new Error(`${folder} holds no state. Name the folder that your servers use as \`state\`.`);
   for (const key of keys) {

@@ -1,8 +1,8 @@
 /// <reference types="node" />
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
-import type { Verb } from "../admin-node.js";
-import { decodeGrant, openStream, readStream, verifyGrant } from "../admin-node.js";
+import type { Verb } from "../admin.js";
+import { decodeGrant, openStream, readStream, verifyGrant } from "../admin.js";
 import { invalid, toHex } from "../common/arguments.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson, readText } from "./owner.js";

@@ -1,6 +1,6 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
-import { connect } from "../node.js";
+import { connect } from "../index.js";
 import { logOutages, urlArgument } from "./address.js";
 
 export const USAGE = `remuda keeper [URL] [--token TOKEN] [--interval SECONDS]

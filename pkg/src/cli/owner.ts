@@ -1,7 +1,7 @@
 /// <reference types="node" />
 /** The options that `remuda stream` and `remuda grant` share. */
 import { readFile } from "node:fs/promises";
-import type { OpenStreamOptions, OwnerKeys } from "../admin-node.js";
+import type { OpenStreamOptions, OwnerKeys } from "../admin.js";
 import { invalid, isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { environmentUrl } from "./address.js";

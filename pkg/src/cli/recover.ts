@@ -1,8 +1,8 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
-import type { CopyProgress, OpenStreamOptions, RecoveryPlan } from "../admin-node.js";
-import { recoverStream } from "../admin-node.js";
+import type { CopyProgress, OpenStreamOptions, RecoveryPlan } from "../admin.js";
+import { recoverStream } from "../admin.js";
 import { invalid } from "../common/arguments.js";
 import { printJson } from "./owner.js";
 

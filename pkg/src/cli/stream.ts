@@ -1,13 +1,6 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
-import type {
-  ChainOptions,
-  ConfigChanges,
-  DocumentName,
-  LocateOptions,
-  StreamAdmin,
-  StreamClass,
-} from "../admin-node.js";
+import type { ChainOptions, ConfigChanges, DocumentName, LocateOptions, StreamAdmin, StreamClass } from "../admin.js";
 import {
   backUpProvider,
   createStream,
@@ -16,7 +9,7 @@ import {
   openStream,
   readUsage,
   withNewAdminKey,
-} from "../admin-node.js";
+} from "../admin.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
 import { backUpOwner, verifyBackup } from "./backup.js";
 import { copyState } from "./copy-state.js";

@@ -1,12 +1,14 @@
-/** Loads the WebAssembly of feeds in a browser. */
+/** Loads the WebAssembly of feeds. */
+import { compileWasm } from "#platform/wasm";
 import init, * as glue from "../../generated/feeds/remuda_feeds.js";
-import { compile } from "../common/wasm.js";
-import type { FeedsModule } from "./glue.js";
+
+export type FeedsModule = typeof glue;
+export type WasmFeedPublisher = glue.FeedPublisher;
 
 export const feedsUrl = (): URL => new URL("../../generated/feeds/remuda_feeds_bg.wasm", import.meta.url);
 
 /** Without `module`, it compiles the file at {@link feedsUrl}. */
 export async function load(module?: WebAssembly.Module): Promise<FeedsModule> {
-  await init({ module_or_path: module ?? (await compile(feedsUrl())) });
+  await init({ module_or_path: module ?? (await compileWasm("feeds", feedsUrl)) });
   return glue;
 }

@@ -16,11 +16,13 @@ export function installedPath(path: string): string | null {
   return import.meta.url?.startsWith("file:") && existsSync(packagePath(path)) ? packagePath(path) : null;
 }
 
-export async function readWasm(module: string): Promise<WebAssembly.Module> {
+/** `url` finds the copy that a server's bundler made. */
+export async function readWasm(module: string, url?: () => URL): Promise<WebAssembly.Module> {
   const path = `generated/${module}/remuda_${module}_bg.wasm`;
-  const embedded = installedPath(path) ? null : await embeddedWasm(module);
+  const installed = installedPath(path);
+  const embedded = installed ? null : await embeddedWasm(module);
   return WebAssembly.compile(
-    embedded ? gunzipSync(Buffer.from(embedded, "base64")) : await readFile(packagePath(path)),
+    embedded ? gunzipSync(Buffer.from(embedded, "base64")) : await readFile(installed ?? url?.() ?? packagePath(path)),
   );
 }
 

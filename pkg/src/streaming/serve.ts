@@ -1,6 +1,5 @@
 /** The worker's side of topics: the application's processor beside the WebAssembly that calls it. */
 import init, { Topics, networkChanged } from "../../generated/streaming/remuda_streaming.js";
-import { serve } from "../runtime/host.js";
 import { lockName } from "../runtime/locks.js";
 import type { OpenService, Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
@@ -11,14 +10,6 @@ import type { TopicProcessor } from "./processor.js";
 import { storageKey } from "./storage-key.js";
 import { Tabs } from "./tabs.js";
 import { tokenCache } from "./token.js";
-
-/**
- * Runs topics in this worker, whose envelopes `processor` applies. To be called once, within 30 seconds of the start of a dedicated worker that the
- * application makes and gives to `openTopics`.
- */
-export function serveTopics(processor: TopicProcessor): void {
-  serve(topicsService(processor));
-}
 
 export function topicsService(processor: TopicProcessor): OpenService {
   return async (options: ServiceOptions, context) => (await openService(processor, options, context)).service;

@@ -346,10 +346,6 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   }
 }
 
-/**
- * Opens the topics of a database. Throws `RemudaError`: `client/no-worker`, `client/no-locks`; `misuse/argument` when an option is malformed; a
- * `store/…` code when the database cannot be opened.
- */
 export async function openTopics(options: TopicsOptions): Promise<Topics> {
   return Topics.open(toOptions(options));
 }

@@ -1,6 +1,6 @@
 /** Streams with users and rights, made and served by the production code of `remuda/admin`. */
-import type { Admission, CreateStreamOptions, OwnerOptions, StreamAdmin } from "../admin-node.js";
-import { accessHandler, createStream } from "../admin-node.js";
+import type { Admission, CreateStreamOptions, OwnerOptions, StreamAdmin } from "../admin.js";
+import { accessHandler, createStream } from "../admin.js";
 import { invalid } from "../common/arguments.js";
 import type { AccessServer } from "./access-server.js";
 

@@ -7,9 +7,9 @@ import type { Use } from "../common/lazy.js";
 import { lazily } from "../common/lazy.js";
 import { allowProxy } from "../common/proxy.js";
 import type { CustomFeedOptions } from "./reader.js";
-import { Feed } from "./feed.js";
+import type { Feed } from "./feed.js";
 import type { Journal } from "./journal.js";
-import type { FeedsModule, WasmFeedPublisher } from "../feeds/glue.js";
+import type { FeedsModule, WasmFeedPublisher } from "../feeds/load.js";
 import type {
   ContentKeyIdentity,
   Draft,
@@ -166,8 +166,8 @@ export interface WatchtowerApi {
 
 export function watchtowerApi(
   load: () => Promise<FeedsModule>,
-  openFeed: WatchtowerApi["openFeed"] = (options) => Feed.open(options),
-  openJournal?: (of: FeedPublisherOptions) => Promise<Journal>,
+  openFeed: WatchtowerApi["openFeed"],
+  openJournal: (of: FeedPublisherOptions) => Promise<Journal>,
 ): WatchtowerApi {
   const use = lazily(load, RemudaError.from);
   return {
@@ -176,8 +176,7 @@ export function watchtowerApi(
       const { signer, storage, ...of } = given;
       // This checks the options before any folder is locked.
       let wasm = await use((module) => new module.FeedPublisher(of), options);
-      if (storage && !openJournal) throw invalid("storage", "left out in a browser", storage);
-      const journal = storage && openJournal ? await openJournal(given) : null;
+      const journal = storage ? await openJournal(given) : null;
       const last = journal?.unsubmitted.at(-1);
       if (last) wasm = await use((module) => new module.FeedPublisher({ ...of, headSequence: last.sequence }));
       return new FeedPublisher(use, wasm, signer, journal, of);

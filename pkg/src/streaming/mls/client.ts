@@ -216,13 +216,6 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
   }
 }
 
-/**
- * Opens an installation, and creates it on first use.
- *
- * Throws `client/no-worker`, `client/no-locks`, `misuse/argument` for a malformed option, or a `store/…` code if the
- * database cannot be opened.
- * Throws `processor/identity-changed` if the database belongs to another identity.
- */
 export async function openMls(given: MlsOptions): Promise<MlsClient> {
   const { identity, envelopes = "plain", ...options } = toOptions(given);
   if (envelopes !== "plain" && envelopes !== "xmtp") throw invalid('`envelopes` must be "plain" or "xmtp"');

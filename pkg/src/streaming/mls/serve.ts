@@ -2,7 +2,6 @@
 import init from "../../../generated/mls/remuda_mls.js";
 import { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
-import { serve } from "../../runtime/host.js";
 import type { OpenService, ServiceOptions } from "../../runtime/service.js";
 import { workerModule } from "../../runtime/worker-module.js";
 import type { Envelope } from "../processor.js";
@@ -17,11 +16,6 @@ import { MlsProcessor } from "./processor.js";
 import { Sender } from "./sender.js";
 import type { MlsPolicy } from "./types.js";
 import { type GroupChanges, GroupWatcher } from "./watcher.js";
-
-/** Runs MLS groups in this worker. Call it once, in the first turn of the worker that is passed to `openMls`. */
-export function serveMls(policy: MlsPolicy): void {
-  serve(mlsService(policy));
-}
 
 export function mlsService(policy: MlsPolicy): OpenService {
   return async (options: ServiceOptions & { identity?: Uint8Array; isXmtp?: boolean }, context) => {

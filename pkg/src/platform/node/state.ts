@@ -1,11 +1,11 @@
 /// <reference types="node" />
 /** The store for a `state` that is a string in Node.js: a PostgreSQL URL, or else a folder. */
 import type { EventEmitter } from "node:events";
-import { requireBases, requireFrom } from "../node/require.js";
-import { adminError } from "./error.js";
-import { folderStore } from "./folder-store.js";
-import { type PostgresPool, postgresStore } from "./postgres-store.js";
-import type { StateStore } from "./state.js";
+import { adminError } from "../../admin/error.js";
+import { folderStore } from "../../admin/folder-store.js";
+import { type PostgresPool, postgresStore } from "../../admin/postgres-store.js";
+import type { StateStore } from "../../admin/state.js";
+import { requireBases, requireFrom } from "../../node/require.js";
 
 type Store = Required<Omit<StateStore, "set">>;
 
@@ -16,7 +16,7 @@ interface Driver {
 /** One pool for each URL, however many streams a server opens. */
 const stores = new Map<string, Store>();
 
-export function nodeStore(location: string): Store {
+export function stateStore(location: string): Store {
   if (!/^postgres(ql)?:\/\//i.test(location)) return folderStore(location);
   const store = stores.get(location) ?? postgresStore(openPool(location));
   stores.set(location, store);

@@ -1,32 +1,21 @@
 /** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
 
-import { removeInWorker } from "../access/sign-out.js";
-import type { AccessOptions } from "../access/types.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import type { ConnectOptions } from "../cbqs/types.js";
-import { abortable } from "../common/abort.js";
-import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
-import type { KeyOptions } from "../common/profile.js";
-import { restartable } from "../common/restart.js";
-import type { HolderKey } from "../keys/holder-key.js";
-import { holderKey } from "../keys/holder-key.js";
-import { readWasm } from "../node/files.js";
-import { openClient, withFolder } from "../node/open.js";
-import { spawn } from "../node/spawn.js";
-import type { ClientApi } from "./api.js";
-import { clientApi } from "./api.js";
-
-/** The functions of the Node entry. */
-export interface NodeApi extends ClientApi {
-  /**
-   * The holder key of that name in the folder `storage.path`. The first call makes it.
-   *
-   * Throws `client/key-store` without a path, `client/key-not-kept` if the stored key does not sign, `store/blocked`
-   * while another process uses the path, `store/unavailable`, `store/corrupt`, or the reason of `signal`.
-   */
-  holderKey(name?: string, options?: KeyOptions): Promise<HolderKey>;
-}
+import { removeInWorker } from "../../access/sign-out.js";
+import type { AccessOptions } from "../../access/types.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { ConnectOptions } from "../../cbqs/types.js";
+import type { ClientApi } from "../../client/api.js";
+import { clientApi } from "../../client/api.js";
+import { abortable } from "../../common/abort.js";
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import type { KeyOptions } from "../../common/profile.js";
+import { restartable } from "../../common/restart.js";
+import type { HolderKey } from "../../keys/holder-key.js";
+import { holderKey as storedHolderKey } from "../../keys/holder-key.js";
+import { readWasm } from "../../node/files.js";
+import { openClient, withFolder } from "../../node/open.js";
+import { spawn } from "../../node/spawn.js";
 
 const base = clientApi(() => readWasm("client"), spawn, true);
 
@@ -55,12 +44,19 @@ function inFolder<Key>(stored: (name?: string, options?: KeyOptions) => Promise<
   };
 }
 
-export const nodeApi: NodeApi = {
+/**
+ * The holder key of that name in the folder `storage.path`. The first call makes it.
+ *
+ * Throws `client/key-store` without a path, `client/key-not-kept` if the stored key does not sign, `store/blocked`
+ * while another process uses the path, `store/unavailable`, `store/corrupt`, or the reason of `signal`.
+ */
+export const holderKey: (name?: string, options?: KeyOptions) => Promise<HolderKey> = inFolder(storedHolderKey);
+
+export const client: ClientApi = {
   ...base,
   connect: (target: ConnectOptions | string | URL, options?: AccessOptions) =>
     restartable(() => connect(target, options)),
   memberKey: inFolder(base.memberKey),
-  holderKey: inFolder(holderKey),
   signOut: (user = "default", options = {}) =>
     abortable(options, async () => {
       if (typeof user !== "string") throw invalid("user", "a string", user);

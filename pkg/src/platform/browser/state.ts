@@ -1,9 +1,10 @@
 /** Stream state in IndexedDB, shared safely by the owner's tabs. */
-import type { KeyStore } from "../keys/key-store.js";
-import { openKeyStore } from "../keys/key-store.js";
-import type { StateStore } from "./state.js";
 
-export function browserStore(name: string): StateStore {
+import type { StateStore } from "../../admin/state.js";
+import type { KeyStore } from "../../keys/key-store.js";
+import { openKeyStore } from "../../keys/key-store.js";
+
+export function stateStore(name: string): StateStore {
   const database = `remuda-admin:${name}`;
   const withStore = <T>(task: (store: KeyStore) => Promise<T>): Promise<T> =>
     openKeyStore(database).then((store) => task(store).finally(store.close));

@@ -1,0 +1,10 @@
+/** The functions of `remuda` in browsers. */
+import { type ClientApi, clientApi } from "../../client/api.js";
+import { startWorker } from "../../start-worker.js";
+
+export { holderKey } from "../../keys/holder-key.js";
+
+export const client: ClientApi = clientApi(
+  () => new URL("../../../generated/client/remuda_client_bg.wasm", import.meta.url),
+  startWorker,
+);

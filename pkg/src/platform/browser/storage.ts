@@ -1,0 +1,23 @@
+/** Where feeds, broadcasts and their keys are stored in browsers: in the origin's own databases. */
+import { invalid } from "../../common/arguments.js";
+import type { Profile, StoragePath } from "../../common/profile.js";
+import type { StorageOptions } from "../../runtime/source-types.js";
+import type { Spawn } from "../../runtime/supervisor.js";
+
+export function openSource<Options extends StorageOptions, Source extends { close(): Promise<void> }>(
+  open: (options: Options, spawn?: Spawn) => Promise<Source>,
+  options: Options,
+): Promise<Source> {
+  return open(options);
+}
+
+export async function openFolder<Client extends { close(): Promise<void> }>(
+  storage: unknown,
+  _open: (profile: Profile) => Promise<Client>,
+): Promise<Client> {
+  throw invalid("storage", "left out in a browser", storage);
+}
+
+export function withProfile<T>(_storage: StoragePath | undefined, task: (profile?: Profile) => Promise<T>): Promise<T> {
+  return task();
+}

@@ -1,0 +1,11 @@
+import type { TopicsOptions } from "../../streaming/types.js";
+
+/** Opens topics in the application's worker, which fetches its own WebAssembly. Node needs the other arguments. */
+export function openInWorker<Options extends TopicsOptions, Client>(
+  open: (options: Options) => Promise<Client>,
+  options: Options,
+  _modules: ("streaming" | "mls")[],
+  _topicsOf: (client: Client) => { close(): Promise<void> },
+): Promise<Client> {
+  return open(options);
+}

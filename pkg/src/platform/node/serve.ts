@@ -1,0 +1,1 @@
+export { serveInThread as serve } from "../../streaming/node/serve.js";

@@ -1,0 +1,25 @@
+/** Where feeds, broadcasts and their keys are stored in Node: in the threads and folders of the other clients. */
+import { invalid, toOptions } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { SharedModule } from "../../common/shared-module.js";
+import { readWasm } from "../../node/files.js";
+import { openClient, openInFolder, withFolder } from "../../node/open.js";
+import type * as Browser from "../browser/storage.js";
+
+const wasm = new SharedModule(() => readWasm("feeds"));
+
+export const openSource: typeof Browser.openSource = async (open, options) => {
+  const given = toOptions(options);
+  const module = await wasm.load().catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
+  return openClient(given.storage, ({ storage, spawn }) => open({ ...given, storage }, () => spawn(module)));
+};
+
+/** The folder stays locked until the client closes. */
+export const openFolder: typeof Browser.openFolder = (storage, open) =>
+  openInFolder(storage, ({ durable }) => open(durable.profile));
+
+export const withProfile: typeof Browser.withProfile = async (storage, task) => {
+  if (typeof storage !== "object")
+    throw invalid("storage", "`{ path }` in Node, the folder that holds the key", storage);
+  return withFolder(storage, ({ durable }) => task(durable.profile));
+};

@@ -1,0 +1,1 @@
+export { openInNode as openInWorker } from "../../streaming/node/open.js";

@@ -1,0 +1,1 @@
+export { readWasm as compileWasm } from "../../node/files.js";
