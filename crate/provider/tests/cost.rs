@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use remuda_broker::documents::heads;
+use remuda_broker::documents::{files as snapshots, heads, history};
 use remuda_broker::groups::{Depth, GroupId};
-use remuda_broker::range;
 use remuda_broker::table::Cell;
+use remuda_broker::{files, range};
 use remuda_store::conformance::{Cost, CountingCatalog};
 use remuda_store::memory::MemoryCatalog;
 use remuda_verify::group::mark_newcomer;
@@ -24,8 +24,10 @@ use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes32, Canonical, VersionOne};
 use tokio::time::{sleep, Duration};
 
+use crate::author::Author;
+use crate::files::File;
 use crate::peer::Peer;
-use crate::world::{open_on, record, World, CLASSES};
+use crate::world::{open_on, record, World, CLASSES, RETENTION};
 
 #[derive(Clone, Copy, Debug)]
 struct Scale {
@@ -241,6 +243,8 @@ async fn queue(scale: Scale) -> BTreeMap<&'static str, Cost> {
     meter.charge("an append that no worker receives");
     assert!(exchange.groups.status(group).unwrap().is_some());
     meter.charge("a group's status");
+    assert_eq!(exchange.groups.export().unwrap().len(), 2);
+    meter.charge("listing the groups");
     publish(&mut worker, empty.lane_id, &mut idle).await;
     assert_eq!(idle.iter().map(|peer| peer.delivered.len()).sum::<usize>(), 1);
     drop((worker, idle));
@@ -256,6 +260,51 @@ async fn queue(scale: Scale) -> BTreeMap<&'static str, Cost> {
     meter.world.exchange(id).env.write(forget).unwrap();
     meter.restart().await;
     assert!(meter.world.registry.queues().contains(&(id, group, depth)));
+    meter.costs
+}
+
+/// One document and one file are measured. The history and the further lanes are other documents and files.
+async fn documents(scale: Scale) -> BTreeMap<&'static str, Cost> {
+    let mut meter = Meter::new();
+    let (id, catalog) = (meter.world.create(0, Fast).await, meter.catalog.clone());
+    let (world, costs) = (&meter.world, &mut meter.costs);
+    let mut charge = |work| costs.insert(work, catalog.take());
+    let (exchange, member) = (world.exchange(id), world.admit(id, 2, &[Verb::Append, Verb::Replay]));
+    let (mut writer, mut others) = (Peer::connect(world, &exchange, LaneScope::Any).await, Vec::new());
+    for _ in 0..scale.lanes {
+        others.push(Author::new(world, id, writer.create_lane().await, 2));
+    }
+    for (size, author) in (1..).zip(others.iter().cycle().take(usize::try_from(scale.history).unwrap() + others.len()))
+    {
+        author.publish(10).await.unwrap();
+        let file = File { size, fill: "other" };
+        file.begin(world, &member).and_then(|_| file.put(world, &member, 0)).unwrap();
+    }
+    drop(writer);
+    // The other documents' records are archived, so upkeep has nothing left to do.
+    sleep(2 * RETENTION).await;
+    let (author, env, lane) = (Author::new(world, id, Bytes32::ZERO, 2), &exchange.env, Bytes32::ZERO);
+    author.publish(10).await.unwrap();
+    catalog.take();
+    exchange.collect(None).unwrap();
+    charge("upkeep");
+    let snapshot = snapshots::get(env, lane, None).unwrap();
+    charge("reading a snapshot");
+    snapshots::put(env, &author.admitted, lane, &snapshot).unwrap();
+    charge("storing a snapshot");
+    snapshots::versions(env, lane).unwrap();
+    charge("listing a document's versions");
+    assert_eq!(history::page(&exchange.broker, lane, None).unwrap().batches.len(), 1);
+    charge("a page of history");
+    let file = File { size: 1, fill: "measured" };
+    file.begin(world, &member).unwrap();
+    charge("starting an upload");
+    file.put(world, &member, 0).unwrap();
+    charge("storing a chunk");
+    file.get(world, &member, 0).unwrap();
+    charge("reading a chunk");
+    files::delete(env, &member, file.id()).unwrap();
+    charge("deleting a file");
     meter.costs
 }
 
@@ -300,6 +349,14 @@ async fn the_reads_for_a_queue_follow_the_answer() {
     let base = queue(BASE).await;
     for scale in [Scale { history: 240, ..BASE }, Scale { subscribers: 10, ..BASE }] {
         assert_flat(&base, &queue(scale).await, scale, |_| 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_reads_for_documents_and_files_follow_the_answer() {
+    let base = documents(BASE).await;
+    for scale in [Scale { history: 240, ..BASE }, Scale { lanes: 30, ..BASE }] {
+        assert_flat(&base, &documents(scale).await, scale, |_| 0);
     }
 }
 

@@ -17,9 +17,9 @@ fn hashed(bytes: Vec<u8>) -> Hashed {
 }
 
 /// A file whose chunks repeat `fill` and their index.
-struct File {
-    size: usize,
-    fill: &'static str,
+pub struct File {
+    pub size: usize,
+    pub fill: &'static str,
 }
 
 impl File {
@@ -34,20 +34,20 @@ impl File {
         hashed([1].into_iter().chain(u64::try_from(self.size).unwrap().to_be_bytes()).chain(hashes).collect())
     }
 
-    fn id(&self) -> Bytes32 {
+    pub fn id(&self) -> Bytes32 {
         self.manifest().hash
     }
 
-    fn begin(&self, world: &World, caller: &AdmittedGrant) -> Result<Vec<u32>, Denied> {
+    pub fn begin(&self, world: &World, caller: &AdmittedGrant) -> Result<Vec<u32>, Denied> {
         files::begin(&world.exchange(caller.grant.stream_id).env, caller, LANE, self.manifest(), None)
     }
 
-    fn put(&self, world: &World, caller: &AdmittedGrant, index: u32) -> Result<(), Denied> {
+    pub fn put(&self, world: &World, caller: &AdmittedGrant, index: u32) -> Result<(), Denied> {
         let env = &world.exchange(caller.grant.stream_id).env;
         files::put_chunk(env, &caller.grant, self.id(), index, &self.chunk(index))
     }
 
-    fn get(&self, world: &World, caller: &AdmittedGrant, index: u32) -> Result<Vec<u8>, Denied> {
+    pub fn get(&self, world: &World, caller: &AdmittedGrant, index: u32) -> Result<Vec<u8>, Denied> {
         files::get(&world.exchange(caller.grant.stream_id).env, &caller.grant, self.id(), Some(index))
     }
 }

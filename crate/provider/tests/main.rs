@@ -1,5 +1,6 @@
 //! The registry and its brokers on a simulated disk and clock.
 
+mod author;
 mod cost;
 mod faults;
 mod files;

@@ -1,16 +1,10 @@
-use ed25519_dalek::SigningKey;
-use remuda_broker::batches;
-use remuda_broker::documents::{files, heads, history, Denied};
-use remuda_broker::grant::AdmittedGrant;
-use remuda_broker::signer::sign;
-use remuda_wire::archive::SnapshotFile;
+use remuda_broker::documents::{files, Denied};
+use remuda_broker::table::{Cell, Table};
 use remuda_wire::chain::DeliveryClass::Fast;
-use remuda_wire::grant::Verb;
-use remuda_wire::preimage::keccak256;
-use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
-use remuda_wire::{Bytes, Bytes32, Canonical, Signature, Signed, VersionOne};
+use remuda_wire::Bytes32;
 use tokio::time::{sleep, Duration};
 
+use crate::author::Author;
 use crate::world::{World, CLASSES, RETENTION};
 
 const YEAR_MS: i64 = 365 * 86_400_000;
@@ -63,67 +57,11 @@ async fn a_closed_stream_leaves_the_disk_after_its_retention() {
     }
 }
 
-/// A writer of the document in the default lane.
-struct Author<'a> {
-    world: &'a World,
-    id: Bytes32,
-    key: SigningKey,
-    admitted: AdmittedGrant,
-}
-
-impl<'a> Author<'a> {
-    fn new(world: &'a World, id: Bytes32, seed: u8) -> Self {
-        let (key, exchange) = (SigningKey::from_bytes(&[seed; 32]), world.exchange(id));
-        let admitted = world.admit(id, seed, &[Verb::Append]);
-        let query = format!(r#"{{"lanes":[],"documents":["{}"]}}"#, Bytes32::ZERO);
-        assert!(heads::read(&exchange.broker, &admitted, query.as_bytes(), |_| Ok(None)).is_ok());
-        Self { world, id, key, admitted }
-    }
-
-    /// Appends a record, and publishes a snapshot of `bytes` that covers it.
-    async fn publish(&self, bytes: usize) -> Result<(), Denied> {
-        self.world.write(self.id, "an edit").await.unwrap();
-        let exchange = self.world.exchange(self.id);
-        let last = exchange.broker.head().borrow().next_sequence - 1;
-        let receipt = batches::checkpoint_covering(&*exchange.env.store, 0, last).unwrap().unwrap();
-        let content = vec![7; bytes];
-        let mut manifest = SnapshotManifest {
-            context: receipt.context,
-            stream_id: self.id,
-            scope: SnapshotScope::Lane(Bytes32::ZERO),
-            snapshot_hash: keccak256(&content),
-            cbfs_reference: Bytes::new(vec![0]).unwrap(),
-            covered_through: SnapshotCoverage::CheckpointReceiptDigest(receipt.digest()),
-            encryption_generation: 0,
-            provider_anchor: receipt.digest(),
-            application_signature: Signature::ZERO,
-        };
-        manifest.application_signature = sign(&self.key, &manifest);
-        let file = SnapshotFile {
-            version: VersionOne,
-            receipt,
-            grant: self.admitted.grant.clone(),
-            content: Bytes::new(content).unwrap(),
-            manifest,
-        };
-        files::put(&exchange.env, &self.admitted, Bytes32::ZERO, &file.to_bytes())
-    }
-
-    /// The numbers of the stored snapshots, and how many batches can be read.
-    fn stored(&self) -> (Vec<u64>, usize) {
-        let exchange = self.world.exchange(self.id);
-        let versions = files::versions(&exchange.env, Bytes32::ZERO).unwrap();
-        let numbers =
-            versions["versions"].as_array().unwrap().iter().map(|version| version["number"].as_u64().unwrap());
-        (numbers.collect(), history::page(&exchange.broker, Bytes32::ZERO, None).unwrap().batches.len())
-    }
-}
-
 #[tokio::test(start_paused = true)]
 async fn history_outlives_another_members_snapshot_for_the_stated_time() {
     let world = World::new();
     let id = world.create(1, Fast).await;
-    let (author, other) = (Author::new(&world, id, 2), Author::new(&world, id, 3));
+    let (author, other) = (Author::new(&world, id, Bytes32::ZERO, 2), Author::new(&world, id, Bytes32::ZERO, 3));
     for _ in 0..3 {
         author.publish(100_000).await.unwrap();
     }
@@ -143,7 +81,7 @@ async fn history_outlives_another_members_snapshot_for_the_stated_time() {
 async fn a_member_who_fills_their_share_leaves_room_for_another() {
     let world = World::new();
     let id = world.create(1, Fast).await;
-    let (greedy, other) = (Author::new(&world, id, 2), Author::new(&world, id, 3));
+    let (greedy, other) = (Author::new(&world, id, Bytes32::ZERO, 2), Author::new(&world, id, Bytes32::ZERO, 3));
     greedy.publish(4 << 20).await.unwrap();
     greedy.publish(3 << 20).await.unwrap();
     for bytes in [11 << 19, 6 << 20] {
@@ -151,4 +89,43 @@ async fn a_member_who_fills_their_share_leaves_room_for_another() {
     }
     other.publish(1 << 20).await.unwrap();
     assert_eq!(other.stored().0, [1, 2, 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn records_that_are_archived_after_their_history_has_ended_are_deleted() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    let author = Author::new(&world, id, Bytes32::ZERO, 2);
+    author.publish(10).await.unwrap();
+    // Upkeep has visited the snapshot while its record was still retained.
+    forget_ages(&world, id, false);
+    sleep(Duration::from_secs(120)).await;
+    assert_eq!(author.stored(), (vec![1], 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_of_an_earlier_release_expires() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    let [author, other] = [2, 3].map(|seed| Author::new(&world, id, Bytes32::ZERO, seed));
+    author.publish(10).await.unwrap();
+    other.publish(10).await.unwrap();
+    sleep(2 * RETENTION).await;
+    forget_ages(&world, id, true);
+    assert_eq!(author.stored(), (vec![1, 2], 2));
+    sleep(Duration::from_secs(120)).await;
+    assert_eq!(author.stored(), (vec![2], 0));
+}
+
+fn forget_ages(world: &World, id: Bytes32, is_earlier_release: bool) {
+    let (exchange, ages) = (world.exchange(id), Table::<(u64, Bytes32, u64), bool>::new("snapshot-ages"));
+    exchange.collect(None).unwrap();
+    let forget = |transaction: &remuda_store::Transaction<'_>| {
+        ages.all(transaction).for_each(|row| ages.delete(transaction, row.unwrap().0));
+        if is_earlier_release {
+            Cell::<bool>::new("snapshots-indexed").delete(transaction);
+        }
+        Ok(())
+    };
+    exchange.env.write(forget).unwrap();
 }

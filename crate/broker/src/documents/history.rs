@@ -97,6 +97,10 @@ pub(crate) fn expire(
     for (lane, entry) in kept {
         let length = ARCHIVE.put(transaction, (lane, place), &lane_batch(&batch, &lane)?.to_bytes());
         entry.archive(length)?.insert(transaction, (lane, place))?;
+        // Retention can be longer than the history, so upkeep may have visited the covering snapshot already.
+        if let Some((number, version)) = Version::list(transaction, lane)?.iter().find(|(_, it)| it.place >= place) {
+            version.schedule(transaction, (lane, *number));
+        }
     }
     Ok(())
 }

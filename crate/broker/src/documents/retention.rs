@@ -5,28 +5,63 @@ use remuda_store::Transaction;
 use remuda_wire::Bytes32;
 
 use super::history::drop_archived;
-use super::versions::{Version, DELETED, VERSIONS};
+use super::versions::{Version, AGES, DELETED, VERSIONS};
 use crate::env::Env;
 use crate::expiry::Cutoff;
 use crate::lane_index::{LaneState, Place, BATCHES};
-use crate::table::Step;
+use crate::table::{Cell, Step};
+
+/// Set once every version is in `AGES`. Release 0.3.0 had no such table.
+const INDEXED: Cell<bool> = Cell::new("snapshots-indexed");
+const LAST_LANE: Bytes32 = Bytes32([0xff; 32]);
 
 /// Deletes the snapshots and archived records that a snapshot replaced before `cutoff`.
 pub(crate) fn prune(env: &Env, cutoff: Cutoff) -> Result<()> {
-    let mut from = Some((Bytes32::ZERO, 0));
-    while let Some(start) = from {
-        let Some(((lane, _), _)) = VERSIONS.first(&*env.store, start..=(Bytes32([0xff; 32]), u64::MAX))? else { break };
-        Step::repeat(&env.store, |transaction, step| prune_lane(transaction, step, lane, cutoff))?;
-        from = Some((lane, u64::MAX));
+    index_versions(env)?;
+    let (store, start) = (&*env.store, |time_ms| (time_ms, Bytes32::ZERO, 0));
+    let old = AGES.range(store, start(0)..=start(cutoff.before_ms));
+    let future = AGES.range(store, start(cutoff.now_ms.saturating_add(1))..=(u64::MAX, LAST_LANE, u64::MAX));
+    for row in old.chain(future) {
+        let (key @ (_, lane, _), _) = row?;
+        Step::repeat(&env.store, |transaction, step| {
+            prune_lane(transaction, step, lane, cutoff)?;
+            if !step.is_full() {
+                AGES.delete(transaction, key);
+            }
+            Ok(())
+        })?;
     }
     Ok(())
+}
+
+fn index_versions(env: &Env) -> Result<()> {
+    if INDEXED.get(&*env.store)?.is_some() {
+        return Ok(());
+    }
+    let mut from = (Bytes32::ZERO, 0);
+    let index = |transaction: &Transaction<'_>, step: &mut Step| {
+        for row in VERSIONS.range(transaction, from..=(LAST_LANE, u64::MAX)) {
+            let (key, version) = row?;
+            from = key;
+            if step.is_full() {
+                return Ok(());
+            }
+            version.schedule(transaction, key);
+            step.spend(0);
+        }
+        INDEXED.put(transaction, &true);
+        Ok(())
+    };
+    Step::repeat(&env.store, index).map(drop)
 }
 
 fn prune_lane(transaction: &Transaction<'_>, step: &mut Step, lane: Bytes32, cutoff: Cutoff) -> Result<()> {
     let versions = Version::list(transaction, lane)?;
     // After the clock has stepped back, the period starts again.
     for (number, version) in versions.iter().filter(|(_, version)| version.stored_at_ms > cutoff.now_ms) {
-        VERSIONS.put(transaction, (lane, *number), &Version { stored_at_ms: cutoff.now_ms, ..version.clone() });
+        let restarted = Version { stored_at_ms: cutoff.now_ms, ..version.clone() };
+        VERSIONS.put(transaction, (lane, *number), &restarted);
+        restarted.schedule(transaction, (lane, *number));
     }
     let Some(base) = versions.iter().rposition(|(_, version)| version.stored_at_ms < cutoff.before_ms) else {
         return Ok(());

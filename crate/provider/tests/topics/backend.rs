@@ -11,8 +11,8 @@ use prost::Message;
 use remuda_broker::clock::Clock;
 use remuda_provider::topics::settings::TopicLimits;
 use remuda_provider::topics::{Options, Topics, ENGINE};
-use remuda_store::conformance::{FaultyVolume, Harness};
-use remuda_store::Store;
+use remuda_store::conformance::{CountingCatalog, FaultyVolume, Harness};
+use remuda_store::{Catalog, Store};
 use remuda_streaming::bound::MAX_MESSAGE_BYTES;
 use remuda_streaming::grpc_web::{request_body, GrpcWebBody, CONTENT_TYPE};
 use remuda_streaming::method::Method;
@@ -66,6 +66,7 @@ pub fn ids(rows: &[ServerEnvelope]) -> Vec<u64> {
 
 pub struct Backend {
     pub volume: FaultyVolume,
+    pub catalog: CountingCatalog,
     pub store: Arc<Store>,
     pub topics: Arc<Topics>,
     pub stop: watch::Sender<bool>,
@@ -83,12 +84,12 @@ impl Backend {
     }
 
     fn open(volume: FaultyVolume, options: Options, clock: Clock) -> Self {
-        let (catalog, (stop, stopped)) = (volume.connect(), watch::channel(false));
+        let (catalog, (stop, stopped)) = (CountingCatalog::new(volume.connect()), watch::channel(false));
         let engine = catalog.open(ENGINE).unwrap().unwrap_or_else(|| catalog.create(ENGINE).unwrap());
         let store = Arc::new(Store::new(engine));
         let topics = Topics::open(Arc::clone(&store), &options, clock.clone(), stopped).unwrap();
         tokio::spawn(Arc::clone(&topics).run());
-        Self { volume, store, topics, stop, authorization: Some(token("alice", 86_400)), options, clock }
+        Self { volume, catalog, store, topics, stop, authorization: Some(token("alice", 86_400)), options, clock }
     }
 
     /// Ends this service as a power loss does, and opens another on `volume`.

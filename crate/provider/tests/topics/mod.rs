@@ -2,5 +2,6 @@
 
 mod admission;
 mod backend;
+mod cost;
 mod signatures;
 mod storage;
