@@ -20,3 +20,8 @@ export function blocks(): Block[] {
     });
   });
 }
+
+/** The pages that the README lists as guides, such as `docs/roles.md`. The `pack` suite runs them from the tarballs. */
+export function guides(): string[] {
+  return readFileSync(new URL("README.md", ROOT), "utf8").match(/(?<=^\d+\. .*\()docs\/[\w-]+\.md/gm) ?? [];
+}

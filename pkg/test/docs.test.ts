@@ -17,7 +17,7 @@ declare global {
   const remuda: Remuda;
   const subscription: Subscription;
   const options: ConnectOptions;
-  const process: { env: Record<string, string> };
+  const process: { env: Record<string, string>; argv: string[] };
 }
 `;
 /** What a bundler's file loader makes of it. */

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { expect, test } from "vitest";
+import { guides } from "./blocks.js";
 import { entries } from "./entries.js";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -38,12 +39,44 @@ test.each(PAGES)("the links of %s lead somewhere", (page) => {
   expect(broken.map(([link]) => link)).toEqual([]);
 });
 
-test("the manual lists every page and entry point, and its security page cites existing tests", () => {
+const { files: packed } = JSON.parse(read("pkg/package.json"));
+const isShipped = (path: string): boolean =>
+  path.startsWith("pkg/") && [...packed, "README.md", "package.json"].includes(path.split("/")[1]);
+/** The names of source files in code spans. */
+const cited = (page: string): string[] => prose(page).match(/(?<=`)[\w/.-]+\.(ts|rs|tsv|md)(?=`)/g) ?? [];
+const filesNamed = (name: string): string[] => FILES.filter((path) => `/${path}`.endsWith(`/${name}`));
+
+test.each(PAGES.filter(isShipped))("%s cites no part of the repository that does not ship", (page) => {
+  const sources = cited(page).filter((name) => filesNamed(name).length > 0 && !filesNamed(name).some(isShipped));
+  const paths = prose(page).match(/(?<=`)(crate|examples|fixtures|pkg|spec|tests-wasm|vectors|www)\/[^`]*/g) ?? [];
+  expect([...sources, ...paths]).toEqual([]);
+});
+
+test("the manual lists every page and entry point", () => {
   const pages = files("pkg/docs").map((path) => relative("pkg", path));
   expect(pages.filter((page) => !read("pkg/README.md").includes(`(${page})`))).toEqual([]);
-  expect(Object.keys(entries()).filter((name) => !read("pkg/docs/install.md").includes(`\`${name}\``))).toEqual([]);
-  const cited = read("pkg/docs/security.md").match(/[\w/.-]+\.(ts|rs)(?=`)/g);
-  expect(cited.filter((name) => !FILES.some((path) => path.endsWith(`/${name}`)))).toEqual([]);
+  expect(Object.keys(entries()).filter((name) => !read("pkg/docs/api.md").includes(`\`${name}\``))).toEqual([]);
+});
+
+test("the pack suite names every guide", () => {
+  const runner = read("tests-wasm/pack/guides.mjs");
+  const isRun = (page: string): boolean =>
+    new RegExp(`"${basename(page, ".md")}"|^  ${basename(page, ".md")}: `, "m").test(runner);
+  // quickstart.mjs runs the first guide.
+  expect(guides().filter((page) => !isRun(page))).toEqual(["docs/getting-started.md"]);
+});
+
+test("each guarantee of the security page has tests that exist", () => {
+  const [, guarantees] = read("pkg/docs/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
+  const [, table] = read("crate/INVARIANTS.md").split("## The manual's guarantees");
+  expect(table.match(/(?<=^\| ).*?(?= \| `)/gm)).toEqual(guarantees.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm));
+  expect(table.match(/[\w/.-]+\.(ts|rs)(?=`)/g).filter((name) => filesNamed(name).length === 0)).toEqual([]);
+});
+
+test("code cites only pages that exist", () => {
+  const sources = FILES.filter((path) => /\.(ts|mjs|rs|tsv|service)$/.test(path) && !path.startsWith("www/test/"));
+  const pages = sources.flatMap((path) => read(path).match(/(?<![\w/])(pkg\/)?docs\/[a-z-]+\.md/g) ?? []);
+  expect(pages.filter((page) => !FILES.includes(page) && !FILES.includes(`pkg/${page}`))).toEqual([]);
 });
 
 test.each([

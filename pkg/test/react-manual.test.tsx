@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-/** The code of `react.md` runs as written, on both stream classes. */
+/** The hooks of `react.md` and `yjs.md` run as written, on both stream classes. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { StrictMode } from "react";
@@ -12,7 +12,7 @@ import * as hooks from "../dist/react.js";
 import { startProvider } from "../dist/testing/node.js";
 import * as documents from "../dist/yjs.js";
 
-const PAGE = readFileSync(join(import.meta.dirname, "../docs/react.md"), "utf8");
+const PAGES = ["react", "yjs"].map((name) => readFileSync(join(import.meta.dirname, `../docs/${name}.md`), "utf8"));
 const MODULES = { remuda: client, "remuda/react": hooks, "remuda/yjs": documents, yjs: Y };
 const PATIENCE = { timeout: 30_000 };
 
@@ -23,7 +23,9 @@ function Caller({ run }: { run(): void }): null {
 
 /** Renders the page's hook of that name, and returns a reader of its latest result. */
 function render(name: string, ...args: unknown[]) {
-  const code = PAGE.split(/^```(?:ts)?\n/m).find((block) => block.includes(`function ${name}(`));
+  const code = PAGES.join("")
+    .split(/^```\w*\n/m)
+    .find((block) => block.includes(`function ${name}(`));
   const script = ts.transpile(code, { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022 });
   const use = new Function("require", "exports", `${script}; return ${name};`)((from: string) => MODULES[from], {});
   let latest: ReturnType<typeof use>;

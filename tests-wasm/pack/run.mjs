@@ -12,10 +12,10 @@ import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { bundledServer, standaloneServer } from "./bundled-server.mjs";
 import { deploy } from "./deploy.mjs";
+import { nodeGuides, pageGuide } from "./guides.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
-import { tutorial } from "./tutorial.mjs";
 
 const run = promisify(execFile);
 const here = dirname(fileURLToPath(import.meta.url));
@@ -31,7 +31,10 @@ const projects = {
   quickstart: () => quickstart(tarball),
   platform: () => platform(tarball, platformTarball),
   deploy: () => deploy(tarball, platformTarball),
-  tutorial: () => tutorial(tarball, platformTarball),
+  guides: () => nodeGuides(tarball, platformTarball),
+  tutorial: () => pageGuide("tutorial", tarball, platformTarball),
+  tiptap: () => pageGuide("tiptap", tarball),
+  react: () => pageGuide("react", tarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
   types: () => tool("attw", [tarball, "--profile", "esm-only", "--exclude-entrypoints", ...wasmEntries()]),

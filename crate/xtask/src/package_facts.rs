@@ -16,12 +16,8 @@ const BOUNDS: &str = "crate/wire/src/bound.rs";
 const CODES_OUT: &str = "pkg/src/common/codes.ts";
 const LIMITS_OUT: &str = "pkg/src/cbqs/limits.ts";
 const ERRORS_PAGE: &str = "pkg/docs/errors.md";
-const LIMITS_PAGE: &str = "pkg/docs/limits.md";
 
 const ERRORS_HEAD: &str = include_str!("errors-head.md");
-const LIMITS_HEAD: &str = "# Limits\n\nThese protocol limits are fixed. A decoder checks them before it allocates, and `limits` of `remuda` exports them.\n\
-                           A [stream](admin.md#configuration), [the outbox](storage.md#appends) and [the host](self-hosting.md#limits) have their own.\n\n\
-                           | Name | Value | Limits |\n|---|---|---|\n";
 
 /// Writes sources and pages, or only says whether they are up to date.
 pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
@@ -33,7 +29,6 @@ pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
         (CODES_OUT, codes(&table, &others)?),
         (LIMITS_OUT, limits_source(&limits)),
         (ERRORS_PAGE, errors_page(&table, &others)),
-        (LIMITS_PAGE, limits_page(&limits)),
     ];
     for (path, text) in made {
         let file = workspace.root.join(path);
@@ -133,13 +128,6 @@ fn limits_source(limits: &[Limit<'_>]) -> String {
         format!("\n/** {said} */\nexport const {name} = {value}{};\n", if *is_big { "n" } else { "" })
     });
     format!("// Written by `cargo xtask codegen` from {BOUNDS}. Do not edit.\n{}", lines.collect::<String>())
-}
-
-fn limits_page(limits: &[Limit<'_>]) -> String {
-    let rows = limits
-        .iter()
-        .map(|Limit { name, value, said, .. }| format!("| `{name}` | {} | {said} |\n", value.replace('_', ",")));
-    format!("{LIMITS_HEAD}{}", rows.collect::<String>())
 }
 
 #[cfg(test)]

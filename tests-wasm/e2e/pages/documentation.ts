@@ -2,7 +2,6 @@
 import { auditing } from "./documented/auditing.js";
 import { documents } from "./documented/documents.js";
 import { Reader } from "./documented/reader.js";
-import { sharing } from "./documented/sharing.js";
 import { sources } from "./documented/sources.js";
 import { streams } from "./documented/streams.js";
 
@@ -10,16 +9,15 @@ const stories = {
   auditing,
   ...streams,
   ...sources,
-  ...sharing,
-  ...{ yjs: documents.yjs, hooks: documents.hooks, documentSnapshots: documents.snapshots },
+  ...documents,
 };
 
 export type Story = keyof typeof stories;
 export type Tell = typeof tell;
 
-async function tell(story: Story, given = ""): Promise<string[]> {
+async function tell(story: Story): Promise<string[]> {
   const reader = await Reader.start();
-  await stories[story](reader, given);
+  await stories[story](reader);
   await reader.end();
   return reader.ran;
 }

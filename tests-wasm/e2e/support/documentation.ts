@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import type { Block } from "../../../pkg/test/blocks.js";
-import { blocks } from "../../../pkg/test/blocks.js";
+import { blocks, guides } from "../../../pkg/test/blocks.js";
 import { ROOT } from "./root.js";
 
 const FOLDER = join(ROOT, "tests-wasm/e2e/pages/blocks");
@@ -20,12 +20,10 @@ const FILES = {
 };
 
 /** These pages hold whole programs, which other test files and the `pack` suite run. */
-const PROGRAMS = /^(README|docs\/(admin|authors|getting-started|paid-feeds|platforms|topics-backend|tutorial))\.md|^docs\/(testing|watchtower)\.md-2$/;
-const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name));
+const PROGRAMS = /^(README|docs\/(admin|authors|migration|paid-feeds|topics-backend))\.md|^docs\/(watchtower|yjs)\.md-2$/;
+const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name) && !guides().some((page) => name.startsWith(page)));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
-/** The wiki's blocks need its tarball, which `wiki-package.spec.ts` builds and runs. */
-export const commands: readonly Block[] = fragments.filter(({ language, name }) => language === "sh" && !name.startsWith("docs/wiki"));
 
 /** What a block is called as a module: `docs/yjs.md-1` is `docs-yjs-1`. */
 export const moduleOf = (name: string): string => name.replace("/", "-").replace(".md", "");

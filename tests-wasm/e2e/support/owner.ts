@@ -68,8 +68,9 @@ export async function startOwned(programs: Programs, kind: Partial<CreateStreamO
   return Object.assign(team, { keyFile, open, newcomerText, run, filesWith });
 }
 
-/** The commands of the first `console` block under a heading of `admin.md`. */
+/** The commands of the first `console` block under a heading of the owner's pages. */
 export function documented(heading: string): string[] {
-  const [, section] = readFileSync(join(ROOT, "pkg/docs/admin.md"), "utf8").split(`# ${heading}\n`);
+  const pages = ["admin", "deleting", "secrets"].map((name) => readFileSync(join(ROOT, `pkg/docs/${name}.md`), "utf8"));
+  const [, section] = pages.join("").split(`# ${heading}\n`);
   return /```console\n(.*?)```/s.exec(section)[1].match(/^npx .*/gm);
 }

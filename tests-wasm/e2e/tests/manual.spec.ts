@@ -8,16 +8,16 @@ import { ROOT } from "../support/root.js";
 const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][] = [
   ["README.md", /^verified: hello\n$/],
   ["README.md", /^verified: hello\n$/, "--class", "standard"],
-  ["docs/admin.md", /isRemoved.*active.*2592000000n.*now serve.*isChanged: \S*true.*new root for/s],
-  ["docs/platforms.md", /^first start: (record \S+)\nsecond start: \1\n$/],
-  ["docs/testing.md-2", /^provider\/verb-denied\nclient\/access-denied\n$/],
+  ["docs/admin.md docs/migration.md", /^now serve [0-9a-f]{64}\n$/],
   ["docs/watchtower.md-2", /^submit \S*1n/],
 ];
 
 for (const [page, output, ...providerArguments] of PROGRAMS) {
   test([page, ...providerArguments].join(" "), async ({ programs }) => {
     const { url } = await programs.dev(...providerArguments);
-    const source = blocks().flatMap(({ name, code }) => (name.startsWith(page) ? code : []));
+    const source = blocks().flatMap(({ name, code }) =>
+      page.split(" ").some((it) => name.startsWith(it)) ? code : [],
+    );
     mkdirSync(join(programs.folder, "node_modules"));
     symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
     writeFileSync(join(programs.folder, "main.mjs"), source.join("").replace("http://127.0.0.1:8339", url));

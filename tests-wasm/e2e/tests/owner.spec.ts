@@ -10,7 +10,7 @@ import { put, refusal } from "../support/hosted.js";
 import { documented, startOwned } from "../support/owner.js";
 import { expect, REMUDA, test } from "../support/programs.js";
 
-/** A snapshot's content with one update, as `snapshots.md` describes it. */
+/** A snapshot's content with one update, as `spec/SNAPSHOTS.md` describes it. */
 function contentOf(doc: Y.Doc): Uint8Array {
   const [update, header] = [Y.encodeStateAsUpdate(doc), Buffer.alloc(13)];
   header.writeUint32BE(update.length + 1);

@@ -33,7 +33,7 @@ async function tab(context: BrowserContext, { url }: Team): Promise<Page> {
 
 /** Runs the `console` block under a heading of the operations manual in a shell. Returns its output. */
 async function runManual(programs: Programs, team: Team, heading: string, env = {}): Promise<string> {
-  const [, section] = readFileSync(join(ROOT, "pkg/docs/operations.md"), "utf8").split(`# ${heading}\n`);
+  const [, section] = readFileSync(join(ROOT, "pkg/docs/backup.md"), "utf8").split(`# ${heading}\n`);
   const script = /```console\n(.*?)```/s
     .exec(section)[1]
     .replaceAll("npx remuda", REMUDA.map((it) => `"${it}"`).join(" "))

@@ -1,4 +1,4 @@
-//! The routes under `/admin`, which need the operator token. `pkg/docs/operations.md` describes them.
+//! The routes under `/admin`, which need the operator token. `spec/ROUTES.md` describes them.
 
 use std::collections::HashMap;
 use std::sync::Arc;

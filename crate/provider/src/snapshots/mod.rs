@@ -13,7 +13,7 @@
 //! POST /snapshots/STREAM/LANE/history   REPLAY    a place in, a HistoryPage out
 //! POST /snapshots/STREAM/LANE/put       APPEND    a SnapshotFile in
 //! ```
-//! Every body starts with the proof of a grant (`proof.rs`). `pkg/docs/snapshots.md` has the formats.
+//! Every body starts with the proof of a grant (`proof.rs`). `spec/SNAPSHOTS.md` has the formats.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-/** Signed requests to the provider's snapshot store. `docs/snapshots.md` has the format. */
+/** Signed requests to the provider's snapshot store. `spec/SNAPSHOTS.md` of the repository has the format. */
 import { concatenate } from "../../common/concatenate.js";
 import { readBounded } from "../../common/http.js";
 import { WorkerError } from "../../common/worker-error.js";

@@ -6,7 +6,7 @@ import { ask, live, type Reader } from "./reader.js";
 export async function auditing(reader: Reader): Promise<void> {
   const { providerKey } = await ask<{ providerKey: string }>("/demo/info");
   const remuda = await reader.connect();
-  reader.supply({ remuda, providerKey, url: location.origin, store: reader.noted("store") });
+  reader.supply({ remuda, providerKey });
   const exchange: { share(): Promise<string>; receive(text: string): Promise<Comparison> } = await reader.runs<
     "share" | "receive"
   >("docs-auditing-2");
@@ -17,12 +17,7 @@ export async function auditing(reader: Reader): Promise<void> {
   for await (const _ of subscription) break;
   const { outcome } = await exchange.receive(await exchange.share());
 
-  const end = new AbortController();
-  reader.supply({ signal: end.signal });
-  reader.run("docs-auditing-3");
-  const [file] = await reader.called("store");
-  end.abort();
-  reader.supply({ files: [file, (await stop()).file] });
+  reader.supply({ files: [(await stop()).file] });
   const report: JointReport = (await reader.runs<"report">("docs-auditing-1")).report;
   if (outcome !== "agree" || report.result !== "verified") throw new Error(`${outcome}, ${report.result}`);
 }

@@ -1,4 +1,4 @@
-/** Blocks about streams, groups and keys. */
+/** Blocks about streams and keys. */
 import type { Remuda, RecordItem } from "remuda";
 import { memberKey } from "remuda";
 import type { Reader } from "./reader.js";
@@ -40,17 +40,16 @@ export const streams = {
     await reader.called("log", isText("from another"));
   },
 
-  async unordered(reader: Reader) {
+  async packing(reader: Reader) {
     reader.supply({ remuda: await reader.connect(), lane: reader.lane, show: reader.noted("show") });
-    await reader.runs("docs-records-1");
-    reader.run("docs-records-2");
+    reader.run("docs-records-1");
     await reader.called("show", (line) => line === "stopped");
   },
 
   async live(reader: Reader) {
     const remuda = await reader.connect();
     reader.supply({ remuda, lane: reader.lane, lastItemDone: 0n, show: reader.noted("show"), remove: reader.noted("remove") });
-    reader.run("docs-records-3");
+    reader.run("docs-records-2");
     const painted = reader.called("show", (_, __, how) => how === "unproven");
     await until(painted, () => remuda.append({ lane: reader.lane, payload: utf8("seen") }));
     const [place] = await painted;
@@ -60,7 +59,7 @@ export const streams = {
   async void(reader: Reader) {
     const appended = reader.noted("diffAgainst", () => utf8("diff"));
     reader.supply({ connect, options: reader.provider.options, lane: reader.lane, diffAgainst: appended, durableState: () => null, localState: () => null });
-    const { remuda } = await reader.runs<"remuda">("docs-records-4");
+    const { remuda } = await reader.runs<"remuda">("docs-records-3");
     await written(reader, remuda, { lanes: [reader.lane], verification: "scoped-proofs" });
     const texts = (async () => {
       for await (const item of (remuda as Remuda).subscribe({ lanes: [reader.lane], verification: "scoped-proofs" })) {
@@ -100,32 +99,14 @@ export const streams = {
       ...{ item, replica: "all of it", encode: utf8, subscription: writer.subscribe(spec), TEAM_KEY: publicKey, teamKey: privateKey },
       blobs: { put: async () => utf8("blobs/1") },
     });
-    const { generation } = await reader.runs<"generation">("docs-history-4");
+    const { generation } = await reader.runs<"generation">("docs-history-2");
     const remuda = await reader.connect(await reader.provider.member());
     reader.supply({ remuda, generation, restore: reader.noted("restore"), apply: reader.noted("apply") });
-    reader.run("docs-history-2");
+    reader.run("docs-history-3");
     await reader.called("restore", (bytes) => text(bytes) === "all of it");
     await live(remuda);
     await reader.provider.write(reader.lane, "after it");
     await reader.called("apply", ({ payload }: RecordItem) => text(payload) === "after it");
-  },
-
-  async gap(reader: Reader) {
-    const spec = { lanes: "all", verification: "full-stream" } as const;
-    const before = await reader.connect();
-    await written(reader, before, spec);
-    await before.close();
-    for (let epoch = 0; epoch < 2; epoch++) await restart();
-    const remuda = await reader.connect();
-    const subscription = remuda.subscribe(spec);
-    const refused = await (async () => {
-      for await (const _ of subscription);
-    })().catch(({ code }: { code: string }) => code);
-    if (refused !== "provider/cursor-too-old") throw new Error(`it ended with ${refused}`);
-    reader.supply({ subscription });
-    await reader.runs("docs-history-3");
-    const items = await subscription.read(0n, 1 << 20);
-    if (!items.some(({ kind }) => kind === "gap")) throw new Error("there is no gap");
   },
 
   async paging(reader: Reader) {
@@ -140,46 +121,6 @@ export const streams = {
     await reader.called("prepend", (items: RecordItem[]) => text(items.at(-1)?.payload) === "message 2");
   },
 
-  async groups(reader: Reader) {
-    const remuda = await reader.connect({ ...reader.provider.options, laneNames: true });
-    let count = 0;
-    const handle = reader.noted("handle", () => {
-      if (count++ === 0) throw new Error("not the first");
-    });
-    const [group, signal] = [crypto.getRandomValues(new Uint8Array(32)), new AbortController().signal];
-    reader.supply({ remuda, signal, handle, lane: reader.lane, group: hex(group) });
-    remuda.addEventListener("delivery-state", ({ detail }) => reader.noted("state")(detail.action as never));
-    reader.run("docs-groups-1");
-    await reader.called("error", (error: Error) => error.message === "not the first");
-    await reader.called("state", (action) => action === "ack");
-    await remuda.createGroup({ lane: reader.lane, group: hex(group) });
-    await reader.runs("docs-groups-3");
-    await reader.called("log", (maxAttempts, waiting) => maxAttempts === 3 && waiting === 0);
-    reader.run("docs-groups-2");
-    await reader.provider.write(reader.lane, "done");
-    await reader.called("handle", (payload) => text(payload) === "done");
-    while ((await remuda.readGroup({ lane: reader.lane, group: hex(group) }))?.leased);
-  },
-
-  async deadLetters(reader: Reader) {
-    const remuda = await reader.connect();
-    const name = { lane: reader.lane, group: hex(crypto.getRandomValues(new Uint8Array(32))) };
-    const terms = { recordDeadlineMs: 3_600_000n, deadLetterTtlMs: 3_600_000n, retentionPinUntilMs: 0n };
-    const limits = { visibilityTimeoutMs: 30_000n, maxVisibilityMs: 600_000n, maxInFlight: 8, maxAttempts: 5 };
-    await remuda.createGroup({ ...name, mode: "concurrent", ...limits, ...terms });
-    const deliveries = remuda.group(name);
-    const first = deliveries.next();
-    await live(remuda);
-    await reader.provider.write(reader.lane, "given up");
-    await (await first).value!.reject("00".repeat(32));
-    await deliveries.return();
-    remuda.addEventListener("delivery-state", ({ detail }) => reader.noted("state")(detail.action as never));
-    reader.supply({ remuda, ...name, lastItemDone: 0n, isMended: () => true });
-    reader.run("docs-groups-4");
-    await reader.called("warn", (_, action, __, ___, payload) => action === "reject" && payload === "given up");
-    await reader.called("state", (action) => action === "redrive");
-  },
-
   async errors(reader: Reader) {
     const remuda = await reader.connect();
     reader.supply({ remuda });
@@ -191,7 +132,6 @@ export const streams = {
 
   async loading(reader: Reader) {
     reader.supply({ options: reader.provider.options });
-    await reader.runs("docs-install-4");
     const { remuda } = await reader.runs<"remuda">("docs-install-3");
     await written(reader, remuda, { lanes: [reader.lane], verification: "scoped-proofs" });
   },
@@ -201,35 +141,19 @@ export const streams = {
     const subscription = remuda.subscribe({ lanes: [reader.lane], verification: "scoped-proofs" });
     reader.supply({ remuda, subscription });
     await (await remuda.append({ lane: reader.lane, payload: utf8("counted") })).durable;
-    await reader.runs("docs-storage-2");
-    const { usage } = await reader.runs<"usage">("docs-storage-3");
+    const { usage } = await reader.runs<"usage">("docs-storage-1");
     if (usage.outbox.items !== 1) throw new Error(JSON.stringify(usage));
-    const { kept } = await reader.runs<"kept">("docs-storage-1");
-    if (!/^(persisted|refused)$/.test(kept)) throw new Error(kept);
   },
 
   async observing(reader: Reader) {
     const remuda = await reader.connect();
     reader.supply({ remuda });
-    const { observation } = await reader.runs<"observation">("docs-observe-1");
+    const { observation } = await reader.runs<"observation">("docs-network-1");
     await reader.called("log", (records, failures) => records === 0 && failures === 0);
     // What became of it is known by the batch that it is in.
     void remuda.subscribe({ lanes: [reader.lane], verification: "scoped-proofs" })[Symbol.asyncIterator]().next();
     await (await remuda.append({ lane: reader.lane, payload: utf8("secret") })).durable;
     await reader.called("log", (detail: { state?: string }) => detail?.state === "durable");
     if ((observation as { counters: { appends: number } }).counters.appends !== 0) throw new Error("it was stopped");
-  },
-
-  async testing(reader: Reader) {
-    await reader.runs("docs-testing-1");
-  },
-
-  /** `file` is base64. */
-  async audits(reader: Reader, file: string) {
-    const bytes = Uint8Array.from(atob(file), (character) => character.charCodeAt(0));
-    reader.supply({ file: new Blob([bytes]), signal: new AbortController().signal, onProgress: reader.noted("onProgress") });
-    const { text: described } = await reader.runs<"text">("docs-auditing-4");
-    await reader.called("onProgress");
-    if (String(described).length < 20) throw new Error(described);
   },
 };

@@ -1,0 +1,119 @@
+// Runs the guides of the manual from the tarballs, outside the checkout.
+import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { expect } from "@playwright/test";
+import { chromium } from "playwright-core";
+import { SHELL_OPTIONS } from "../support/machine.mjs";
+import { backupStory } from "./backup-story.mjs";
+import { follow } from "./guide-runner.mjs";
+
+const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
+const NODE_GUIDES = ["roles", "tenants", "files", "groups", "bot", "monitoring", "testing"];
+
+/** @type {(tarball: string, name: string) => string} */
+const readPage = (tarball, name) =>
+  execFileSync("tar", ["-xzOf", tarball, `package/docs/${name}.md`], { encoding: "utf8" });
+
+/** @type {(task: (folder: string) => Promise<void>) => Promise<void>} */
+async function inEmptyFolder(task) {
+  const folder = mkdtempSync(join(tmpdir(), "remuda-guide-"));
+  try {
+    await task(folder);
+  } finally {
+    rmSync(folder, { recursive: true, maxRetries: 3 });
+  }
+}
+
+/**
+ * The guides without a page, and the story of a backup. They share one installation of the tarballs.
+ * The other packages that they install come from the checkout, so this needs no registry.
+ * @type {(...tarballs: string[]) => Promise<void>}
+ */
+export function nodeGuides(...tarballs) {
+  return inEmptyFolder(async (root) => {
+    await promisify(execFile)("npm", ["install", "--offline", "--no-audit", "--prefix", root, ...tarballs]);
+    /** @type {(line: string, packages: string) => string} */
+    const link = (_, packages) => {
+      for (const name of packages.match(/\S+/g)?.map((it) => it.replace(/@\d+$/, "")) ?? []) {
+        const path = join(root, "node_modules", name);
+        mkdirSync(dirname(path), { recursive: true });
+        if (!existsSync(path)) symlinkSync(join(MODULES, name), path);
+      }
+      return "true";
+    };
+    const waiting = ["backup", ...NODE_GUIDES];
+    /** @type {string[]} */
+    const failures = [];
+    const work = async () => {
+      for (let name = waiting.shift(); name; name = waiting.shift()) {
+        const cwd = join(root, name);
+        mkdirSync(cwd);
+        const page = readPage(tarballs[0], name).replace(/^npm install \.\/remuda-\*\.tgz(.*)/m, link);
+        const run = name === "backup" ? backupStory(root, cwd) : follow(page, cwd);
+        await run.catch((error) => failures.push(`${name}.md: ${error.message}`));
+      }
+    };
+    await Promise.all([work(), work(), work()]);
+    assert.ok(failures.length === 0, failures.join("\n"));
+  });
+}
+
+/** @import { Page } from "playwright-core" */
+
+/** What two readers do on each guide's page. @type {Record<string, { stopAfter?: number, use: (pages: Page[], visit: import("./guide-runner.mjs").Visit) => Promise<void> }>} */
+const PAGE_GUIDES = {
+  tutorial: {
+    stopAfter: 2,
+    async use([alice, bob], { shell, next }) {
+      await expect.poll(() => shell.output, { timeout: 60_000 }).toMatch(/bob: \S+\n/);
+      const links = shell.output.match(/http\S+#\S+/g);
+      await Promise.all([alice.goto(links[0]), bob.goto(links[1])]);
+      await alice.getByRole("textbox").pressSequentially("hello");
+      await bob.getByText("hello").waitFor();
+      await next();
+      await bob.getByText("removed").waitFor();
+    },
+  },
+  tiptap: {
+    async use([ada, ben], { url }) {
+      await Promise.all([ada.goto(`${url}/#Ada`), ben.goto(`${url}/#Ben`)]);
+      await ada.locator(".tiptap").pressSequentially("**bold** text");
+      await ben.locator("strong", { hasText: "bold" }).waitFor();
+      await ben.locator(".collaboration-carets__label", { hasText: "Ada" }).waitFor();
+    },
+  },
+  react: {
+    async use([ada, ben], { url }) {
+      await Promise.all([ada.goto(url), ben.goto(url)]);
+      await ada.getByRole("textbox").fill("hello");
+      await ben.getByText("1 typing").waitFor();
+      await ada.getByRole("textbox").press("Enter");
+      await ben.getByText("hello").waitFor();
+      await ben.getByText("0 typing").waitFor();
+      await ada.getByText("0 unsent").waitFor();
+    },
+  },
+};
+
+/**
+ * A guide with a page. It installs its packages from the registry, as written.
+ * @type {(name: string, ...tarballs: string[]) => Promise<void>}
+ */
+export function pageGuide(name, ...tarballs) {
+  const { stopAfter, use } = PAGE_GUIDES[name];
+  return inEmptyFolder(async (cwd) => {
+    for (const tarball of tarballs) cpSync(tarball, join(cwd, basename(tarball)));
+    const browser = await chromium.launch(SHELL_OPTIONS);
+    try {
+      const pages = [await browser.newPage(), await browser.newPage()];
+      await follow(readPage(tarballs[0], name), cwd, { stopAfter, visit: (visit) => use(pages, visit) });
+    } finally {
+      await browser.close();
+    }
+  });
+}
