@@ -75,14 +75,14 @@ export class Shell {
 
 /**
  * Runs every block of a guide in `cwd`. Only the ports differ. A `text` block is the output of the block before it.
- * `visit` is called once `stopAfter` blocks of commands have run, or else at the end.
+ * `setUp` is typed first. `visit` is called once `stopAfter` blocks of commands have run, or else at the end.
  *
  * @param {string} markdown
  * @param {string} cwd
- * @param {{ stopAfter?: number, visit?: (visit: Visit) => Promise<void> }} [options]
+ * @param {{ setUp?: string, stopAfter?: number, visit?: (visit: Visit) => Promise<void> }} [options]
  * @returns {Promise<void>}
  */
-export async function follow(markdown, cwd, { stopAfter, visit } = {}) {
+export async function follow(markdown, cwd, { setUp, stopAfter, visit } = {}) {
   const [port, serverPort] = [await freePort(), await freePort()];
   const url = `http://127.0.0.1:${port}`;
   const page = markdown
@@ -103,6 +103,7 @@ export async function follow(markdown, cwd, { stopAfter, visit } = {}) {
     if (output !== undefined) assert.equal(printed, output);
   };
   try {
+    if (setUp) await shell.type(setUp);
     for (let left = stopAfter ?? steps.length; left > 0; left--) await next();
     await visit?.({ shell, url, next });
     assert.deepEqual(steps, []);

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect } from "@playwright/test";
 import { chromium } from "playwright-core";
-import { SHELL_OPTIONS } from "../support/machine.mjs";
+import { FULL, SHELL_OPTIONS } from "../support/machine.mjs";
 import { backupStory } from "./backup-story.mjs";
 import { follow } from "./guide-runner.mjs";
 
@@ -30,7 +30,7 @@ async function inEmptyFolder(task) {
 }
 
 /**
- * The guides without a page, and the story of a backup. They share one installation of the tarballs.
+ * The guides without a page, and with `--full` the story of a backup. They share one installation of the tarballs.
  * The other packages that they install come from the checkout, so this needs no registry.
  * @type {(...tarballs: string[]) => Promise<void>}
  */
@@ -46,7 +46,9 @@ export function nodeGuides(...tarballs) {
       }
       return "true";
     };
-    const waiting = ["backup", ...NODE_GUIDES];
+    // The real npx would take half of the time.
+    const setUp = FULL ? undefined : `npx() { "${root}/node_modules/.bin/$@"; }`;
+    const waiting = [...(FULL ? ["backup"] : []), ...NODE_GUIDES];
     /** @type {string[]} */
     const failures = [];
     const work = async () => {
@@ -54,7 +56,7 @@ export function nodeGuides(...tarballs) {
         const cwd = join(root, name);
         mkdirSync(cwd);
         const page = readPage(tarballs[0], name).replace(/^npm install \.\/remuda-\*\.tgz(.*)/m, link);
-        const run = name === "backup" ? backupStory(root, cwd) : follow(page, cwd);
+        const run = name === "backup" ? backupStory(root, cwd) : follow(page, cwd, { setUp });
         await run.catch((error) => failures.push(`${name}.md: ${error.message}`));
       }
     };
@@ -64,8 +66,12 @@ export function nodeGuides(...tarballs) {
 }
 
 /** @import { Page } from "playwright-core" */
+/** @import { Visit } from "./guide-runner.mjs" */
 
-/** What two readers do on each guide's page. @type {Record<string, { stopAfter?: number, use: (pages: Page[], visit: import("./guide-runner.mjs").Visit) => Promise<void> }>} */
+/**
+ * What two readers do on each guide's page.
+ * @type {Record<string, { stopAfter?: number, use: (pages: Page[], visit: Visit) => Promise<void> }>}
+ */
 const PAGE_GUIDES = {
   tutorial: {
     stopAfter: 2,
