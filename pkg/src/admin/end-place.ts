@@ -2,8 +2,11 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
 import { placeKey } from "../common/place.js";
+import { DEFAULT_LANE } from "./copy-lanes.js";
 import { adminError } from "./error.js";
+import { randomHex } from "./keys.js";
 import type { StreamRecord } from "./types.js";
 
 /** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */
@@ -16,12 +19,27 @@ export async function markEnd(remuda: Remuda): Promise<{ place: PlaceKey; receip
 /** The place of a removal. If the provider refuses the new lane, it rests on the provider's word. */
 export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
   try {
-    return (await markEnd(remuda)).place;
+    return stream.deliveryClass === "fast" ? await provenEnd(remuda) : (await markEnd(remuda)).place;
   } catch (thrown) {
     // A full stream must not prevent a removal.
     if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
     return claimedEnd(remuda, stream);
   }
+}
+
+/** The receipt of a fast record is not part of the stream's history, so only a checkpoint proves its place. */
+async function provenEnd(remuda: Remuda): Promise<PlaceKey> {
+  const laneNonce = randomHex(32);
+  const [lane, events] = [await remuda.laneId(laneNonce), remuda.subscribe({ lanes: [DEFAULT_LANE] })];
+  const find = async (): Promise<PlaceKey> => {
+    for await (const item of events) {
+      if (item.kind !== "record" || item.record !== "lane-created" || !item.payload) continue;
+      if (bytesToHex(item.payload.subarray(32, 64)) === lane) return placeKey(item.brokerEpoch, item.sequence);
+    }
+    throw RemudaError.client("client/closed");
+  };
+  const [place] = await Promise.all([find(), events.caughtUp().then(() => remuda.createLane({ laneNonce }))]);
+  return place;
 }
 
 async function claimedEnd(remuda: Remuda, { deliveryClass, config }: StreamRecord): Promise<PlaceKey> {
