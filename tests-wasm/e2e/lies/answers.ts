@@ -1,4 +1,6 @@
 /** The fields of a provider's answers, and the false values that each can take. */
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { keccak_256 } from "@noble/hashes/sha3.js";
 import { type Field, fieldsOf, integer } from "./layout.js";
 
 export type Kind = "older" | "newer" | "empty" | "other";
@@ -10,7 +12,11 @@ export const TYPES = {
   history: "HistoryPage",
   get: "SnapshotFile",
   frame: "ServerMessage",
+  claim: "HeadClaim",
 };
+
+/** The routes whose answers have no fields, because one hash covers them. */
+const OPAQUE_ROUTES = ["files/get", "files/get/chunk"];
 
 /** The lies that apply to each shape. `other` is a value from another answer, usually of another stream. */
 export const KINDS: Record<string, Kind[]> = {
@@ -34,24 +40,53 @@ export interface Slot {
   falsify(kind: Kind, known): void;
 }
 
-/** Takes an answer apart. `encode` returns it with the changes that were made through its slots. */
-export function open(route: string, body: Buffer): { slots: Slot[]; encode(): Buffer } {
-  if (route in TYPES && body.length > 0) return openBinary(TYPES[route], body, route === "frame" ? 1 : 0);
+/** Takes an answer apart. `encode` returns it with the changes that were made through its slots, signed with the provider's key. */
+export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: Uint8Array): Buffer } {
+  if (OPAQUE_ROUTES.includes(route))
+    return openFields([{ path: `${route}.body`, shape: "opaque", start: 0, end: body.length }], body, 0);
+  if (route in TYPES && body.length > 0) return openBinary(route, body);
   const root = { value: /^[[{]/.test(body.toString("latin1", 0, 1)) ? JSON.parse(String(body)) : null };
-  const encode = () => (root.value === null ? body : Buffer.from(JSON.stringify(root.value)));
-  return { slots: jsonSlots(root, "value", route), encode };
+  const text = root.value?.claim;
+  const claim = text && openBinary("claim", Buffer.from(text, "hex"));
+  const encode = (key: Uint8Array) => {
+    if (claim && root.value.claim === text) root.value.claim = claim.encode(key).toString("hex");
+    return root.value === null ? body : Buffer.from(JSON.stringify(root.value));
+  };
+  return {
+    slots: [...jsonSlots(root, "value", Array.isArray(root.value) ? `${route}.all` : route), ...(claim?.slots ?? [])],
+    encode,
+  };
 }
 
-function openBinary(type: string, body: Buffer, versionBytes: number) {
+function openBinary(route: string, body: Buffer) {
+  const versionBytes = route === "frame" ? 1 : 0;
+  return openFields(fieldsOf(TYPES[route], body.subarray(versionBytes)), body, versionBytes);
+}
+
+function openFields(fields: Field[], body: Buffer, versionBytes: number) {
   const bytes = body.subarray(versionBytes);
   const changes: [Field, Buffer][] = [];
-  const slots = fieldsOf(type, bytes).map((field): Slot => {
-    const value = bytes.subarray(field.start, field.end);
-    return { ...field, value, falsify: (kind, known) => changes.push([field, falseBytes(field, bytes, kind, known)]) };
-  });
-  const encode = () => {
-    const splice = (all: Buffer, [{ start, end }, value]) =>
-      Buffer.concat([all.subarray(0, start), value, all.subarray(end)]);
+  const slots = fields
+    .filter(({ path }) => path)
+    .map((field): Slot => {
+      const value = bytes.subarray(field.start, field.end);
+      return {
+        ...field,
+        value,
+        falsify: (kind, known) => changes.push([field, falseBytes(field, bytes, kind, known)]),
+      };
+    });
+  const encode = (key: Uint8Array) => {
+    const splice = (all: Buffer, [{ start, end, signed }, value]: [Field, Buffer]) => {
+      const changed = Buffer.concat([all.subarray(0, start), value, all.subarray(end)]);
+      if (!signed) return changed;
+      // Only a change inside this object moves its signature.
+      const inside = changes.filter(([field]) => field.signed?.start === signed.start && field.start >= start);
+      const at = inside.reduce((sum, [field, made]) => sum + made.length - (field.end - field.start), signed.end - 64);
+      const digest = keccak_256(Buffer.concat([Buffer.from(signed.domain), changed.subarray(signed.start, at)]));
+      changed.set(ed25519.sign(digest, key), at);
+      return changed;
+    };
     return Buffer.concat([body.subarray(0, versionBytes), changes.reduceRight(splice, bytes)]);
   };
   return { slots, encode };

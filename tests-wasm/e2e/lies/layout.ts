@@ -14,6 +14,12 @@ const ALIASES = {
   LaneSet: "List<Bytes32,>",
 };
 
+/** The signing domain of each object that the provider signs. */
+const DOMAINS = new Map([["HeadClaim", "remuda/head-claim/v1"]]);
+const registry = readFileSync(join(SOURCES, "signed.rs"), "utf8");
+for (const [, type, domain] of registry.matchAll(/(\w+) = "\w+", "([^"]+)", signature;/g))
+  if (new RegExp(`^ +${type}\\.\\w*stream_id,$`, "m").test(registry)) DOMAINS.set(type, domain);
+
 const declarations = new Map();
 for (const file of readdirSync(SOURCES).filter((name) => name.endsWith(".rs"))) {
   const text = readFileSync(join(SOURCES, file), "utf8")
@@ -41,6 +47,8 @@ export interface Field {
   elements?: number[];
   /** Of a union: the encodings of its variants that have no content. */
   plain?: Buffer[];
+  /** The object that the provider must sign again after a change of this field. */
+  signed?: { domain: string; start: number; end: number };
 }
 
 export const integer = (value: bigint | number, size: number) =>
@@ -51,7 +59,7 @@ export const integer = (value: bigint | number, size: number) =>
     "hex",
   );
 
-/** Every field of an encoded value. A signed object is one field, because a change of any byte breaks its signature. */
+/** Every field of an encoded value. An object that another party has signed is one field, because the provider cannot change it. */
 export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
   const found: Field[] = [];
   let at = 0;
@@ -97,7 +105,11 @@ export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
     if (!fields) throw new Error(`${path} has the type ${type}, whose layout is unknown`);
     for (const field of fields) read(field.type, `${type}.${field.name}`);
     if (fields.at(-1).type !== "Signature") return 0;
-    found.length = before;
+    const [inside, domain] = [found.splice(before).slice(0, -1), DOMAINS.get(type)];
+    for (const field of domain ? inside : []) {
+      const path = field.path.startsWith(`${type}.`) ? field.path : `${type}:${field.path}`;
+      found.push({ ...field, path, signed: { domain, start, end: at } });
+    }
     return add("signed");
   }
 
@@ -106,12 +118,12 @@ export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
   return found;
 }
 
-/** The name of every field that an answer of these types can have, down to signed objects. */
+/** The name of every field that an answer of these types can have, down to objects that the provider cannot sign. */
 export function declaredFields(types: string[], found = new Set<string>()) {
   for (const type of types.flatMap((it) => it.match(/\w+/g))) {
     const { fields, variants } = declarations.get(type) ?? {};
-    if (fields?.at(-1).type === "Signature") continue;
-    for (const { name } of fields ?? []) found.add(`${type}.${name}`);
+    if (fields?.at(-1).type === "Signature" && !DOMAINS.has(type)) continue;
+    for (const { name } of fields ?? []) if (name !== "signature") found.add(`${type}.${name}`);
     declaredFields(
       (fields ?? variants ?? []).flatMap((it) => it.type ?? []),
       found,

@@ -10,6 +10,15 @@ export interface Lie {
   /** A field, or a whole route. */
   field: string;
   kind: Kind | "refuse" | "withhold";
+  /** Nothing can prove the field, so a copy may lack what it leaves out. */
+  mayOmit: boolean;
+}
+
+const CLAIM = "remuda-claim";
+
+function routeOf(path: string) {
+  const named = path.replace(/\/[\da-f]{24,}/g, "").replace(/\/\d+$/, "/chunk");
+  return /(files|groups)\/.*|[^/]*$/.exec(named)[0];
 }
 
 export class Liar {
@@ -28,6 +37,7 @@ export class Liar {
 
   constructor(
     private readonly provider: string,
+    private readonly key: Uint8Array,
     lie: Lie | null,
   ) {
     this.#lie = lie;
@@ -72,8 +82,9 @@ export class Liar {
       if (this.#isLying) falsify(this.#lie.kind as Kind, this.#known.filter(differs));
       this.#known.push(value);
     }
-    const changed = this.#isLying ? encode() : body;
-    if (!changed.equals(open(route, body).encode()) && this.#isLying) this.told += 1;
+    if (!this.#isLying) return body;
+    const changed = encode(this.key);
+    if (!changed.equals(open(route, body).encode(this.key))) this.told += 1;
     return changed;
   }
 
@@ -81,7 +92,7 @@ export class Liar {
     this.#connections.add(response.on("close", () => this.#connections.delete(response)));
     const bytes = await buffer(near);
     this.sent.push({ isFrame: false, bytes });
-    const route = new URL(near.url, this.url).pathname.replace(/\/[\da-f]{64}/g, "").replace(/.*\//, "");
+    const route = routeOf(new URL(near.url, this.url).pathname);
     const lie = this.#about(route);
     if (lie === "refuse") return response.writeHead(404).end();
     const headers = { ...near.headers, connection: "close", "accept-encoding": "identity" };
@@ -93,6 +104,7 @@ export class Liar {
     if (lie === "withhold") return;
     const body = answer.statusCode === 200 ? this.#decoded(route, honest) : honest;
     const { "transfer-encoding": _, ...kept } = answer.headers;
+    if (kept[CLAIM]) kept[CLAIM] = this.#decoded("claim", Buffer.from(kept[CLAIM], "hex")).toString("hex");
     response.writeHead(answer.statusCode, { ...kept, "content-length": body.length }).end(body);
   }
 
