@@ -15,12 +15,27 @@ const LEADER_MS = 2_000;
 /** The consumer holds `consumerLock` beside its lease. A browser releases a dead tab's lock at once, while a lease only expires. */
 export function topicsMethods(topics: Topics, consumerLock: string, tabs: Tabs) {
   let consumer: AbortController | undefined;
+  /** The function that aborts each running sync. */
+  const syncs = new Map<number, () => void>();
   const outbox = (group: Topic): Promise<UnsentEntry[]> => topics.outbox(group);
   const deleted = (id: string | null): void => tabs.context.emit({ type: "deleted", id });
   return {
     idempotent: {
-      ...bind(topics, "standing", "follow", "unfollow", "sync", "rejections", "replay", "usage", "dismiss"),
+      ...bind(topics, "standing", "follow", "unfollow", "rejections", "replay", "usage", "dismiss"),
       outbox,
+      async sync(
+        scope: readonly Topic[] | null,
+        timeoutMs: number | undefined,
+        id: number,
+      ): ReturnType<Topics["sync"]> {
+        try {
+          return await topics.sync(scope, timeoutMs, new Promise<void>((resolve) => syncs.set(id, resolve)));
+        } finally {
+          syncs.get(id)?.();
+          syncs.delete(id);
+        }
+      },
+      abortSync: (id: number): void => syncs.get(id)?.(),
       deleteMessage: (id: string): Promise<void> => topics.deleteMessage(id).then(() => deleted(id)),
       prune: (limits: object): ReturnType<Topics["prune"]> => topics.prune(limits).finally(() => deleted(null)),
       async catchUp(): Promise<CatchUpSnapshot> {

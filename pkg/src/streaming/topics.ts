@@ -87,6 +87,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   #scope: readonly Topic[] | null = null;
   /** Settles when the last iterator of `messages` that was ended has released its lease. */
   #released: Promise<unknown> = Promise.resolve();
+  #syncs = 0;
 
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
@@ -128,10 +129,15 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * Processes topics through the heads that the backend has now, groups that are joined on the way included. Default: all that is followed,
    * within a minute.
    *
-   * Throws {@link SyncIncompleteError}, `sync/blocked` where everything that is left waits for something.
+   * Throws {@link SyncIncompleteError}, `sync/blocked` where everything that is left waits for something. Aborting `signal` also stops its queries.
    */
   async sync({ topics, timeoutMs, ...abort }: { topics?: readonly Topic[]; timeoutMs?: number } & Abortable = {}): Promise<void> {
-    const unfinished = await this.#worker.call("sync", [topics ?? null, toLimit(timeoutMs)], abort.signal);
+    const id = ++this.#syncs;
+    const unfinished = await this.#worker.call("sync", [topics ?? null, toLimit(timeoutMs), id], abort.signal).catch((thrown: unknown) => {
+      // This call fails only if the worker has ended, and its sync with it.
+      if (abort.signal?.aborted) void Promise.allSettled([this.#worker.call("abortSync", [id])]);
+      throw thrown;
+    });
     if (unfinished.length > 0) throw new SyncIncompleteError(unfinished);
   }
 

@@ -1,6 +1,6 @@
 //! How far what is followed is: a snapshot at any time, and what left the scope unfinished (STR-013, STR-025).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use remuda_position::topic::place::{Processed, Received};
@@ -98,6 +98,8 @@ pub struct CatchUp {
     connection: ConnectionState,
     is_settled: bool,
     topics: BTreeMap<Topic, TopicStatus>,
+    /// The topics whose target was captured since the connection last broke.
+    registered: BTreeSet<Topic>,
 }
 
 impl CatchUp {
@@ -158,6 +160,7 @@ impl CatchUp {
             self.topics.insert(topic, status);
         }
         self.generation = self.generation.saturating_add(1);
+        self.registered.retain(|topic| self.topics.contains_key(topic));
         before.retain(|_, status| status.processing() != Processing::Complete);
         before.into_iter().collect()
     }
@@ -172,13 +175,19 @@ impl CatchUp {
 
     pub(super) fn set_connection(&mut self, connection: ConnectionState) {
         self.connection = connection;
+        self.registered.clear();
     }
 
+    /// A reconnect captures new targets (STR-015). A stream that is replaced to change its topics raises none (STR-014).
     pub(super) fn handle_started(&mut self, targets: Vec<(Topic, Target)>) {
         self.connection = ConnectionState::Connected;
         for (topic, target) in targets {
             if let Some(status) = self.topics.get_mut(&topic) {
-                status.target = Some(target);
+                let is_new = self.registered.insert(topic);
+                // A lower target means that the rows up to the old one have expired.
+                if is_new || status.target.is_none_or(|old| target.through() < old.through()) {
+                    status.target = Some(target);
+                }
             }
         }
     }

@@ -59,6 +59,8 @@ impl Check {
 pub(super) struct Checks {
     last_ticket: Ticket,
     wanted: BTreeSet<Topic>,
+    /// The latest request of each topic that cannot be withdrawn.
+    required: BTreeMap<Topic, Ticket>,
     running: BTreeMap<Topic, Check>,
     heads: BTreeMap<Topic, (Ticket, SequenceId)>,
     /// The check of each streamed topic since the connection last broke.
@@ -69,7 +71,22 @@ pub(super) struct Checks {
 
 impl Checks {
     /// Asks for fresh heads.
-    pub fn request(&mut self, topics: impl IntoIterator<Item = Topic>) -> Ticket {
+    pub fn request(&mut self, topics: impl IntoIterator<Item = Topic> + Clone) -> Ticket {
+        let ticket = self.request_for_sync(topics.clone());
+        self.required.extend(topics.into_iter().map(|topic| (topic, ticket)));
+        ticket
+    }
+
+    /// Ends the check of a topic that no sync waits for, unless a stream, a send or a welcome does.
+    pub fn withdraw(&mut self, topic: &Topic) {
+        if self.required.get(topic).is_none_or(|ticket| self.head(topic, *ticket).is_some()) {
+            self.wanted.remove(topic);
+            self.running.remove(topic);
+        }
+    }
+
+    /// As [`Self::request`], but [`Self::withdraw`] may end it.
+    pub fn request_for_sync(&mut self, topics: impl IntoIterator<Item = Topic>) -> Ticket {
         self.wanted.extend(topics);
         self.last_ticket.0 = self.last_ticket.0.saturating_add(1);
         self.last_ticket

@@ -59,7 +59,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let topics: Vec<_> = topics.into_iter().collect();
         let mut checks = BTreeMap::new();
         if self.processor.is_strict() {
-            let ticket = self.checks.request(topics.iter().copied());
+            let ticket = self.checks.request_for_sync(topics.iter().copied());
             checks.extend(topics.iter().map(|topic| (*topic, ticket)));
         }
         let run = SyncRun::start(topics, now_ms, timeout_ms);
@@ -179,6 +179,9 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 let is_wanted = self.syncs.runs.values().any(|sync| sync.run.target(&topic).is_some());
                 if !is_wanted {
                     self.receiver.give_up(&topic);
+                }
+                if !self.syncs.runs.values().any(|sync| sync.checks.contains_key(&topic)) {
+                    self.checks.withdraw(&topic);
                 }
             }
         }

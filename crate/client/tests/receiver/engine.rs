@@ -295,6 +295,46 @@ fn every_state_of_a_topic_follows_from_what_is_durable() {
     assert_eq!(world.engine.catch_up().topics(), &durable, "a reconnect erases no progress");
 }
 
+/// STR-014, STR-015.
+#[test]
+fn a_target_moves_with_a_reconnect_and_not_with_another_topic() {
+    let mut world = World::new(&[1]);
+    let target = |world: &World| world.engine.catch_up().topics()[&group(1)].target;
+    world.backend.publish(group(1), &payload(1, b"one"), 0, 0);
+    world.advance(1_000);
+    let completed = target(&world);
+    world.backend.publish(group(1), &payload(1, b"two"), 0, world.now_ms);
+    now(follow(&world.store, &[topic(TopicKind::Welcome, 5)])).expect("a store");
+    world.advance(1_000);
+    assert_eq!((target(&world), world.engine.catch_up().summary().active), (completed, 2));
+
+    for id in world.backend.open_streams() {
+        world.engine.handle_end(id, world.now_ms);
+        world.backend.cancel(id);
+    }
+    world.advance(5_000);
+    assert!(target(&world).expect("a target").through() > completed.expect("a target").through());
+}
+
+/// Nine such groups hold more rows than all groups may.
+#[test]
+fn the_rows_of_groups_that_were_left_stop_no_other_group() {
+    let mut world = World::new(&[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+    for number in 2..=10 {
+        let payloads: Vec<_> = (0..1_000).map(|at| payload(number, if at == 0 { b"x" } else { b"later" })).collect();
+        for first in (0..1_000).step_by(125) {
+            let rows: Vec<_> = (first + 1..).zip(payloads.iter().map(Vec::as_slice)).take(125).collect();
+            let offered = vec![prefix(&group(number), first, &rows)];
+            let receipts = now(receive(&world.store, &ReceiptLimits::default(), offered)).expect("a store");
+            assert_eq!((receipts[0].admitted, receipts[0].refused), (125, None), "group {number}");
+        }
+        now(process(&world.store, &Letters, &group(number), &BTreeSet::new())).expect("the removal");
+    }
+    world.backend.publish(group(1), &payload(1, b"new"), 0, 0);
+    world.advance(1_000);
+    assert_eq!(world.of(1), ["new"]);
+}
+
 #[test]
 fn a_welcome_is_followed_by_its_group_and_a_sync_waits_for_both() {
     let mut world = World::new(&[]);

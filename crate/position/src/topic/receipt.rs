@@ -12,7 +12,7 @@ use super::key::{Key, KeyRange};
 use super::limits::{Limit, ReceiptLimits};
 use super::place::Received;
 use super::rewind::put_mark;
-use super::row::{decode, KindRow, PendingRow, TopicRow};
+use super::row::{decode, KindRow, PendingRow, Phase, TopicRow};
 use super::store::{Entry, TopicStore};
 use super::transaction::{Transaction, ATTEMPTS};
 use crate::store::StoreError;
@@ -107,6 +107,9 @@ async fn attempt_once(
             false => Offer { prefix, new: &[], taken: 0, refused: None, known: 0 },
         });
     }
+    if plan.is_scarce(TopicKind::Group, &offers) {
+        plan.exempt = inactive_backlog(store).await?;
+    }
     plan.take(&mut offers);
     plan.write(&mut transaction, &offers)?;
     for offer in offers.iter().filter(|_| marks) {
@@ -121,6 +124,19 @@ async fn attempt_once(
     }
     transaction.commit(store).await?;
     Ok(receipts)
+}
+
+/// The pending rows of groups that this installation has left. They stay for a later welcome (STR-086), and may never be processed.
+async fn inactive_backlog(store: &impl TopicStore) -> Result<KindRow, StoreError> {
+    let mut backlog = KindRow::EMPTY;
+    for (_, value) in store.read(&[KeyRange::all_topics()]).await?.into_iter().flatten() {
+        let row: TopicRow = decode(&value)?;
+        if row.phase == Phase::Inactive {
+            backlog.rows = backlog.rows.saturating_add(row.pending_rows);
+            backlog.bytes = backlog.bytes.saturating_add(row.pending_bytes);
+        }
+    }
+    Ok(backlog)
 }
 
 /// Where rows of this prefix could be pending already: up to F. They are read after F was, and are compared all the same: what is
@@ -203,6 +219,8 @@ struct Plan<'a> {
     limits: &'a ReceiptLimits,
     rows: BTreeMap<Topic, TopicRow>,
     kinds: BTreeMap<TopicKind, KindRow>,
+    /// The part of the groups' pending rows that their shared budget does not count.
+    exempt: KindRow,
     left: Limit,
 }
 
@@ -217,7 +235,15 @@ impl<'a> Plan<'a> {
             topics.iter().map(|topic| Ok((*topic, transaction.topic(topic)?))).collect::<Result<_, StoreError>>()?;
         let kinds =
             kinds.iter().map(|kind| Ok((*kind, transaction.kind(*kind)?))).collect::<Result<_, StoreError>>()?;
-        Ok(Self { limits, rows, kinds, left: limits.admission })
+        Ok(Self { limits, rows, kinds, exempt: KindRow::EMPTY, left: limits.admission })
+    }
+
+    /// The limit on all pending rows of a kind.
+    fn limit(&self, kind: TopicKind) -> Option<Limit> {
+        let exempt = if kind == TopicKind::Group { self.exempt } else { KindRow::EMPTY };
+        let raise = |limit: usize, by: u64| limit.saturating_add(usize::try_from(by).unwrap_or(usize::MAX));
+        let limit = self.limits.kind(kind)?;
+        Some(Limit { rows: raise(limit.rows, exempt.rows), bytes: raise(limit.bytes, exempt.bytes) })
     }
 
     fn row(&self, topic: &Topic) -> TopicRow {
@@ -252,7 +278,7 @@ impl<'a> Plan<'a> {
 
     /// Whether what is offered of a kind is more than its budget has left.
     fn is_scarce(&self, kind: TopicKind, offers: &[Offer<'_>]) -> bool {
-        let (Some(limit), Some(held)) = (self.limits.kind(kind), self.kinds.get(&kind)) else { return false };
+        let (Some(limit), Some(held)) = (self.limit(kind), self.kinds.get(&kind)) else { return false };
         let new = offers.iter().filter(|offer| offer.prefix.topic().kind() == kind).flat_map(|offer| offer.new);
         let (rows, bytes) = new.fold((held.rows, held.bytes), |(rows, bytes), envelope| {
             (rows.saturating_add(1), bytes.saturating_add(length(envelope)))
@@ -263,7 +289,7 @@ impl<'a> Plan<'a> {
     fn take_one(&mut self, offer: &mut Offer<'_>) -> bool {
         let Some(envelope) = offer.next() else { return false };
         let topic = offer.prefix.topic();
-        let (Some(limit), Some(kind)) = (self.limits.kind(topic.kind()), self.kinds.get_mut(&topic.kind())) else {
+        let (Some(limit), Some(kind)) = (self.limit(topic.kind()), self.kinds.get_mut(&topic.kind())) else {
             return false;
         };
         let Some(row) = self.rows.get_mut(&topic) else { return false };

@@ -4,7 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use futures_channel::oneshot;
-use js_sys::Function;
+use futures_util::future::{pending, select, Either};
+use js_sys::{Function, Promise};
 use remuda_client::receiver::SyncOutcome;
 use remuda_client::topic_engine::{CatchUp, TopicEvent};
 use remuda_client::Failure;
@@ -26,6 +27,7 @@ use remuda_web::topics::{TopicsCommand, TopicsCommands, TopicsDriver, TopicsStat
 use remuda_wire::Bytes32;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
+use wasm_bindgen_futures::JsFuture;
 
 use crate::delivery::DefaultConsumer;
 use crate::from_js::{messages, topic, topics};
@@ -150,19 +152,32 @@ impl Topics {
     }
 
     /// Processes topics through the heads that the backend has now; of null, everything that is followed. Answers what was
-    /// not reached, which is nothing on success.
+    /// not reached, which is nothing on success. Once `aborted` settles, it stops querying and answers null.
     ///
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
-    pub async fn sync(&self, names: JsValue, timeout_ms: Option<u32>) -> Result<JsValue, JsValue> {
+    pub async fn sync(
+        &self,
+        names: JsValue,
+        timeout_ms: Option<u32>,
+        aborted: Option<Promise>,
+    ) -> Result<JsValue, JsValue> {
         let scope = if names.is_null() || names.is_undefined() {
             let scope = interests(&self.store).await.map_err(|error| store_error(&error))?;
             scope.into_iter().map(|(topic, _)| topic).collect()
         } else {
             topics(&names)?
         };
-        let outcome = self.sync_topics(scope, timeout_ms.map(u64::from)).await.map_err(|failure| thrown(&failure))?;
-        Ok(to_js::sync_outcome(&outcome))
+        let syncing = Box::pin(self.sync_topics(scope, timeout_ms.map(u64::from)));
+        let aborted = aborted.map_or(Either::Left(pending()), |promise| Either::Right(JsFuture::from(promise)));
+        match select(syncing, aborted).await {
+            Either::Left((outcome, _)) => Ok(to_js::sync_outcome(&outcome.map_err(|failure| thrown(&failure))?)),
+            Either::Right((_, syncing)) => {
+                drop(syncing);
+                self.commands.send(TopicsCommand::Wake);
+                Ok(JsValue::NULL)
+            }
+        }
     }
 
     async fn sync_topics(&self, topics: Vec<Topic>, timeout_ms: Option<u64>) -> Result<SyncOutcome, Failure> {

@@ -41,7 +41,7 @@ const TELL_INTERVAL_MS: u64 = 100;
 /// What an application asks of topics, beside what it writes into their database.
 #[derive(Debug)]
 pub enum TopicsCommand {
-    /// The database was written to: look now.
+    /// The database was written to, or the receiver of a sync was dropped: look now.
     Wake,
     /// Sync these topics.
     Sync {
@@ -241,7 +241,11 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
 
     fn apply(&mut self, command: TopicsCommand) {
         match command {
-            TopicsCommand::Wake => self.engine.wake(),
+            TopicsCommand::Wake => {
+                let abandoned = self.syncs.iter().filter(|(_, ended)| ended.is_canceled());
+                abandoned.for_each(|(sync, _)| self.engine.cancel_sync(*sync));
+                self.engine.wake();
+            }
             TopicsCommand::Sync { topics, timeout_ms, ended } => {
                 let sync = self.engine.sync(topics, timeout_ms, now_ms());
                 self.syncs.insert(sync, ended);
