@@ -1,5 +1,9 @@
 /** What happens to a group after months: messages expire unread, and admins leave. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { Worker } from "node:worker_threads";
 import { openMls } from "remuda/streaming/mls";
 import { FULL } from "../../support/machine.mjs";
@@ -55,6 +59,53 @@ test("the last admin leaves only after adding another", async ({ programs }) => 
   await invite(first, group, second);
   await confirm(first, "leave", group);
   await expect.poll(async () => (await bob.groupInfo(group)).members.length).toBe(2);
+});
+
+test("a policy lets any member remove one who leaves, and nobody else", async ({ programs }) => {
+  const host = await hostTopics(programs);
+  const names = ["admin", "guest", "bob", "carol"];
+  const [admin, guest, bob, carol] = await Promise.all(names.map((it) => open(programs, host, it)));
+  const group = await admin.createGroup();
+  for (const member of [guest, carol, bob]) await invite(admin, group, member);
+  await admin.close();
+  const removal = bob.removeMembers(group, [(await guest.self()).installation]);
+  await expect(removal).rejects.toMatchObject({ code: "processor/not-allowed" });
+  await confirm(guest, "leave", group);
+  for (const member of [bob, carol]) {
+    await expect.poll(async () => (await member.groupInfo(group)).members.length).toBe(3);
+    expect(await member.groupInfo(group)).toMatchObject({ state: "active", problem: null });
+  }
+});
+
+test("an aborted sync stops querying", async ({ programs }) => {
+  const [aborted, running] = ["a1", "b2"].map((byte) => byte.repeat(16));
+  const asked = { [aborted]: 0, [running]: 0 };
+  const backend = createServer(async (request, response) => {
+    const body = (await buffer(request)).toString("hex");
+    for (const id of [aborted, running]) asked[id] += Number(body.includes(id));
+    response.writeHead(503).end();
+  });
+  await once(backend.listen(0, "127.0.0.1"), "listening");
+  programs.cleanups.push(() => backend.close());
+  const { topics } = await open(
+    programs,
+    { url: `http://127.0.0.1:${(backend.address() as AddressInfo).port}` },
+    "bot",
+  );
+  const [first, second] = [new AbortController(), new AbortController()];
+  const syncing = topics.sync({ topics: [`00${aborted}`], timeoutMs: 600_000, signal: first.signal });
+  await expect.poll(() => asked[aborted]).toBeGreaterThan(1);
+  first.abort();
+  await expect(syncing).rejects.toMatchObject({ name: "AbortError" });
+
+  // The retries of a later sync measure the time.
+  const later = topics.sync({ topics: [`00${running}`], timeoutMs: 600_000, signal: second.signal });
+  await expect.poll(() => asked[running]).toBeGreaterThan(2);
+  const before = { ...asked };
+  await expect.poll(() => asked[running]).toBeGreaterThan(before[running] + 4);
+  expect(asked[aborted]).toBe(before[aborted]);
+  second.abort();
+  await expect(later).rejects.toMatchObject({ name: "AbortError" });
 });
 
 test("a repeated messageId sends once, and an open replay skips what was deleted", async ({ programs }) => {

@@ -52,6 +52,8 @@ export interface Notes {
   /** Invitees who have sent nothing readable. */
   invited?: string[];
   leaving?: string[];
+  /** Those of `leaving` who asked after the last addition. Every member has seen their request, so a policy may depend on it. */
+  witnessed?: string[];
   /** Whether a member needs a commit of ours: an answer to its probe, or a new sender ratchet. */
   owesCommit?: boolean;
   /** Whether a message of an earlier epoch is the last sign of life. Its sender may not know of this epoch. */

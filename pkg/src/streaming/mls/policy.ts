@@ -13,7 +13,13 @@ export interface Change {
   removed: StoredMember[];
 }
 
-export function allows(policy: MlsPolicy, group: Group, { sender, added, removed }: Change): boolean {
+/** `leavers` are the installations whose request to leave every member has seen. */
+export function allows(
+  policy: MlsPolicy,
+  group: Group,
+  { sender, added, removed }: Change,
+  leavers: string[] = [],
+): boolean {
   if (!added.every((member) => isTrusted(policy, member))) return false;
   if (!policy.checkChange || added.length + removed.length === 0) return true;
   // `group` may be before or after the change.
@@ -25,6 +31,7 @@ export function allows(policy: MlsPolicy, group: Group, { sender, added, removed
     added: added.map(toMember),
     removed: removed.map(toMember),
     members: members.sort((a, b) => (a.installation < b.installation ? -1 : 1)).map(toMember),
+    isLeaving: added.length === 0 && idsOf(removed).every((installation) => leavers.includes(installation)),
   };
   return requireBoolean(policy.checkChange(change), "checkChange");
 }

@@ -138,11 +138,14 @@ export class MlsProcessor implements Pick<StrictProcessor, "rejoin"> {
       if (kind === "application")
         return applied(group, countMessage(notes), [{ content: encode<MessageHeader>({ sender, sentAtMs }, content) }]);
       if (kind === "proposal") {
-        if (isLeaving) notes.leaving = [...new Set(notes.leaving).add(sender.installation)];
+        if (isLeaving) {
+          notes.leaving = [...new Set(notes.leaving).add(sender.installation)];
+          notes.witnessed = [...new Set(notes.witnessed).add(sender.installation)];
+        }
         return applied(group, notes, []);
       }
       const change = compare(sender, members, membersOf(group), removed.map(fromWasm));
-      if (!allows(this.#policy, group, change)) return refuse("policy");
+      if (!allows(this.#policy, group, change, before.witnessed)) return refuse("policy");
       notes = commit(notes, { ...idsIn(change), epoch: group.epoch(), isOwn: false }, row);
       notes.owesCommit = new TextDecoder().decode(aad) === PROBE;
       return applied(group, notes, transcript(change, sentAtMs));

@@ -130,19 +130,20 @@ export class Sender {
     const added = invitations.map(({ member }) => member);
     const leaves = new Set([...remove, ...idsOf(added)]);
     const removed = members.filter(({ installation }) => leaves.has(installation));
-    if (!allows(this.#policy, group, { sender: this.#keys.member, added, removed }))
+    if (!allows(this.#policy, group, { sender: this.#keys.member, added, removed }, notes.witnessed))
       throw mlsError("processor/not-allowed", idsOf([...added, ...removed]).join(", "));
     if (invitations.length > 0) requireDeliverable(group, members.length, invitations);
     return { add: invitations, removed };
   }
 
   /** The members who have left, and whom the policy lets this installation remove. */
-  removableLeavers(group: Group, { leaving = [] }: Notes): StoredMember[] {
+  removableLeavers(group: Group, { leaving = [], witnessed }: Notes): StoredMember[] {
     const sender = this.#keys.member;
-    return membersOf(group).filter(
-      (member) =>
-        leaving.includes(member.installation) && allows(this.#policy, group, { sender, added: [], removed: [member] }),
-    );
+    const mayRemove = (removed: StoredMember[]): boolean =>
+      allows(this.#policy, group, { sender, added: [], removed }, witnessed);
+    const each = membersOf(group).filter((member) => leaving.includes(member.installation) && mayRemove([member]));
+    // The others check the commit as a whole.
+    return each.length <= 1 || mayRemove(each) ? each : each.slice(0, 1);
   }
 
   /** A member cannot commit its own removal. Without another who may, the group would list it and encrypt to it for ever. */
@@ -152,7 +153,7 @@ export class Sender {
       ({ installation }) => ![member.installation, ...leaving].includes(installation),
     );
     const mayRemove = (sender: StoredMember): boolean =>
-      allows(this.#policy, group, { sender, added: [], removed: [member] });
+      allows(this.#policy, group, { sender, added: [], removed: [member] }, [member.installation]);
     if (others.length > 0 && !others.some(mayRemove))
       throw mlsError(
         "processor/not-allowed",

@@ -61,6 +61,8 @@ export function commit(
     changed: [...earlier, ...latest].slice(-MAX_REMEMBERED),
     invited: [...(rest.invited ?? []), ...added],
     leaving: (notes.leaving ?? []).filter((installation) => !removed.includes(installation)),
+    witnessed:
+      added.length > 0 ? [] : (notes.witnessed ?? []).filter((installation) => !removed.includes(installation)),
   };
 }
 

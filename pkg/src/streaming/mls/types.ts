@@ -37,6 +37,11 @@ export interface MembershipChange {
   removed: Member[];
   /** The members after the change, sorted by installation. */
   members: Member[];
+  /**
+   * True if the change only removes members who called `leave`. A member cannot commit its own removal, so `sender` is the
+   * one who does it for them. It is false once another member was added after their request.
+   */
+  isLeaving: boolean;
 }
 
 /**
