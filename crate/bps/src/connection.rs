@@ -41,6 +41,11 @@ pub struct Moment {
     pub random: u64,
 }
 
+/// The close code of a broker that refuses the token. Tokens are Remuda's own.
+pub const CLOSE_UNAUTHENTICATED: u16 = 4401;
+/// The text message with which a broker asks for a new token.
+pub const RENEW_TOKEN: &str = "renew-token";
+
 /// Why a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CloseReason {
@@ -54,6 +59,8 @@ pub enum CloseReason {
     Exhausted,
     /// 1006: the connection broke, or was never made.
     Abnormal,
+    /// 4401: the token is missing, invalid or expired.
+    Unauthenticated,
     /// Another close code.
     Closed(u16),
     /// We closed: the broker broke the protocol.
@@ -77,6 +84,7 @@ impl CloseReason {
             4003 => Self::BrokerGone,
             1013 => Self::Exhausted,
             1006 => Self::Abnormal,
+            CLOSE_UNAUTHENTICATED => Self::Unauthenticated,
             other => Self::Closed(other),
         }
     }
@@ -89,6 +97,7 @@ impl CloseReason {
             Self::BrokerGone => "close/broker-gone",
             Self::Exhausted => "close/exhausted",
             Self::Abnormal => "close/abnormal",
+            Self::Unauthenticated => "close/unauthenticated",
             Self::Closed(_) => "close/other",
             Self::Violation(refusal) => refusal.code(),
             Self::Rejected => "close/rejected",
@@ -101,7 +110,12 @@ impl CloseReason {
     /// What the caller should do about it. Machines come back by themselves exactly after what says [`Remedy::Retry`].
     pub const fn remedy(self) -> Remedy {
         match self {
-            Self::BrokerGone | Self::Exhausted | Self::Abnormal | Self::Closed(_) | Self::Deadline => Remedy::Retry,
+            Self::BrokerGone
+            | Self::Exhausted
+            | Self::Abnormal
+            | Self::Unauthenticated
+            | Self::Closed(_)
+            | Self::Deadline => Remedy::Retry,
             Self::Violation(refusal) => refusal.remedy(),
             Self::InvalidChunk | Self::InvalidMessage | Self::Rejected => Remedy::Halt,
             Self::Signer => Remedy::FixRequest,

@@ -159,6 +159,11 @@ impl Subscriber {
         };
     }
 
+    /// Whether updates can arrive: the connection is open, and a direct broker has accepted the `Join`.
+    pub fn is_live(&self) -> bool {
+        self.state == State::Live
+    }
+
     /// A binary message came.
     pub fn handle_message(&mut self, bytes: &[u8], at: Moment) {
         let handled = match (self.state, self.config.transport) {

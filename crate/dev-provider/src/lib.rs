@@ -6,7 +6,7 @@
 //! | [`fault`], [`node`], [`lie`], [`wrapper`], [`control`] | Faults and lies, the wrapper that applies them, and their routes |
 //! | [`demo`], [`access`], [`http`], `pages`, [`writer`], `server` | Demo grants, routes, static files and a writer |
 //! | [`application`] | The demo wiki's backend (§16.2) |
-//! | `watchtower`, `bps`, `backend` | Mocks of a Watchtower feed and a BPS broker, and the topics service with faults |
+//! | `watchtower`, `bps`, `backend` | The provider's feeds, BPS broker and topics with lies and faults, and the mock chain of paid feeds |
 //!
 //! Everything that needs no socket also runs in WebAssembly (`crate/wasm/testing`).
 

@@ -71,7 +71,11 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
         Arc::new(Site::open(&settings, Arc::clone(registry.root()), clock, &address.to_string(), closing.clone())?);
     let running = tokio::spawn(writer::run_beside(Arc::clone(&site), settings.block_ms, settings.writer));
     let backend = Backend::open(beside.backend, Some(&settings.data), &closing)?;
-    let feeds = watchtower::open(&beside.watchtower, Clock::System)?.merge(bps::open(&beside.bps, Clock::System)?);
+    let feeds = watchtower::open(&beside.watchtower, Clock::System)?.merge(bps::open(
+        &beside.bps,
+        Clock::System,
+        closing.clone(),
+    )?);
     let seed = site.keys.identity.derive("watchtower");
     let chain = Chain::open(&settings.data, seed, beside.watchtower.feed_block_ms, Clock::System)?;
     let feeds = feeds.merge(chain_routes::routes(chain, settings.control));

@@ -16,8 +16,8 @@ use remuda_bps::subscriber::{Subscriber, SubscriberConfig, SubscriberOutput};
 use remuda_bps::topic::{session_topic, update_id, KIND_AUTH, KIND_DATA};
 use remuda_bps::{Address, Broadcast, Cohort};
 use remuda_broker::clock::Clock;
-use remuda_dev_provider::bps::broker::{Bounds, Broker, Counters, Joined, Violation};
 use remuda_dev_provider::bps::lie::BrokerLie;
+use remuda_provider::bps::broker::{Bounds, Broker, Counters, Joined, Violation};
 use remuda_wire::Bytes32;
 use tungstenite::{Message, WebSocket};
 
@@ -127,6 +127,18 @@ fn bounds_are_kept_and_the_author_is_outside_of_them() {
     assert_eq!(received(&mut readers[1]), [0, 1, 2]);
     assert!(readers[1].broadcasts.is_closed());
     assert!(!readers[0].broadcasts.is_closed());
+}
+
+#[test]
+fn cohorts_that_everyone_has_left_make_room_for_new_ones() {
+    let (broker, _) = broker(Bounds { cohorts: 2, ..Bounds::default() });
+    let reader = broker.join(0, &as_reader()).expect("room");
+    for byte in 1..5 {
+        let other = Join { cohort: Cohort { topic: Bytes32([byte; 32]), ..cohort() }, addr: READER };
+        broker.leave(broker.join(1, &other).expect("room").stream);
+    }
+    broker.expire();
+    assert!(!reader.broadcasts.is_closed());
 }
 
 #[test]

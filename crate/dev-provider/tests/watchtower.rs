@@ -3,9 +3,10 @@
 use crate::common::{fresh_directory, Provider};
 use clap::ValueEnum;
 use remuda_broker::clock::Clock;
-use remuda_dev_provider::watchtower::actor::{Answer, FeedActor};
+use remuda_dev_provider::watchtower::actor::FeedActor;
 use remuda_dev_provider::watchtower::lie::FeedLie;
 use remuda_dev_provider::watchtower::FeedSettings;
+use remuda_provider::feeds::call::Refusal;
 use remuda_watchtower::content_key::SecretBytes;
 use remuda_watchtower::evidence::Claim;
 use remuda_watchtower::feed::{Choice, Content, Feed, FeedConfig, Gap, Moment, Output, Start};
@@ -40,8 +41,7 @@ fn answer(actor: &FeedActor, request: Request) -> (u16, Vec<u8>) {
         Request::GetSince { .. } => actor.get_since(&body),
         Request::GetKeyHistory { .. } => actor.get_key_history(&body),
     };
-    let Answer { refused, body } = answer.expect("the documented request");
-    (if refused { 409 } else { 200 }, body)
+    answer.map_or_else(|error| (409, error.downcast::<Refusal>().expect("a refusal").to_bytes()), |body| (200, body))
 }
 
 /// Pulls until nothing is asked for, from a feed that is due; hands back what it told.

@@ -6,15 +6,22 @@
 //! | [`stream`] | One open stream, and the interface that routes serve |
 //! | [`http`], [`snapshots`], `websocket` | The routes of a stream |
 //! | [`registry`] | Instructions (§5), quarantine, deletion, usage and backups |
-//! | `topics` | The backend of gRPC-Web topics and MLS groups |
+//! | `service`, `admission` | The interface, tokens and limits of the optional services |
+//! | `topics`, `feeds`, `bps` | The backend of gRPC-Web topics and MLS groups, open Watchtower feeds, and a BPS broker |
 //! | `cluster` | Several nodes on PostgreSQL: leases, forwarding and idle streams |
 //! | `server`, `host` | The listener, and the command with its limits and metrics |
 //!
 //! Everything that needs no socket also builds for WebAssembly.
 
+#[cfg(not(target_arch = "wasm32"))]
+mod admission;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod bps;
 pub mod chain;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod cluster;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod feeds;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod host;
 pub mod http;
@@ -23,6 +30,8 @@ pub mod problem;
 pub mod registry;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod server;
+#[cfg(not(target_arch = "wasm32"))]
+pub mod service;
 pub mod snapshots;
 pub mod stream;
 #[cfg(not(target_arch = "wasm32"))]

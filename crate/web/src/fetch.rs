@@ -130,12 +130,13 @@ pub struct Answer {
 pub async fn ask(
     endpoint: &Endpoint,
     media_type: &str,
+    authorization: Option<&str>,
     body: &[u8],
     refusals: &[u16],
     limits: ExchangeLimits,
 ) -> Result<Answer, HttpFault> {
-    let (Answer { status, body }, _) =
-        exchange(endpoint, Some(Upload::new(media_type, [], body)?), refusals, limits, &|| ()).await?;
+    let upload = Upload::new(media_type, authorization.map(|value| ("authorization", value)), body)?;
+    let (Answer { status, body }, _) = exchange(endpoint, Some(upload), refusals, limits, &|| ()).await?;
     Ok(Answer { status, body: binary(body).map_err(|_| HttpFault::Page { status })? })
 }
 

@@ -101,6 +101,11 @@ impl Socket {
         // gloo-net's sink wraps every message in a Blob, which the browser reads back asynchronously.
         let _ = self.socket.send_with_js_u8_array(&Uint8Array::from(message));
     }
+
+    /// As [`Self::send`], for a text message.
+    pub fn send_text(&self, text: &str) {
+        let _ = self.socket.send_with_str(text);
+    }
 }
 
 impl Drop for Socket {

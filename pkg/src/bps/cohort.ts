@@ -1,6 +1,7 @@
 import type { CohortStanding, PublisherOptions, PublisherStatus, SubscriberOptions, SubscriberStatus, Update } from "./types.js";
 import type { Abortable } from "../common/abort.js";
 import { invalid, toLimit, toOptions, toPayload, toU64 } from "../common/arguments.js";
+import { tokenFunction } from "../common/authorization.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -28,7 +29,9 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
   /** @internal Use `openSubscriber`. */
   static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker): Promise<Subscriber> {
     const { topic, owner, broker, bridgeRevision, identity, cursor } = toOptions(options);
-    return new Subscriber(spawn, { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, bridgeRevision, identity, cursor }).start(options);
+    const authorization = tokenFunction(options);
+    const opening = { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, bridgeRevision, identity, cursor, hasToken: Boolean(authorization) };
+    return new Subscriber(spawn, opening, { ...(authorization && { authorization }) }).start(options);
   }
 
   /**
@@ -87,9 +90,10 @@ export class Publisher extends CohortSource<PublisherStatus> {
     // The value may be a secret, so only its type is shown.
     if (!(key instanceof Uint8Array) && typeof key?.signer !== "function") throw invalid("key", "a Uint8Array of 32 bytes, or `{ owner, signer }`", `this ${typeof key}`);
     const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key.owner }, { sign: key.signer }];
+    const authorization = tokenFunction(options);
     // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
-    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named };
-    const publisher = await new Publisher(spawn, opening, methods).start(options);
+    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named, hasToken: Boolean(authorization) };
+    const publisher = await new Publisher(spawn, opening, { ...methods, ...(authorization && { authorization }) }).start(options);
     publisher.#owner = await publisher.#worker.call("owner", []);
     return publisher;
   }

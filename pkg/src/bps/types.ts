@@ -1,4 +1,5 @@
 /** What an application sees of a BPS-lite broadcast (SWIP-74, revision 8). */
+import type { AuthorizationOptions } from "../common/authorization.js";
 import type { CommonStatus, DialOptions, Judgement, SourceStanding, StorageOptions } from "../runtime/source-types.js";
 import type { Failure } from "../cbqs/types.js";
 
@@ -10,7 +11,7 @@ export interface Cohort {
   owner: string;
 }
 
-interface BrokerOptions extends StorageOptions, DialOptions {
+interface BrokerOptions extends StorageOptions, DialOptions, AuthorizationOptions {
   /**
    * The overlay address of the broker that the node at `endpoint` bridges to, 64 hex digits. Without one `endpoint` is a broker's own,
    * which takes the protobuf frames directly.

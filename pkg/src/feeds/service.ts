@@ -1,5 +1,6 @@
 /** Watchtower and BPS share one WebAssembly module and one worker script. */
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
+import { tokenCache } from "../common/authorization.js";
 import type { OpenService, ServiceContext } from "../runtime/service.js";
 import { pageReader } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
@@ -7,7 +8,17 @@ import { publisherMethods, subscriberMethods } from "./bps-methods.js";
 import { feedMethods } from "./feed-methods.js";
 
 export function feedsService(load: (context: ServiceContext) => Promise<typeof Wasm>): OpenService {
-  return async (options: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean }, context) => {
+  return async (
+    given: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean; hasToken?: boolean },
+    context,
+  ) => {
+    const token = given.hasToken
+      ? tokenCache(
+          () => context.callPage("authorization"),
+          (error) => context.report(error),
+        )
+      : undefined;
+    const options = { ...given, token };
     const { Feed, Subscriber, Publisher, networkChanged } = await load(context);
     const bps = { networkChanged, isFailureFinal: true };
     switch (options.kind) {

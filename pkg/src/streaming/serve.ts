@@ -1,4 +1,5 @@
 /** The worker's side of topics: the application's processor beside the WebAssembly that calls it. */
+import { tokenCache } from "../common/authorization.js";
 import init, { Topics, networkChanged } from "../../generated/streaming/remuda_streaming.js";
 import { lockName } from "../runtime/locks.js";
 import type { OpenService, Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
@@ -9,7 +10,6 @@ import type { StrictProcessor } from "./strict.js";
 import type { TopicProcessor } from "./processor.js";
 import { storageKey } from "./storage-key.js";
 import { Tabs } from "./tabs.js";
-import { tokenCache } from "./token.js";
 
 export function topicsService(processor: TopicProcessor): OpenService {
   return async (options: ServiceOptions, context) => (await openService(processor, options, context)).service;
@@ -30,7 +30,7 @@ export async function openService(
     topics = opened;
     return topicsMethods(topics, consumerLock, tabs);
   };
-  const token = options.hasTokenFunction ? tokenCache(context) : undefined;
+  const token = options.hasTokenFunction ? tokenCache(() => context.callPage("authorization"), (error) => context.report(error)) : undefined;
   const kind = { open: Topics.open, methods, networkChanged, isFailureFinal: false };
   const key = options.storage === "memory" ? undefined : () => storageKey(options, context);
   const service = await openSource(kind, { ...options, process, prepare, strict, token, storageKey: key }, tabs.context);

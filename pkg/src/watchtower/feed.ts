@@ -1,6 +1,7 @@
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { toBytes, toLimit, toOptions, toText, toU64 } from "../common/arguments.js";
+import { tokenFunction } from "../common/authorization.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -41,11 +42,13 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
     const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = toOptions(options);
     const read = "read" in options ? options.read : undefined;
+    const authorization = tokenFunction(options);
     const keys = [options.keys ?? []].flat();
     const feed = new Feed(spawn, {
       kind: "Feed",
       ...commonOptions({ endpoint: "custom:", ...options }),
       hasReader: Boolean(read),
+      hasToken: Boolean(authorization),
       stream,
       start,
       schedule,
@@ -54,7 +57,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       ...(filter && { filter: filterText(filter) }),
       ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
       ...(whenTooOld && { whenTooOld }),
-    }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : {});
+    }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : { ...(authorization && { authorization }) });
     feed.#keys = keys;
     return feed.start(options);
   }

@@ -1,4 +1,5 @@
 /** What an application sees of a Watchtower feed (CIP-7). */
+import type { AuthorizationOptions } from "../common/authorization.js";
 import type { StoragePath } from "../common/profile.js";
 import type { CommonStatus, DialOptions, Judgement, SourceStanding, StorageOptions } from "../runtime/source-types.js";
 
@@ -35,7 +36,7 @@ export interface ContentKey {
 export type TooOldChoice = "resume" | "reattach";
 
 /** Options of `openFeed`: the stream to follow, its trusted keys, the start position and the polling intervals. */
-export interface FeedOptions extends StorageOptions, DialOptions {
+export interface FeedOptions extends StorageOptions, DialOptions, AuthorizationOptions {
   stream: Stream;
   /** Where to begin when nothing is stored: the oldest that is retained (default), only what is new, or after a sequence. */
   start?: "floor" | "head" | bigint;

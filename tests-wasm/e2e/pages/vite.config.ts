@@ -3,7 +3,7 @@ import type { Plugin } from "vite";
 import { defineConfig } from "vite";
 
 /** Entries that open connections: from the blocks of the documentation they lead to the provider of the test. */
-const DOCUMENTED = /^remuda(\/(slim|watchtower|bps|streaming|streaming\/mls))?$/;
+const DOCUMENTED = /^remuda(\/(slim|streaming|streaming\/mls))?$/;
 
 const documentation: Plugin = {
   name: "documentation",

@@ -1,4 +1,4 @@
-/** A group member on ts-mls and Connect's client. It follows the wire rules in `docs/mls.md`. */
+/** A group member on ts-mls and Connect's client. It follows the wire rules in `spec/MLS.md`. */
 import { expect } from "@playwright/test";
 import * as mls from "ts-mls";
 import { decodeKeyPackage, encodeKeyPackage } from "ts-mls/keyPackage.js";

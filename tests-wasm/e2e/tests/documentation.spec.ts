@@ -16,8 +16,6 @@ const STORIES: Record<Story, { blocks: string[]; more?: string[]; batchMs?: numb
   snapshots: { blocks: ["docs-history-2", "docs-history-3"] },
   paging: { blocks: ["docs-history-1"], more: ["--class", "standard"] },
   presence: { blocks: ["docs-presence-1"], more: ["--class", "standard", "--encrypted"] },
-  feeds: { blocks: ["docs-watchtower-1"] },
-  broadcasts: { blocks: ["docs-bps-1"] },
   topics: { blocks: ["docs-streaming-1", "docs-streaming-2", "docs-streaming-3"] },
   mls: { blocks: ["docs-mls-1", "docs-mls-2"] },
   errors: { blocks: ["docs-errors-1"], more: ["--max-lanes", "12"] },

@@ -9,7 +9,6 @@ const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][]
   ["README.md", /^verified: hello\n$/],
   ["README.md", /^verified: hello\n$/, "--class", "standard"],
   ["docs/admin.md docs/migration.md", /^now serve [0-9a-f]{64}\n$/],
-  ["docs/watchtower.md-2", /^submit \S*1n/],
 ];
 
 for (const [page, output, ...providerArguments] of PROGRAMS) {

@@ -3,8 +3,9 @@
 use clap::ValueEnum;
 use remuda_bps::signature::LocalSigner;
 use remuda_bps::soc::UnsignedChunk;
-use remuda_bps::topic::{session_topic, update_id, KIND_AUTH, KIND_DATA};
+use remuda_bps::topic::{session_topic, update_id, KIND_DATA};
 use remuda_bps::{Broadcast, Cohort};
+use remuda_provider::bps::Relay;
 use remuda_wire::Bytes32;
 
 /// A lie by name.
@@ -81,22 +82,20 @@ fn forge(cohort: &Cohort, broadcast: &Broadcast) -> Option<Vec<u8>> {
     chunk.sign(&stranger.address(), &stranger.sign(&chunk.message())?).ok()
 }
 
-/// The text with which the publish bridge begins, honest or not.
-pub fn offer(lie: Option<BrokerLie>, topic: &Bytes32, broker: &Bytes32, challenge: &Bytes32) -> String {
-    let bent = |bytes: &Bytes32| {
-        let mut bytes = *bytes;
-        bytes.0[0] ^= 1;
-        bytes
-    };
-    let broker = if lie == Some(BrokerLie::OtherBroker) { bent(broker) } else { *broker };
-    let signed = if lie == Some(BrokerLie::OtherTopics) { bent(topic) } else { *topic };
-    let [data, auth] = [KIND_DATA, KIND_AUTH].map(|kind| session_topic(&signed, kind, challenge));
-    serde_json::json!({
-        "type": "challenge",
-        "challenge": challenge.to_string(),
-        "broker": broker.to_string(),
-        "dataTopic": data.to_string(),
-        "authTopic": auth.to_string(),
-    })
-    .to_string()
+/// Tells the lie, if there is one.
+pub(super) struct LyingRelay(pub Option<BrokerLie>);
+
+impl Relay for LyingRelay {
+    fn deliver(&self, cohort: &Cohort, broadcast: Broadcast) -> Vec<Broadcast> {
+        match self.0 {
+            Some(lie) => lie.bend(cohort, broadcast),
+            None => vec![broadcast],
+        }
+    }
+
+    fn offer(&self, mut topic: Bytes32, mut broker: Bytes32) -> (Bytes32, Bytes32) {
+        topic.0[0] ^= u8::from(self.0 == Some(BrokerLie::OtherTopics));
+        broker.0[0] ^= u8::from(self.0 == Some(BrokerLie::OtherBroker));
+        (topic, broker)
+    }
 }

@@ -1,10 +1,14 @@
-//! The stream actor (CIP-7): what it takes from a publisher, what it retains, and what it answers.
+//! The demo feed: an author, the provider's log in memory, and the lies about it.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use anyhow::Context;
-use remuda_watchtower::cbor::Map;
+use anyhow::{Context, Result};
+use remuda_broker::clock::Clock;
+use remuda_provider::feeds::actor::{page_answer, query};
+use remuda_provider::feeds::call::{path_segment, Account, Args};
+use remuda_provider::feeds::log::Feed;
+use remuda_store::Store;
 use remuda_watchtower::content_key::SecretBytes;
 use remuda_watchtower::publisher::Draft;
 use remuda_watchtower::{StreamId, StreamMessage, Tag};
@@ -12,30 +16,8 @@ use remuda_wire::Bytes32;
 use serde_json::json;
 
 use super::author::Author;
-use super::call::{Args, Refusal};
 use super::lie::FeedLie;
-use super::log::MessageLog;
 use super::FeedSettings;
-use remuda_broker::clock::Clock;
-
-/// An answer: of status 409 when it is refused, else 200.
-#[derive(Clone, Debug)]
-pub struct Answer {
-    /// Whether it is an error.
-    pub refused: bool,
-    /// Deterministic CBOR, when nobody lies.
-    pub body: Vec<u8>,
-}
-
-impl Answer {
-    fn ok(body: Map) -> Self {
-        Self { refused: false, body: body.to_bytes() }
-    }
-
-    fn refused(refusal: &Refusal) -> Self {
-        Self { refused: true, body: refusal.to_bytes() }
-    }
-}
 
 /// A stream, and whoever writes it.
 #[derive(Debug)]
@@ -49,7 +31,8 @@ pub struct FeedActor {
 #[derive(Debug)]
 struct ActorState {
     author: Author,
-    log: MessageLog,
+    store: Store,
+    feed: Feed,
 }
 
 impl FeedActor {
@@ -57,10 +40,12 @@ impl FeedActor {
     ///
     /// # Errors
     /// When publishing fails.
-    pub fn new(settings: &FeedSettings, seed: Bytes32, clock: Clock) -> anyhow::Result<Self> {
+    pub fn new(settings: &FeedSettings, seed: Bytes32, clock: Clock) -> Result<Self> {
         let stream_id = StreamId::Text(format!("feed-{}", &seed.to_string()[..12]));
         let (author, first) = Author::new(seed, stream_id.clone())?;
-        let state = ActorState { author, log: MessageLog::new(first.pubkey, settings.feed_capacity.into()) };
+        let (store, capacity) = (Store::in_memory(), settings.feed_capacity.into());
+        let feed = store.write(|it| Feed::create(it, stream_id.clone(), Account::default(), first.pubkey, capacity))?;
+        let state = ActorState { author, store, feed };
         let actor = Self { settings: settings.clone(), stream_id, clock, state: Mutex::new(state) };
         (0..settings.feed_backlog).try_for_each(|_| actor.publish_demo().map(drop))?;
         Ok(actor)
@@ -79,9 +64,9 @@ impl FeedActor {
     ///
     /// # Errors
     /// For a payload that is too large.
-    pub fn publish(&self, kind: &str, payload: &[u8]) -> anyhow::Result<u64> {
+    pub fn publish(&self, kind: &str, payload: &[u8]) -> Result<u64> {
         let mut state = self.state();
-        let next = state.log.head_sequence() + 1;
+        let next = state.feed.head_sequence() + 1;
         let every = self.settings.feed_rotate_every;
         if every > 0 && next > 1 && (next - 1).is_multiple_of(every) {
             state.rotate()?;
@@ -96,7 +81,8 @@ impl FeedActor {
         };
         let key_epoch = self.settings.feed_paid.then(|| next / self.settings.feed_epoch_messages);
         let message = state.author.write(draft, key_epoch)?;
-        state.log.accept(message)?;
+        let ActorState { store, feed, .. } = &mut *state;
+        store.write(|transaction| feed.append(transaction, &message, u64::MAX))?;
         Ok(next)
     }
 
@@ -104,7 +90,7 @@ impl FeedActor {
     ///
     /// # Errors
     /// Those of [`Self::publish`].
-    pub fn publish_demo(&self) -> anyhow::Result<u64> {
+    pub fn publish_demo(&self) -> Result<u64> {
         let at = self.clock.now_ms();
         self.publish("price", format!("{{\"at\":{at}}}").as_bytes())
     }
@@ -113,7 +99,7 @@ impl FeedActor {
     ///
     /// # Errors
     /// Never for a key that the author made itself.
-    pub fn rotate(&self) -> anyhow::Result<u64> {
+    pub fn rotate(&self) -> Result<u64> {
         self.state().rotate()
     }
 
@@ -123,40 +109,45 @@ impl FeedActor {
     }
 
     /// What a page is told about the feed.
-    pub fn info(&self) -> serde_json::Value {
+    ///
+    /// # Errors
+    /// Never for a store in memory.
+    pub fn info(&self) -> Result<serde_json::Value> {
         let state = self.state();
-        let StreamId::Text(stream_id) = &self.stream_id else { return serde_json::Value::Null };
-        let schedule = state.log.schedule().iter().map(|entry| {
+        let schedule = state.feed.keys(&state.store, 1).collect::<Result<Vec<_>>>()?;
+        let schedule = schedule.iter().map(|entry| {
             json!({
                 "signingKeyId": entry.signing_key_id.to_string(),
                 "pubkey": entry.pubkey.to_string(),
                 "effectiveSequence": entry.effective_sequence.to_string(),
             })
         });
-        json!({
-            "streamId": stream_id,
+        Ok(json!({
+            "streamId": path_segment(&self.stream_id),
             "schedule": schedule.collect::<Vec<_>>(),
             "paid": self.settings.feed_paid,
-            "headSequence": state.log.head_sequence().to_string(),
-            "floorSequence": state.log.floor_sequence().to_string(),
-        })
+            "headSequence": state.feed.head_sequence().to_string(),
+            "floorSequence": state.feed.floor_sequence().to_string(),
+        }))
     }
 
     fn lie_at(&self, cursor: u64) -> Option<FeedLie> {
         self.settings.feed_lie.filter(|_| cursor >= self.settings.feed_lie_after)
     }
 
-    /// `get_since`. `None` when the body is not the documented request.
-    pub fn get_since(&self, body: &[u8]) -> Option<Answer> {
-        let args = Args::decode(body).ok()?;
-        let (cursor, limit) = (args.u64("cursor").ok()?, args.u64("limit").ok()?);
+    /// The body of the answer to `get_since`.
+    ///
+    /// # Errors
+    /// The refusal of the call.
+    pub fn get_since(&self, body: &[u8]) -> Result<Vec<u8>> {
+        let args = Args::decode(body)?;
+        let (cursor, limit) = (args.u64("cursor")?, args.u64("limit")?);
         let state = self.state();
         let lie = self.lie_at(cursor);
-        let mut page = match state.log.page(cursor, limit) {
-            Ok(_) if lie == Some(FeedLie::FalseFloor) => return Some(Answer::refused(&state.log.too_old())),
-            Ok(page) => page,
-            Err(refusal) => return Some(Answer::refused(&refusal)),
-        };
+        let mut page = state.feed.page(&state.store, cursor, limit)?;
+        if lie == Some(FeedLie::FalseFloor) {
+            return Err(state.feed.too_old().into());
+        }
         if lie.is_none() {
             // What is below the threshold is told honestly, up to it.
             let honest = |message: &StreamMessage| message.sequence <= self.settings.feed_lie_after;
@@ -166,23 +157,26 @@ impl FeedActor {
             Some(lie) => lie.bend_page(page, &state.author),
             None => page.iter().map(StreamMessage::to_value).collect(),
         };
-        let mut answer = Answer::ok(state.log.page_answer(messages));
+        let mut answer = page_answer(&state.feed, messages).to_bytes();
         if lie == Some(FeedLie::TrailingByte) {
-            answer.body.push(0);
+            answer.push(0);
         }
-        Some(answer)
+        Ok(answer)
     }
 
-    /// `get_key_history`. `None` when the body is not the documented request.
-    pub fn get_key_history(&self, body: &[u8]) -> Option<Answer> {
-        let args = Args::decode(body).ok()?;
-        let history = self.state().log.key_history(args.u64("from_signing_key_id").ok()?, args.u64("limit").ok()?);
-        Some(history.map_or_else(|refusal| Answer::refused(&refusal), Answer::ok))
+    /// The body of the answer to `get_key_history`.
+    ///
+    /// # Errors
+    /// The refusal of the call.
+    pub fn get_key_history(&self, body: &[u8]) -> Result<Vec<u8>> {
+        let state = self.state();
+        Ok(query(&state.store, &state.feed, "get_key_history", &Args::decode(body)?)?.to_bytes())
     }
 }
 
 impl ActorState {
-    fn rotate(&mut self) -> anyhow::Result<u64> {
-        Ok(self.log.rotate(self.author.rotate()?.pubkey).signing_key_id)
+    fn rotate(&mut self) -> Result<u64> {
+        let pubkey = self.author.rotate()?.pubkey;
+        Ok(self.store.write(|transaction| self.feed.add_key(transaction, pubkey))?.signing_key_id)
     }
 }

@@ -3,15 +3,18 @@
 //! A transaction is stored before it runs, and its outcome depends only on the transactions before it.
 //! A restart therefore loses no payment.
 
-use std::collections::btree_map::{BTreeMap, Entry};
+use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::Result;
 use remuda_broker::clock::Clock;
+use remuda_provider::feeds::actor;
+use remuda_provider::feeds::call::{Account, Args, Call, Outcome, Refusal};
+use remuda_store::Store;
 use remuda_watchtower::cbor::{map, Map, Value};
-use remuda_watchtower::{StreamId, StreamMessage};
+use remuda_watchtower::StreamMessage;
 use remuda_wire::Bytes32;
 
-use super::call::{path_segment, Account, Args, Call, Outcome, Refusal};
 use super::committee::Committee;
 use super::journal::{Journal, Transaction};
 use super::key_manager::KeyManager;
@@ -37,6 +40,8 @@ pub struct Chain {
 struct State {
     /// The block of the last transaction, and when it began.
     block: (u64, u64),
+    /// The messages and keys of all streams, in memory.
+    store: Store,
     streams: BTreeMap<String, Stream>,
     manager: KeyManager,
     committee: Committee,
@@ -51,9 +56,9 @@ impl Chain {
     ///
     /// # Errors
     /// When the journal cannot be read.
-    pub fn open(folder: &Path, seed: Bytes32, block_ms: u64, clock: Clock) -> anyhow::Result<Self> {
+    pub fn open(folder: &Path, seed: Bytes32, block_ms: u64, clock: Clock) -> Result<Self> {
         let (streams, manager, committee) = (BTreeMap::new(), KeyManager::default(), Committee::new(seed));
-        let mut state = State { block: (0, clock.now_ms()), streams, manager, committee };
+        let mut state = State { block: (0, clock.now_ms()), store: Store::in_memory(), streams, manager, committee };
         // A transaction that was refused is refused again, and its sender already has that answer.
         let journal = Journal::open(folder, |transaction| drop(state.apply(transaction)))?;
         Ok(Self { seed, clock, block_ms, journal, state })
@@ -76,19 +81,19 @@ impl Chain {
     /// Runs a transaction, and returns `{result, events}`.
     ///
     /// # Errors
-    /// When the transaction cannot be stored. It has not run then.
-    pub fn submit(&mut self, stream: &str, method: &str, sender: Account, body: &[u8]) -> anyhow::Result<Outcome> {
+    /// Its refusal, or when it cannot be stored. It has not run then.
+    pub fn submit(&mut self, stream: &str, method: &str, sender: Account, body: &[u8]) -> Result<Map> {
         let (block, block_began_ms) = self.now();
         let transaction = Transaction { block, block_began_ms, sender, stream, method, body };
         self.journal.append(transaction)?;
-        Ok(self.state.apply(transaction))
+        self.state.apply(transaction)
     }
 
     /// Adds blocks at once.
     ///
     /// # Errors
     /// When the change cannot be stored.
-    pub fn advance(&mut self, blocks: u64) -> anyhow::Result<Outcome> {
+    pub fn advance(&mut self, blocks: u64) -> Result<Map> {
         self.submit(SYSTEM, "advance", Account::default(), &map([("blocks", blocks.into())]).to_bytes())
     }
 
@@ -96,7 +101,7 @@ impl Chain {
     ///
     /// # Errors
     /// When the change cannot be stored.
-    pub fn set_committee(&mut self, offline: &[u8], faulty: &[u8], reshare: bool) -> anyhow::Result<Outcome> {
+    pub fn set_committee(&mut self, offline: &[u8], faulty: &[u8], reshare: bool) -> Result<Map> {
         let args = map([("offline", offline.into()), ("faulty", faulty.into()), ("reshare", Value::Bool(reshare))]);
         self.submit(SYSTEM, "set_committee", Account::default(), &args.to_bytes())
     }
@@ -105,34 +110,35 @@ impl Chain {
     ///
     /// # Errors
     /// The query's refusal.
-    pub fn read(&self, stream: &str, method: &str, body: &[u8]) -> Outcome {
-        let State { manager, committee, .. } = &self.state;
+    pub fn read(&self, stream: &str, method: &str, body: &[u8]) -> Result<Map> {
+        let State { store, manager, committee, .. } = &self.state;
         let args = || Args::decode(body);
         match method {
             "get_account_keys" => return Ok(manager.account_keys(&args()?.fixed("account")?)),
             "get_balance" => return Ok(map([("balance_cby", manager.balance(&args()?.fixed("account")?).into())])),
-            "get_committee" => return committee.material(&args()?),
+            "get_committee" => return Ok(committee.material(&args()?)?),
             _ => {}
         }
         let (stream, args) = (self.stream(stream)?, args()?);
-        match method {
-            "get_head" => Ok(stream.head(self.block())),
-            "get_since" => {
-                let page = stream.log.page(args.u64("cursor")?, args.u64("limit")?)?;
-                Ok(stream.log.page_answer(page.iter().map(StreamMessage::to_value).collect()))
-            }
-            "get_key_history" => stream.log.key_history(args.u64("from_signing_key_id")?, args.u64("limit")?),
-            "get_key_at_sequence" => stream.log.key_at(args.u64("sequence")?),
+        let query = || actor::query(store, &stream.feed, method, &args);
+        Ok(match method {
+            "get_head" => Ok(stream.complete_head(query()?, self.block())),
+            "get_since" | "get_key_history" | "get_key_at_sequence" => Ok(query()?),
             "get_subscription" => Ok(stream.subscription(&args.fixed("subscriber")?)),
             "get_access" => Ok(paid(stream)?.access(&args.fixed("account")?)),
             "get_content_keys" => paid(stream)?.content_keys(&args),
             "get_seal_request" => paid(stream)?.seal_request(&args, self.block(), committee),
             _ => Err(Refusal::argument("method")),
-        }
+        }?)
     }
 
     pub(super) fn stream(&self, name: &str) -> Outcome<&Stream> {
         self.state.streams.get(name).ok_or_else(|| Refusal::new("NO_STREAM"))
+    }
+
+    pub(super) fn last_message(&self, name: &str) -> Result<Option<StreamMessage>> {
+        let feed = &self.stream(name)?.feed;
+        Ok(feed.page(&self.state.store, feed.head_sequence().saturating_sub(1), 1)?.pop())
     }
 
     pub(super) const fn committee(&self) -> &Committee {
@@ -145,7 +151,7 @@ pub(super) fn paid(stream: &Stream) -> Outcome<&PaidStream> {
 }
 
 impl State {
-    fn apply(&mut self, transaction: Transaction<'_>) -> Outcome {
+    fn apply(&mut self, transaction: Transaction<'_>) -> Result<Map> {
         let Transaction { block, block_began_ms, sender, stream, method, body } = transaction;
         self.block = (block, block_began_ms);
         let mut call = Call { sender, block, args: Args::decode(body)?, events: Vec::new() };
@@ -156,7 +162,7 @@ impl State {
             (_, "init") => self.init(stream, &mut call)?,
             _ => self.call_stream(stream, method, &mut call)?,
         };
-        Ok(map([("result", result.into()), ("events", Value::Array(call.events))]))
+        Ok(call.answer(result))
     }
 
     fn steer(&mut self, method: &str, call: &Call) -> Outcome {
@@ -173,23 +179,19 @@ impl State {
         Ok(Map::default())
     }
 
-    fn init(&mut self, name: &str, call: &mut Call) -> Outcome {
-        let id = |id: &Value| StreamId::from_value(id.clone()).ok().filter(|id| path_segment(id) == name);
-        let Entry::Vacant(vacant) = self.streams.entry(name.into()) else {
-            return Err(Refusal::new("ALREADY_INITIALIZED"));
-        };
-        vacant.insert(Stream::init(call.args.get("stream_id", id)?, call)?);
+    fn init(&mut self, name: &str, call: &mut Call) -> Result<Map> {
+        let stream = self.store.write(|transaction| Stream::init(transaction, name, call))?;
+        self.streams.insert(name.into(), stream);
         Ok(Map::default())
     }
 
-    fn call_stream(&mut self, name: &str, method: &str, call: &mut Call) -> Outcome {
-        let Self { streams, manager, committee, .. } = self;
+    fn call_stream(&mut self, name: &str, method: &str, call: &mut Call) -> Result<Map> {
+        let Self { store, streams, manager, committee, .. } = self;
         let stream = streams.get_mut(name).ok_or_else(|| Refusal::new("NO_STREAM"))?;
-        match method {
-            "publish" => stream.publish(call),
+        Ok(match method {
+            "publish" | "rotate_publisher_key" => return store.write(|it| stream.submit(it, method, call)),
             "subscribe" => stream.subscribe(call, manager),
             "unsubscribe" => Ok(stream.unsubscribe(call)),
-            "rotate_publisher_key" => stream.rotate_publisher_key(call),
             "set_subscription_policy" => stream.set_subscription_policy(call),
             "allowlist_add" => stream.set_allowed(call, true),
             "allowlist_remove" => stream.set_allowed(call, false),
@@ -201,7 +203,7 @@ impl State {
                 stream.paid.as_mut().ok_or_else(not_paid)?.acquire_epoch_access(call, manager, committee)
             }
             _ => Err(Refusal::argument("method")),
-        }
+        }?)
     }
 }
 
@@ -225,11 +227,11 @@ mod tests {
         assert!(!folder.path().join("watchtower.redb").exists(), "an unused chain writes nothing");
         for _ in 0..5 {
             time.fetch_add(600, Ordering::Relaxed);
-            chain.advance(0).expect("stored").expect("accepted");
+            chain.advance(0).expect("accepted");
         }
         assert_eq!(chain.block(), 3, "transactions do not hold back a block");
-        chain.advance(100).expect("stored").expect("accepted");
-        assert_eq!(chain.advance(u64::MAX).expect("stored").map_err(|refusal| refusal.code), Err("INVALID_ARGUMENT"));
+        chain.advance(100).expect("accepted");
+        assert_eq!(chain.advance(u64::MAX).expect_err("refused").to_string(), "INVALID_ARGUMENT");
         drop(chain);
 
         time.fetch_add(2_000, Ordering::Relaxed);

@@ -13,15 +13,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::http::{header, StatusCode};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
+use remuda_provider::feeds::call::{Account, Args, Refusal};
+use remuda_provider::feeds::http::{respond, QUERY, SUBMIT};
 use remuda_watchtower::cbor::{Map, Value};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::call::{Account, Args, Refusal};
 use super::chain::Chain;
 use super::seller;
 
@@ -31,8 +32,8 @@ type Shared = Arc<Mutex<Chain>>;
 pub fn routes(chain: Chain, control: bool) -> Router {
     let router = if control { Router::new().route("/demo/control/committee", post(committee)) } else { Router::new() };
     router
-        .route("/watchtower/{stream}/get_{query}", post(read))
-        .route("/watchtower/{stream}/submit/{method}", post(submit))
+        .route(QUERY, post(read))
+        .route(SUBMIT, post(submit))
         .route("/demo/watchtower/wrap", post(wrap))
         .route("/demo/watchtower/paid", post(sell))
         .route("/demo/watchtower/advance", post(advance))
@@ -43,26 +44,11 @@ pub fn routes(chain: Chain, control: bool) -> Router {
 async fn run(chain: Shared, task: impl FnOnce(&mut Chain) -> anyhow::Result<Response> + Send + 'static) -> Response {
     let locked = move || task(&mut chain.lock().unwrap_or_else(PoisonError::into_inner));
     let ended = tokio::task::spawn_blocking(locked).await.unwrap_or_else(|panic| Err(panic.into()));
-    ended.unwrap_or_else(|error| match error.downcast_ref::<Refusal>() {
-        Some(refusal) => cbor(status_of(refusal), refusal.to_bytes()),
-        None => (StatusCode::INTERNAL_SERVER_ERROR, format!("{error:#}")).into_response(),
-    })
-}
-
-fn status_of(refusal: &Refusal) -> StatusCode {
-    match refusal.code {
-        "INVALID_ARGUMENT" => StatusCode::BAD_REQUEST,
-        "NO_STREAM" => StatusCode::NOT_FOUND,
-        _ => StatusCode::CONFLICT,
-    }
-}
-
-fn cbor(status: StatusCode, body: Vec<u8>) -> Response {
-    (status, [(header::CONTENT_TYPE, "application/cbor"), (header::CACHE_CONTROL, "no-store")], body).into_response()
+    ended.unwrap_or_else(|error| respond(Err(error)))
 }
 
 fn ok(answer: Map) -> Response {
-    cbor(StatusCode::OK, answer.to_bytes())
+    respond(Ok(answer.to_bytes()))
 }
 
 fn no_content(_: Map) -> Response {
@@ -90,7 +76,7 @@ async fn submit(
         if stream.is_empty() {
             return Err(Refusal::argument("stream_id").into());
         }
-        Ok(ok(chain.submit(&stream, &method, account, &body)??))
+        Ok(ok(chain.submit(&stream, &method, account, &body)?))
     })
     .await
 }
@@ -125,7 +111,7 @@ struct Advance {
 
 async fn advance(State(chain): State<Shared>, Json(Advance { blocks }): Json<Advance>) -> Response {
     run(chain, move |chain| {
-        chain.advance(blocks)??;
+        chain.advance(blocks)?;
         Ok(Json(json!({ "blockHeight": chain.block().to_string() })).into_response())
     })
     .await
@@ -140,6 +126,5 @@ struct Faults {
 }
 
 async fn committee(State(chain): State<Shared>, Json(faults): Json<Faults>) -> Response {
-    run(chain, move |chain| Ok(no_content(chain.set_committee(&faults.offline, &faults.faulty, faults.reshare)??)))
-        .await
+    run(chain, move |chain| Ok(no_content(chain.set_committee(&faults.offline, &faults.faulty, faults.reshare)?))).await
 }

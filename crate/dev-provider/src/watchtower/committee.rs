@@ -9,6 +9,7 @@ use ark_bls12_381::{Fr, G2Affine};
 use ark_ec::{AffineRepr, CurveGroup};
 use ark_ff::{One, PrimeField, Zero};
 use remuda_broker::signer::random32;
+use remuda_provider::feeds::call::{Args, Outcome, Refusal};
 use remuda_verify::hpke::{agree, public_key};
 use remuda_verify::secret::SecretBytes;
 use remuda_watchtower::cbor::{map, Map, Value};
@@ -18,8 +19,6 @@ use remuda_watchtower::recovery::{point_bytes, wrapping_key, NONCE_BYTES, WRAPPE
 use remuda_watchtower::threshold::identity_point;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
-
-use super::call::{Args, Outcome, Refusal};
 
 const MEMBERS: u8 = 5;
 const THRESHOLD: u8 = 4;

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use redb::{Database, ReadableTable, TableDefinition};
-
-use super::call::Account;
+use remuda_provider::feeds::call::Account;
 
 const FILE: &str = "watchtower.redb";
 /// The fields of a [`Transaction`], in order.

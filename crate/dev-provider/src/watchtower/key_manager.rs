@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use remuda_provider::feeds::call::{require, Account, Call, Outcome, Refusal};
 use remuda_watchtower::cbor::{map, Map, Value};
 use remuda_wire::Bytes32;
-
-use super::call::{require, Account, Call, Outcome, Refusal};
 
 const MAX_ACCOUNT_KEYS_PER_ACCOUNT: usize = 8;
 /// Every account starts with this much CBY wei.

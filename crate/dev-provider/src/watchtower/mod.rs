@@ -1,4 +1,4 @@
-//! A Watchtower feed: an author with its keys, the stream actor that keeps what it signed, and the routes to both.
+//! A Watchtower feed: an author with its keys, the provider's log of what it signed, and the routes to both.
 //!
 //! ```text
 //! POST /watchtower/{stream}/get_since         deterministic CBOR both ways; 400, 404 or 409
@@ -14,14 +14,12 @@
 
 pub mod actor;
 pub mod author;
-pub mod call;
 pub mod chain;
 pub mod chain_routes;
 mod committee;
 mod journal;
 mod key_manager;
 pub mod lie;
-mod log;
 mod paid_stream;
 mod seller;
 mod stream;
@@ -31,7 +29,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Query, State};
-use axum::http::{header, StatusCode};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -39,11 +37,13 @@ use clap::Args;
 use serde::Deserialize;
 use serde_json::json;
 
-use actor::{Answer, FeedActor};
-use call::path_segment;
+use actor::FeedActor;
 use lie::FeedLie;
 use remuda_broker::clock::Clock;
 use remuda_broker::signer::random32;
+use remuda_provider::feeds::call::path_segment;
+use remuda_provider::feeds::http::respond;
+use remuda_provider::problem::Problem;
 
 /// What the feed is like.
 #[derive(Clone, Debug, Args)]
@@ -112,25 +112,16 @@ fn routes(actor: Arc<FeedActor>) -> Router {
         .with_state(actor)
 }
 
-fn answer(answer: Option<Answer>) -> Response {
-    let Some(Answer { refused, body }) = answer else {
-        return (StatusCode::BAD_REQUEST, "not the documented request").into_response();
-    };
-    let status = if refused { StatusCode::CONFLICT } else { StatusCode::OK };
-    let headers = [(header::CONTENT_TYPE, "application/cbor"), (header::CACHE_CONTROL, "no-store")];
-    (status, headers, body).into_response()
-}
-
 async fn get_since(State(actor): State<Arc<FeedActor>>, body: Bytes) -> Response {
-    answer(actor.get_since(&body))
+    respond(actor.get_since(&body))
 }
 
 async fn get_key_history(State(actor): State<Arc<FeedActor>>, body: Bytes) -> Response {
-    answer(actor.get_key_history(&body))
+    respond(actor.get_key_history(&body))
 }
 
 async fn info(State(actor): State<Arc<FeedActor>>) -> Response {
-    Json(actor.info()).into_response()
+    actor.info().map(Json).map_err(Problem::from).into_response()
 }
 
 #[derive(Deserialize)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ark_bls12_381::G2Affine;
+use remuda_provider::feeds::call::{limit, nullable, require, Account, Args, Call, Outcome, Refusal};
 use remuda_provider::identity::CHAIN_ID;
 use remuda_watchtower::cbor::{map, Map, Value};
 use remuda_watchtower::mirror::ContentKeyIdentity;
@@ -10,10 +11,8 @@ use remuda_watchtower::recovery::{point, EPHEMERAL_U_BYTES, NONCE_BYTES, WRAPPED
 use remuda_watchtower::StreamId;
 use remuda_wire::preimage::keccak256;
 
-use super::call::{nullable, require, Account, Args, Call, Outcome, Refusal};
 use super::committee::{Committee, SealRequest};
 use super::key_manager::KeyManager;
-use super::log::limit;
 
 const MAX_EPOCHS_PER_ACQUIRE: u64 = 256;
 const MAX_PROTOCOL_FEE_BPS: u64 = 5_000;

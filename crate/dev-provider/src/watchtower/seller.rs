@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use remuda_provider::feeds::call::Account;
 use remuda_watchtower::cbor::{map, Value};
 use remuda_watchtower::publisher::Draft;
 use remuda_watchtower::StreamId;
 use remuda_wire::preimage::keccak256;
 
 use super::author::Author;
-use super::call::Account;
 use super::chain::{paid, Chain};
 
 const OWNER: Account = [0xde; 20];
@@ -36,17 +36,16 @@ pub(super) fn sell(chain: &mut Chain, name: &str, text: Option<String>) -> anyho
             ("access_mode", "SUBSCRIBER_PAID".into()),
             ("paid_stream_config", config.into()),
         ]);
-        chain.submit(name, "init", OWNER, &args.to_bytes())??;
+        chain.submit(name, "init", OWNER, &args.to_bytes())?;
     }
     let current = paid(chain.stream(name)?)?.key_epoch(chain.block());
     wrap_ahead(chain, name, &author, current)?;
 
-    let log = &chain.stream(name)?.log;
-    let is_empty = log.last().is_none_or(|message| message.key_epoch != Some(current));
+    let is_empty = chain.last_message(name)?.is_none_or(|message| message.key_epoch != Some(current));
     let Some(text) = text.or_else(|| is_empty.then(|| format!("For the buyers of epoch {current}"))) else {
         return Ok(());
     };
-    author.resume(log.head_sequence())?;
+    author.resume(chain.stream(name)?.feed.head_sequence())?;
     let draft = Draft {
         timestamp_unix_ms: chain.clock.now_ms(),
         kind: "note".into(),
@@ -54,7 +53,7 @@ pub(super) fn sell(chain: &mut Chain, name: &str, text: Option<String>) -> anyho
         tags: BTreeMap::new(),
         payload: text.into(),
     };
-    chain.submit(name, "publish", OWNER, &author.write(draft, Some(current))?.to_value().to_bytes())??;
+    chain.submit(name, "publish", OWNER, &author.write(draft, Some(current))?.to_value().to_bytes())?;
     Ok(())
 }
 
@@ -69,7 +68,7 @@ fn wrap_ahead(chain: &mut Chain, name: &str, author: &Author, current: u64) -> a
     }
     if !entries.is_empty() {
         let args = map([("entries", Value::Array(entries)), ("committee_epoch", committee.epoch().into())]);
-        chain.submit(name, "register_content_keys", OWNER, &args.to_bytes())??;
+        chain.submit(name, "register_content_keys", OWNER, &args.to_bytes())?;
     }
     Ok(())
 }

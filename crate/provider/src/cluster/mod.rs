@@ -11,7 +11,7 @@ mod owners;
 mod peers;
 mod pending;
 mod routing;
-mod topics;
+mod services;
 mod upkeep;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -28,15 +28,17 @@ use self::health::Health;
 use self::owners::Owners;
 pub use self::peers::PeerKey;
 pub use self::routing::Caller;
-pub use self::topics::LeasedTopics;
+use self::services::Leased;
 use crate::registry::Registry;
+use crate::service::{Running, Service};
 
 /// What has a lease of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Unit {
     /// A main stream, by its own id or that of its key stream.
     Stream(Bytes32),
-    Topics,
+    /// A service, by its name.
+    Service(&'static str),
 }
 
 /// The timeouts of a node.
@@ -51,7 +53,7 @@ pub struct Timeouts {
 /// One node of a cluster.
 pub struct Node {
     registry: Arc<Registry>,
-    topics: Option<LeasedTopics>,
+    services: Vec<Leased>,
     database: Arc<Database>,
     health: Health,
     owners: Owners,
@@ -74,7 +76,7 @@ pub struct Report {
     pub is_database_up: bool,
     /// Whether commits wait for a standby's disk.
     pub is_database_replicated: bool,
-    /// The streams of the whole cluster that have lost commits and await their recovery. The topics count as one.
+    /// The streams of the whole cluster that have lost commits and await their recovery. A service counts as one.
     pub stopped_streams: u64,
     /// The streams that it has open.
     pub open_streams: u64,
@@ -91,7 +93,7 @@ impl Node {
     /// When TLS cannot be set up.
     pub fn start(
         registry: Arc<Registry>,
-        topics: Option<LeasedTopics>,
+        services: Vec<Service>,
         database: Arc<Database>,
         key: &PeerKey,
         timeouts: Timeouts,
@@ -100,7 +102,7 @@ impl Node {
         let forwarder = Forwarder::new(key)?;
         let node = Arc::new(Self {
             registry,
-            topics,
+            services: services.into_iter().map(Leased::new).collect(),
             database,
             health,
             owners,
@@ -128,9 +130,13 @@ impl Node {
         }
     }
 
-    /// The topics service, if this node may serve it.
-    pub const fn topics(&self) -> Option<&LeasedTopics> {
-        self.topics.as_ref()
+    /// The services that are open on this node.
+    pub fn running(&self) -> Vec<Running> {
+        self.services.iter().filter_map(Leased::running).collect()
+    }
+
+    fn service(&self, name: &str) -> Option<&Leased> {
+        self.services.iter().find(|leased| leased.service.name == name)
     }
 
     fn is_leaving(&self) -> bool {

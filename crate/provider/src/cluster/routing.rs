@@ -14,10 +14,10 @@ use tower::ServiceExt;
 
 use super::owners::Route;
 use super::pending::Pending;
+use super::services::Leased;
 use super::{Node, Unit};
 use crate::problem::{Problem, MOVING_HEADER};
 use crate::registry::{stream_named_by, MAX_INSTRUCTION_BYTES};
-use crate::topics::ENGINE;
 
 /// Marks a request from a node that has lost the database. Its receiver treats it as a client's.
 const RELAYED: &str = "remuda-relayed";
@@ -118,8 +118,9 @@ impl Node {
             let body = pending.keep(MAX_INSTRUCTION_BYTES).await?;
             return Ok(self.registry.stream_instructed_by(uri, &body).map(Unit::Stream));
         }
-        let is_for_topics = self.topics.is_some() && uri.path().starts_with("/xmtp.");
-        Ok(stream_named_by(uri).map(Unit::Stream).or(is_for_topics.then_some(Unit::Topics)))
+        let mut services = self.services.iter().map(|leased| &leased.service);
+        let service = services.find(|service| uri.path().starts_with(service.prefix));
+        Ok(stream_named_by(uri).map(Unit::Stream).or(service.map(|service| Unit::Service(service.name))))
     }
 
     /// `None`, or a response with [`MOVING_HEADER`], means that nothing was performed.
@@ -147,11 +148,13 @@ impl Node {
 
     /// `None` unless the unit is open here.
     async fn serve(&self, local: &Router, unit: Unit, pending: &mut Pending) -> Result<Option<Response>, Problem> {
-        let Unit::Stream(id) = unit else {
-            let routes =
-                self.topics.as_ref().and_then(|topics| topics.routes()).filter(|_| self.database.holds(ENGINE));
-            let Some(routes) = routes else { return Ok(None) };
-            return Ok(Some(routes.oneshot(pending.request()?).await.into_response()));
+        let id = match unit {
+            Unit::Stream(id) => id,
+            Unit::Service(name) => {
+                let running = self.service(name).and_then(Leased::running).filter(|_| self.database.holds(name));
+                let Some(running) = running else { return Ok(None) };
+                return Ok(Some(running.routes.oneshot(pending.request()?).await.into_response()));
+            }
         };
         let Some(visit) = self.registry.visit(&id) else { return Ok(None) };
         // After a pause, the stream's state in memory may be older than what its next owner has served.
@@ -188,7 +191,7 @@ impl Node {
     fn find_or_load(&self, unit: Unit) -> Result<Place> {
         let (main, name) = match unit {
             Unit::Stream(id) => self.registry.index().main_id(&id).map(|id| (Unit::Stream(id), id.to_string()))?,
-            Unit::Topics => (unit, ENGINE.to_owned()),
+            Unit::Service(name) => (unit, name.to_owned()),
         };
         match self.database.owners(std::slice::from_ref(&name))?.remove(&name) {
             Some(owner) if !owner.is_this_process => Ok(Place::There(self.owners.learn(unit, name, owner))),
@@ -203,10 +206,9 @@ impl Node {
 
     /// Returns false if the unit does not exist.
     fn load(&self, unit: Unit) -> Result<bool> {
-        self.unless_leaving(|| match (unit, &self.topics) {
-            (Unit::Stream(id), _) => self.registry.load(&id),
-            (Unit::Topics, Some(topics)) => topics.load(&*self.database).map(|()| true),
-            (Unit::Topics, None) => Ok(false),
+        self.unless_leaving(|| match unit {
+            Unit::Stream(id) => self.registry.load(&id),
+            Unit::Service(name) => self.service(name).map_or(Ok(false), |it| it.load(&*self.database).map(|()| true)),
         })
     }
 

@@ -11,7 +11,6 @@ use remuda_store::Error;
 
 use super::Node;
 use crate::registry::on_demand::{Unloading, NOTE_EVERY_MS};
-use crate::topics::ENGINE;
 
 /// How often leases are checked, both this node's and those that it forwards to.
 const WATCH: Duration = Duration::from_millis(250);
@@ -79,10 +78,9 @@ impl Node {
     pub async fn leave(self: &Arc<Self>) -> Result<()> {
         self.is_leaving.store(true, Ordering::Relaxed);
         drop(self.loading.write().await);
-        let topics =
-            self.blocking(|node| node.topics.as_ref().map_or(Ok(false), |topics| topics.unload_unless(|| false))).await;
+        let services = self.blocking(|node| node.unload_services(|_| false).1).await;
         let streams = self.unload_all(Unloading::Handover).await;
-        topics.and(streams).and(self.blocking(|node| Ok(node.database.leave()?)).await)
+        services.and(streams).and(self.blocking(|node| Ok(node.database.leave()?)).await)
     }
 
     async fn unload_all(&self, reason: Unloading) -> Result<()> {
@@ -100,13 +98,21 @@ impl Node {
             let is_held = || self.database.holds(&id.to_string());
             lost += u64::from(!is_held() && self.registry.evict_unless(&id, is_held));
         }
-        let topics = self.topics.as_ref().map(|topics| topics.unload_unless(|| self.database.holds(ENGINE)));
-        lost += u64::from(matches!(topics, Some(Ok(true) | Err(_))));
+        let (closed, outcome) = self.unload_services(|name| self.database.holds(name));
+        lost += closed;
         if lost > 0 {
             self.lost_leases.fetch_add(lost, Ordering::Relaxed);
             tracing::warn!(lost, "leases ran out, and their streams were closed on this node");
         }
-        topics.transpose().map(drop)
+        outcome
+    }
+
+    /// Closes each service that `is_held` does not name. Returns how many it closed, and the first failure.
+    fn unload_services(&self, is_held: impl Fn(&str) -> bool) -> (u64, Result<()>) {
+        let unloaded = self.services.iter().map(|leased| leased.unload_unless(|| is_held(leased.service.name)));
+        unloaded.fold((0, Ok(())), |(closed, all), one| {
+            (closed + u64::from(!matches!(one, Ok(false))), all.and(one.map(drop)))
+        })
     }
 
     /// Opens, prunes and closes the streams that are due, one at a time.

@@ -17,13 +17,13 @@ use remuda_wire::Bytes32;
 use sha2::{Digest, Sha256};
 
 use super::key;
+use super::services::STORED;
 use crate::chain::LocalChain;
 use crate::http::bytes32;
 use crate::identity::{Identity, SEED};
 use crate::registry::on_demand::schedule;
 use crate::registry::root::{self, IMPORT, MOVED};
 use crate::registry::{Index, Status};
-use crate::topics;
 
 /// The name of each complete store -> the import that copied it
 const COPIED: Table<String, Bytes32> = Table::new("imported");
@@ -110,8 +110,8 @@ impl Import<'_> {
             index.advance(id, *status)?;
             println!("{} of {}: stream {id}", done + 1, statuses.len());
         }
-        if stored.iter().any(|name| name == topics::ENGINE) {
-            self.copy(topics::ENGINE).context("The topics were not imported")?;
+        for name in STORED.into_iter().filter(|name| stored.iter().any(|stored| stored == name)) {
+            self.copy(name).with_context(|| format!("The {name} were not imported"))?;
         }
         Ok(())
     }

@@ -15,10 +15,10 @@ use prometheus_client::registry::{Metric, Registry as Metrics};
 use remuda_broker::quota::Budget;
 
 use super::guard::Guard;
-use crate::cluster::{self, LeasedTopics, Node};
+use crate::cluster::{self, Node};
 use crate::problem::Problem;
 use crate::registry::{Registry, Report};
-use crate::topics::Topics;
+use crate::service::Running;
 
 type Labels = Vec<(&'static str, String)>;
 type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
@@ -26,7 +26,7 @@ type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
 /// What has figures beside the registry.
 #[derive(Clone)]
 pub(super) enum Sources {
-    Alone(Option<Arc<Topics>>),
+    Alone(Vec<Running>),
     Node(Arc<Node>),
 }
 
@@ -99,16 +99,14 @@ fn render(registry: &Registry, guard: &Guard, sources: &Sources) -> Result<Strin
     if !matches!(sources, Sources::Node(node) if !node.report().is_database_up) {
         register_backup(metrics, registry);
     }
-    let topics = match sources {
-        Sources::Alone(topics) => topics.as_ref().map(|topics| topics.report()),
+    let services = match sources {
+        Sources::Alone(services) => services.clone(),
         Sources::Node(node) => {
             register_node(metrics, &node.report());
-            node.topics().and_then(LeasedTopics::report)
+            node.running()
         }
     };
-    if let Some(report) = topics {
-        report.register(metrics);
-    }
+    services.iter().for_each(|service| (service.metrics)(metrics));
     let mut text = String::new();
     encode(&mut text, metrics)?;
     Ok(text)

@@ -7,7 +7,7 @@ mod guard;
 mod import;
 mod key;
 mod metrics;
-mod topics;
+mod services;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -30,11 +30,12 @@ use self::backups::BackupFolder;
 use self::database::{DatabaseSettings, Joined};
 use self::guard::Guard;
 use self::metrics::Sources;
-use crate::cluster::{Caller, LeasedTopics, Node, PeerKey};
+use self::services::ServiceSettings;
+use crate::cluster::{Caller, Node, PeerKey};
 use crate::problem::Problem;
 use crate::registry::{Backups, Options, Registry, MAX_STREAMS};
 use crate::server::{self, bind, serve_peers, serve_until_stopped, LogFormat};
-use crate::topics::{Options as TopicsOptions, TopicsSettings};
+use crate::service::Service;
 use crate::{http, websocket};
 
 /// Arguments of `host`.
@@ -75,7 +76,7 @@ pub struct HostSettings {
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
     log_format: LogFormat,
     #[command(flatten)]
-    topics: TopicsSettings,
+    services: ServiceSettings,
     /// Offsets the clock, to open data from another time.
     #[arg(long, default_value_t = 0, allow_negative_numbers = true, hide = true)]
     clock_ahead_ms: i64,
@@ -103,14 +104,14 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
         host.url.is_some() || host.listen.ip().is_loopback(),
         "Pass --url with the provider's public https:// URL."
     );
-    let topics = host.topics.options()?;
+    let secrets = host.services.secrets()?;
     let listener = bind(host.listen)?;
     let guard = Arc::new(Guard::new(host.origins.clone(), host.requests_per_second, host.trust_proxy));
     let (listening, clock) = (listener.local_addr()?, Clock::ahead_by(host.clock_ahead_ms));
-    let start = Start { host: &host, operator_tokens, listening, guard: Arc::clone(&guard), clock };
+    let start = Start { host: &host, operator_tokens, secrets, listening, guard: Arc::clone(&guard), clock };
     let (registry, routes, node) = match host.database.join(host.listen.ip())? {
-        Some(joined) => start.node(joined, topics)?,
-        None => start.alone(host.data.as_deref().context("Pass --data or --database.")?, topics.as_ref())?,
+        Some(joined) => start.node(joined)?,
+        None => start.alone(host.data.as_deref().context("Pass --data or --database.")?)?,
     };
     let greeting = format!("{program} listening on http://{listening}\nprovider key: {}\n", registry.provider_key());
     let close = async {
@@ -130,6 +131,8 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
 struct Start<'a> {
     host: &'a HostSettings,
     operator_tokens: Vec<String>,
+    /// The keys that may sign a user's token.
+    secrets: Vec<String>,
     listening: SocketAddr,
     guard: Arc<Guard>,
     clock: Clock,
@@ -139,27 +142,26 @@ struct Start<'a> {
 type Started = (Arc<Registry>, Router, Option<Arc<Node>>);
 
 impl Start<'_> {
-    fn alone(&self, folder: &Path, topics: Option<&TopicsOptions>) -> Result<Started> {
+    fn alone(&self, folder: &Path) -> Result<Started> {
         let catalog = Arc::new(DataFolder::new(Directory::new(folder)));
         let registry = Registry::open(self.options(catalog.clone()))?;
-        let topics = topics::start(&registry, &*catalog, topics, self.clock.clone())?;
-        let topic_routes = topics.as_ref().map(|topics| topics.routes(self.host.origins.clone())).unwrap_or_default();
-        let routes = self.routes(&registry, Sources::Alone(topics), topic_routes);
+        let running = services::start(&registry, &*catalog, &self.services(&registry))?;
+        let other = running.iter().fold(Router::new(), |routes, service| routes.merge(service.routes.clone()));
+        let routes = self.routes(&registry, Sources::Alone(running), other);
         Ok((registry, routes, None))
     }
 
-    fn node(
-        &self,
-        Joined { database, identity, peers, timeouts }: Joined,
-        topics: Option<TopicsOptions>,
-    ) -> Result<Started> {
+    fn node(&self, Joined { database, identity, peers, timeouts }: Joined) -> Result<Started> {
         let key = PeerKey::of(&identity)?;
         let registry = Registry::join(self.options(database.clone()), identity)?;
-        let topics = topics.map(|options| LeasedTopics::new(options, self.host.origins.clone(), self.clock.clone()));
-        let node = Node::start(Arc::clone(&registry), topics, database, &key, timeouts)?;
+        let node = Node::start(Arc::clone(&registry), self.services(&registry), database, &key, timeouts)?;
         let local = self.routes(&registry, Sources::Node(Arc::clone(&node)), Router::new());
         tokio::spawn(serve_peers(peers, key.acceptor()?, node.routes(local.clone(), Caller::Peer)));
         Ok((registry, node.routes(local, Caller::Client), Some(node)))
+    }
+
+    fn services(&self, registry: &Registry) -> Vec<Service> {
+        self.host.services.services(&self.secrets, &self.host.origins, registry.provider_key(), &self.clock)
     }
 
     fn cors(&self) -> CorsLayer {

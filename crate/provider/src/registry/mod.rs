@@ -174,9 +174,13 @@ impl Registry {
         &self.root
     }
 
-    /// Includes another service's store in backups, the health check and [`Self::release`]. Returns the stop signal.
-    pub fn attach(&self, name: &'static str, store: Arc<Store>) -> watch::Receiver<bool> {
+    /// Includes another service's store in backups, the health check and [`Self::release`].
+    pub fn attach(&self, name: &'static str, store: Arc<Store>) {
         self.attached.lock().unwrap_or_else(PoisonError::into_inner).push((name, store));
+    }
+
+    /// Becomes true when the registry closes.
+    pub fn stop_signal(&self) -> watch::Receiver<bool> {
         self.stop.subscribe()
     }
 

@@ -5,7 +5,7 @@ use remuda_streaming::bound::MAX_ENVELOPE_BYTES;
 use remuda_streaming::proto::client_envelope::Payload;
 use remuda_streaming::proto::publish_error::Reason;
 use remuda_streaming::proto::{self, welcome_message};
-use remuda_streaming::{Topic, TopicKind};
+use remuda_streaming::{Bytes, Topic, TopicKind};
 
 use super::{mls, signature};
 
@@ -18,6 +18,8 @@ pub struct Entry {
     pub(super) is_signed: bool,
     /// Whether a stored copy of the envelope stands for it.
     pub(super) is_unique: bool,
+    /// The hash of the user whose share of the storage it uses, or empty.
+    pub(super) publisher: Bytes,
 }
 
 impl Entry {
@@ -51,7 +53,7 @@ impl Entry {
 
     /// An envelope that a backend has already accepted for `topic`.
     pub(super) fn accepted(topic: Topic, envelope: proto::ClientEnvelope) -> Self {
-        let entry = Self { topic, envelope, is_signed: false, is_unique: false };
+        let entry = Self { topic, envelope, is_signed: false, is_unique: false, publisher: Bytes::new() };
         let is_signed = entry.group_signature().is_some_and(|message| signature::group_signed(&topic, message));
         Self { is_signed, ..entry }
     }

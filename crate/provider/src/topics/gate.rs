@@ -1,7 +1,7 @@
 //! Admission of a call: its token, its size and its user's limits. All are checked before the message is decoded.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, BodyDataStream};
@@ -16,18 +16,19 @@ use remuda_broker::clock::Clock;
 use remuda_streaming::bound::{MAX_MESSAGE_BYTES, MAX_STATIC_TOPICS};
 use remuda_streaming::grpc_web::CONTENT_TYPE;
 use remuda_streaming::method::Method;
-use remuda_streaming::proto;
+use remuda_streaming::{proto, Bytes};
+use sha2::{Digest, Sha256};
 use tonic::{Code, Request, Response, Status};
 
 use super::entry::Entry;
-use super::heads::lock;
 use super::log::ENVELOPE_OVERHEAD_BYTES;
-use super::quota::{Rate, Slots};
 use super::service::{Responses, Service};
 use super::settings::Options;
 use super::status;
-use super::token::{Caller, Tokens};
 use super::transport::{PublishService, QueryService, SubscriptionService};
+use crate::admission::quota::{Rate, Slots};
+use crate::admission::token::{Caller, Tokens};
+use crate::admission::Refusals;
 
 /// The flag and length in front of a message.
 const HEADER_BYTES: usize = 5;
@@ -40,12 +41,6 @@ const SUBSCRIPTION_RETRY_MS: u64 = 5_000;
 /// A subscription is opened again at least this often.
 const MAX_SUBSCRIPTION_MS: u64 = 86_400_000;
 
-#[derive(Clone, Debug, Default)]
-pub(super) struct Counts {
-    pub requests: u64,
-    pub refusals: BTreeMap<&'static str, u64>,
-}
-
 /// The service as its users reach it.
 #[derive(Debug)]
 pub(super) struct Gate {
@@ -54,7 +49,8 @@ pub(super) struct Gate {
     requests: Rate,
     bytes: Rate,
     slots: Arc<Slots>,
-    counts: Mutex<Counts>,
+    pub admitted: AtomicU64,
+    pub refusals: Refusals,
     clock: Clock,
 }
 
@@ -71,7 +67,7 @@ pub(super) async fn admit(State(gate): State<Arc<Gate>>, request: HttpRequest, n
     let mut chunks = body.into_data_stream();
     match gate.check(&parts, &mut chunks).await {
         Ok((caller, frame)) => {
-            lock(&gate.counts).requests += 1;
+            gate.admitted.fetch_add(1, Ordering::Relaxed);
             parts.extensions.insert(caller);
             next.run(HttpRequest::from_parts(parts, Body::from(frame))).await
         }
@@ -101,6 +97,10 @@ async fn fill(frame: &mut Vec<u8>, chunks: &mut BodyDataStream, length: usize) -
     Ok(())
 }
 
+fn caller_of<T>(request: &Request<T>) -> Result<&Caller, Status> {
+    request.extensions().get().ok_or_else(|| Status::internal("the token was not checked"))
+}
+
 fn malformed() -> Status {
     Status::invalid_argument("the body must be one uncompressed message in binary gRPC-Web")
 }
@@ -113,13 +113,10 @@ impl Gate {
             requests: Rate::new(limits.requests_per_second),
             bytes: Rate::new(limits.bytes_per_second),
             slots: Arc::new(Slots::new(limits.subscriptions)),
-            counts: Mutex::default(),
+            admitted: AtomicU64::new(0),
+            refusals: Refusals::default(),
             clock,
         })
-    }
-
-    pub fn counts(&self) -> Counts {
-        lock(&self.counts).clone()
     }
 
     pub fn subscriptions(&self) -> u64 {
@@ -173,7 +170,7 @@ impl Gate {
     }
 
     fn refuse(&self, reason: &'static str, status: Status) -> Status {
-        *lock(&self.counts).refusals.entry(reason).or_default() += 1;
+        self.refusals.count(reason);
         status
     }
 
@@ -196,7 +193,9 @@ impl PublishService for Gate {
         &self,
         request: Request<proto::PublishRequest>,
     ) -> Result<Response<proto::PublishResponse>, Status> {
-        self.respond(self.service.publish(request.into_inner(), Entry::strict).await)
+        let publisher = Bytes::copy_from_slice(&Sha256::digest(&caller_of(&request)?.user)[..16]);
+        let check = move |envelope| Ok(Entry { publisher: publisher.clone(), ..Entry::strict(envelope)? });
+        self.respond(self.service.publish(request.into_inner(), check).await)
     }
 }
 
@@ -223,8 +222,7 @@ impl SubscriptionService for Gate {
         &self,
         request: Request<proto::SubscribeStaticRequest>,
     ) -> Result<Response<Responses>, Status> {
-        let caller: &Caller =
-            request.extensions().get().ok_or_else(|| Status::internal("the token was not checked"))?;
+        let caller = caller_of(&request)?;
         let slot = self.slots.take(&caller.user).ok_or_else(|| {
             let message = format!("the limit is {} open subscriptions for each user", self.slots.per_user);
             self.refuse("subscriptions", status::exhausted("RATE_LIMITED", message, SUBSCRIPTION_RETRY_MS))

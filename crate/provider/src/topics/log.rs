@@ -17,6 +17,7 @@ use super::heads::{lock, Heads};
 use super::mls;
 pub use super::rows::all_envelopes;
 use super::rows::{self, id_of, topic_in, Class, Expiry, Totals, FORMAT, TOTALS};
+use crate::admission::quota::is_fair_share;
 
 /// What the index rows of an envelope count against the limits.
 pub(super) const ENVELOPE_OVERHEAD_BYTES: u64 = 512;
@@ -54,7 +55,7 @@ impl Policy {
 pub enum Refusal {
     /// The entry at this index has no signature, but its group has signed before.
     Unsigned(usize),
-    /// The entries would exceed [`Policy::max_bytes`].
+    /// The entries would exceed their publisher's share of [`Policy::max_bytes`].
     Full,
     /// The storage failed.
     Storage(anyhow::Error),
@@ -134,7 +135,9 @@ impl Log {
                 }
                 meta.cursor = Some(proto::Cursor { sequence_id: (self.policy.next_id)(totals.last_id, now_ms) });
                 insert(transaction, entry, &meta, &bytes, &mut totals)?;
-                if used_bytes(&totals) > self.policy.max_bytes {
+                let charge = u64::try_from(bytes.len())? + ENVELOPE_OVERHEAD_BYTES;
+                let held = adjust_share(transaction, &entry.publisher, |held| held + charge)?;
+                if !is_fair_share(held, used_bytes(&totals), self.policy.max_bytes) {
                     return Err(Refusal::Full);
                 }
                 metas.push(meta);
@@ -243,6 +246,8 @@ impl Log {
             let mut totals = read_totals(transaction)?;
             for row in due {
                 rows::delete(transaction, class, row)?;
+                let charge = row.length + ENVELOPE_OVERHEAD_BYTES;
+                adjust_share(transaction, &row.publisher, |held| held.saturating_sub(charge))?;
                 totals.envelopes = totals.envelopes.saturating_sub(1);
                 totals.envelope_bytes = totals.envelope_bytes.saturating_sub(row.length);
             }
@@ -311,6 +316,20 @@ const fn used_bytes(totals: &Totals) -> u64 {
     totals.envelope_bytes + totals.envelopes * ENVELOPE_OVERHEAD_BYTES + totals.signed_groups * SIGNED_GROUP_BYTES
 }
 
+/// Changes the bytes that a publisher holds, and returns them.
+fn adjust_share(transaction: &Transaction<'_>, publisher: &[u8], change: impl FnOnce(u64) -> u64) -> Result<u64> {
+    if publisher.is_empty() {
+        return Ok(0);
+    }
+    let key = rows::publisher_key(publisher);
+    let held = change(rows::get::<u64>(transaction, &key)?.unwrap_or(0));
+    match held {
+        0 => transaction.delete(key),
+        _ => transaction.put(key, held.encode_to_vec()),
+    }
+    Ok(held)
+}
+
 /// A group's first signed message makes signatures mandatory, so older groups with 32 random bytes as id keep working.
 /// Returns false for an entry that lacks a mandatory signature.
 fn record_signature(transaction: &Transaction<'_>, entry: &Entry, totals: &mut Totals) -> Result<bool> {
@@ -342,5 +361,5 @@ fn insert(
     totals.last_id = id;
     totals.envelopes += 1;
     totals.envelope_bytes += u64::try_from(bytes.len())?;
-    rows::insert(transaction, class_of(entry), meta, bytes)
+    rows::insert(transaction, class_of(entry), entry.publisher.clone(), meta, bytes)
 }

@@ -5,7 +5,7 @@
 //! | `mls`, `signature`, [`entry`] | The topic and signature of an envelope |
 //! | `rows`, `heads`, [`log`] | Stored envelopes, the cache of each topic's newest one, and their transactions |
 //! | `turns`, [`service`] | The four methods, for a caller who is already admitted |
-//! | `token`, `quota`, `gate` | Bearer tokens and each user's limits |
+//! | `gate` | Bearer tokens and each user's limits |
 //! | [`settings`], [`transport`], `report` | Flags, gRPC-Web, CORS and metrics |
 //!
 //! All state is in the store, so any node can open the service after another has died.
@@ -15,17 +15,16 @@ mod gate;
 mod heads;
 pub mod log;
 mod mls;
-mod quota;
 mod report;
 mod rows;
 pub mod service;
 pub mod settings;
 mod signature;
 mod status;
-mod token;
 pub mod transport;
 mod turns;
 
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -115,16 +114,16 @@ impl Topics {
 
     /// The current figures. It makes no storage call.
     pub fn report(&self) -> Report {
-        let (usage, counts) = (self.gate.service.log().usage(), self.gate.counts());
+        let usage = self.gate.service.log().usage();
         Report {
             is_up: self.store.failure().is_none(),
             envelopes: usage.envelopes,
             used_bytes: usage.bytes,
             limit_bytes: usage.limit_bytes,
             subscriptions: self.gate.subscriptions(),
-            requests: counts.requests,
+            requests: self.gate.admitted.load(Ordering::Relaxed),
             published: usage.published,
-            refusals: counts.refusals.into_iter().collect(),
+            refusals: self.gate.refusals.counts(),
         }
     }
 }

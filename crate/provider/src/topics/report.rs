@@ -1,9 +1,10 @@
 //! The figures of the service, and their metrics.
 
-use prometheus_client::metrics::counter::{ConstCounter, Counter};
-use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+
+use crate::admission::by_reason;
 
 /// The state of the service. The counters start at zero when it is opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,10 +42,6 @@ impl Report {
         }
         metrics.register("requests", "Calls with a valid token, within the rates", ConstCounter::new(self.requests));
         metrics.register("published", "Envelopes that were stored", ConstCounter::new(self.published));
-        let refusals = Family::<[(&str, &str); 1], Counter>::default();
-        for (reason, count) in &self.refusals {
-            refusals.get_or_create(&[("reason", *reason)]).inc_by(*count);
-        }
-        metrics.register("refusals", "Refused calls", refusals);
+        metrics.register("refusals", "Refused calls", by_reason(&self.refusals));
     }
 }

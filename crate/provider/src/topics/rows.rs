@@ -8,6 +8,7 @@
 //! | `h`, topic | The `EnvelopeMeta` of the topic's newest envelope |
 //! | `d`, hash | The `EnvelopeMeta` of the envelope with this hash |
 //! | `s`, topic | Empty. The group has published a signed message. It never expires. |
+//! | `u`, publisher | The bytes that a user's envelopes count against the limit |
 //! | `x`, class, id | [`Expiry`] |
 
 use std::ops::{Range, RangeInclusive};
@@ -65,6 +66,9 @@ pub(super) struct Expiry {
     pub meta: EnvelopeMeta,
     #[prost(uint64, tag = "2")]
     pub length: u64,
+    /// Empty in rows of release 0.3.0 and earlier, which count against no user.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub publisher: Bytes,
 }
 
 /// The two retention periods.
@@ -98,6 +102,10 @@ pub(super) fn head_key(topic: &Topic) -> Vec<u8> {
 
 pub(super) fn signed_key(topic: &Topic) -> Vec<u8> {
     [b"s", &topic.to_bytes()[..]].concat()
+}
+
+pub(super) fn publisher_key(publisher: &[u8]) -> Vec<u8> {
+    [b"u", publisher].concat()
 }
 
 pub(super) fn hash_key(meta: &EnvelopeMeta) -> Vec<u8> {
@@ -139,7 +147,13 @@ fn scan<T: Message + Default>(source: &dyn Read, keys: Range<Vec<u8>>, reverse: 
 }
 
 /// Writes an encoded `ClientEnvelope` as the newest of its topic.
-pub(super) fn insert(transaction: &Transaction<'_>, class: Class, meta: &EnvelopeMeta, envelope: &[u8]) -> Result<()> {
+pub(super) fn insert(
+    transaction: &Transaction<'_>,
+    class: Class,
+    publisher: Bytes,
+    meta: &EnvelopeMeta,
+    envelope: &[u8],
+) -> Result<()> {
     let (topic, id, length) = (topic_in(meta)?, id_of(meta), u64::try_from(envelope.len())?);
     let chunks = chunk_count(length)?;
     for (index, chunk) in (0..chunks).zip(envelope.chunks(CHUNK_BYTES)) {
@@ -147,14 +161,14 @@ pub(super) fn insert(transaction: &Transaction<'_>, class: Class, meta: &Envelop
     }
     let inline = if chunks == 0 { Bytes::copy_from_slice(envelope) } else { Bytes::new() };
     transaction.put(envelope_key(&topic, id), Stored { meta: meta.clone(), length, inline }.encode_to_vec());
-    transaction.put(expiry_key(class, id), Expiry { meta: meta.clone(), length }.encode_to_vec());
+    transaction.put(expiry_key(class, id), Expiry { meta: meta.clone(), length, publisher }.encode_to_vec());
     transaction.put(hash_key(meta), meta.encode_to_vec());
     transaction.put(head_key(&topic), meta.encode_to_vec());
     Ok(())
 }
 
 /// Deletes an envelope. The caller updates the topic's head.
-pub(super) fn delete(transaction: &Transaction<'_>, class: Class, Expiry { meta, length }: &Expiry) -> Result<()> {
+pub(super) fn delete(transaction: &Transaction<'_>, class: Class, Expiry { meta, length, .. }: &Expiry) -> Result<()> {
     let id = id_of(meta);
     (0..chunk_count(*length)?).for_each(|index| transaction.delete(chunk_key(id, index)));
     for key in [envelope_key(&topic_in(meta)?, id), expiry_key(class, id), hash_key(meta)] {

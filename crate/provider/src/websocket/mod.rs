@@ -44,7 +44,12 @@ pub fn routes(endpoint: Arc<dyn Endpoint>, path: &str) -> Router {
 
 /// The route, for pages of this machine only.
 pub fn loopback_routes(endpoint: Arc<dyn Endpoint>, path: &str) -> Router {
-    routes(endpoint, path).route_layer(from_fn(async |request: Request, next: Next| {
+    loopback_only(routes(endpoint, path))
+}
+
+/// Refuses pages of other machines, because CORS does not cover WebSockets.
+pub fn loopback_only(routes: Router) -> Router {
+    routes.route_layer(from_fn(async |request: Request, next: Next| {
         if request.headers().get(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
             return (StatusCode::FORBIDDEN, "not from this origin").into_response();
         }

@@ -5,7 +5,7 @@ use remuda_store::{Read, Scan};
 use remuda_streaming::GrpcCode;
 use tokio::time::{sleep, Duration};
 
-use super::backend::{envelope, group_message, ids, text, Backend, COMMIT};
+use super::backend::{envelope, group_message, ids, text, token, Backend, COMMIT};
 
 #[tokio::test(start_paused = true)]
 async fn accepted_envelopes_survive_a_power_loss_and_a_repeated_one_is_stored_once() {
@@ -86,7 +86,7 @@ async fn messages_expire_before_commits_and_leave_no_rows() {
 
 #[tokio::test(start_paused = true)]
 async fn a_full_store_refuses_a_whole_publish_until_envelopes_expire() {
-    let backend = Backend::new(TopicLimits { retention_ms: 10_000, max_bytes: 3_000, ..TopicLimits::DEFAULT });
+    let backend = Backend::new(TopicLimits { retention_ms: 10_000, max_bytes: 6_000, ..TopicLimits::DEFAULT });
     let first = [text(1, &"a".repeat(1_500))];
     let stored = backend.publish(first.clone()).await.unwrap();
     let more = [text(1, "fits"), text(1, &"b".repeat(1_500))];
@@ -97,4 +97,19 @@ async fn a_full_store_refuses_a_whole_publish_until_envelopes_expire() {
 
     sleep(Duration::from_millis(refusal.details.retry_after_ms.unwrap())).await;
     assert_eq!(backend.publish(more).await.unwrap().len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_user_who_fills_their_share_leaves_room_for_others_also_after_a_restart() {
+    let mut backend = Backend::new(TopicLimits { max_bytes: 40_000, ..TopicLimits::DEFAULT });
+    let message = |index: u32| [text(1, &format!("{index:500}"))];
+    let mut index = 0;
+    while backend.publish(message(index)).await.is_ok() {
+        index += 1;
+    }
+    assert!((19_000..=20_000).contains(&backend.topics.report().used_bytes));
+    backend.crash_and_open(backend.volume.clone());
+    assert_eq!(backend.publish(message(index)).await.unwrap_err().details.reason.as_deref(), Some("STORAGE_FULL"));
+    backend.authorization = Some(token("bob", 60));
+    backend.publish(message(index)).await.unwrap();
 }

@@ -35,7 +35,7 @@ use wasm_bindgen_futures::JsFuture;
 
 use crate::bps_to_js::{self, status_event};
 use crate::chunk::local_signer;
-use crate::source::{durable, prune, read, stored_event, usage};
+use crate::source::{durable, prune, read, stored_event, tokens, usage};
 
 /// `{ topic, owner }` in hexadecimal.
 pub fn cohort(options: &JsValue) -> Result<Cohort, JsValue> {
@@ -57,6 +57,7 @@ fn broker_address(options: &JsValue) -> Result<BrokerAddress, JsValue> {
     Ok(BrokerAddress {
         endpoint: dialable(text(options, "endpoint")?, "endpoint", remuda_session::Transport::WebSocket, options)?,
         plain: plain(options),
+        tokens: tokens(options)?,
     })
 }
 

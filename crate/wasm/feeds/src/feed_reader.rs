@@ -13,10 +13,12 @@ use remuda_web::Callback;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
 
+use crate::source::tokens;
+
 pub fn reader(options: &JsValue, stream_id: &StreamId) -> Result<FeedReader, JsValue> {
     if optional(options, "read").is_none() {
         let endpoint = dialable(text(options, "endpoint")?, "endpoint", Transport::LongPoll, options)?;
-        return Ok(http_reader(&endpoint, stream_id, plain(options)));
+        return Ok(http_reader(&endpoint, stream_id, plain(options), tokens(options)?));
     }
     let read = function(options, "read")?;
     Ok(Callback::new(move |request| {

@@ -1,15 +1,28 @@
 //! What every source shares: its items, its standing, the event of new ones.
 
-use js_sys::Array;
+use js_sys::{Array, Promise};
 use remuda_position::feed::prune::{self, CreatedAt};
 use remuda_position::feed::{items_after, standing, SourceKey, Standing};
 use remuda_position::retention::Retention;
 use remuda_position::StoreError;
 use remuda_wasm_js::object::Builder;
+use remuda_wasm_js::options::{function, optional};
 use remuda_wasm_js::storage;
 use remuda_wasm_js::thrown::store_error;
-use remuda_web::OrderedStore;
+use remuda_web::feeds::token::TokenSource;
+use remuda_web::{Callback, OrderedStore};
 use wasm_bindgen::JsValue;
+use wasm_bindgen_futures::JsFuture;
+
+/// The option `token`. The package reports why a call of it failed.
+pub fn tokens(options: &JsValue) -> Result<Option<TokenSource>, JsValue> {
+    let Some(_) = optional(options, "token") else { return Ok(None) };
+    let token = function(options, "token")?;
+    Ok(Some(Callback::new(move |rejected: Option<String>| {
+        let called = token.call1(&JsValue::UNDEFINED, &rejected.into());
+        async move { JsFuture::from(Promise::resolve(&called.ok()?)).await.ok()?.as_string() }
+    })))
+}
 
 /// Stored items above `after` as JavaScript gets them.
 pub async fn read(

@@ -44,6 +44,9 @@ pub fn of_close(reason: CloseReason) -> Failure {
         CloseReason::BrokerGone => "The BPS broker has gone. Try again, or use another broker.",
         CloseReason::Exhausted => "The node or the cohort is full. Try again later.",
         CloseReason::Abnormal => "The BPS connection broke or could not be opened. Check the network and the URL.",
+        CloseReason::Unauthenticated => {
+            "The broker refused the token. Check that `authorization` returns `Bearer ` and a current topics token."
+        }
         CloseReason::Rejected => "The broker refuses this stream for good. Check the topic and its owner.",
         CloseReason::Deadline => "An answer or the publisher's signature came too late. Try again.",
         CloseReason::Signer => "The signer failed or is not the topic's owner. Check `key`.",

@@ -12,6 +12,7 @@ pub mod failure;
 mod line;
 pub mod publisher;
 pub mod subscriber;
+pub mod token;
 pub mod watchtower;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};

@@ -166,16 +166,16 @@ impl SubscriberDriver {
         let Some(event) = self.line.current(heard) else { return };
         let at = moment();
         match event {
-            SocketEvent::Opened => {
-                subscriber.handle_connected(at);
-                self.status.borrow_mut().state = LineState::Open;
-            }
+            SocketEvent::Opened => subscriber.handle_connected(at),
             SocketEvent::Message(bytes) => {
                 self.status.borrow_mut().last_end = None;
                 subscriber.handle_message(&bytes, at);
             }
             SocketEvent::Text(_) => subscriber.handle_text(at),
             SocketEvent::Ended(error) => subscriber.handle_close(close_code(&error), at),
+        }
+        if subscriber.is_live() {
+            self.status.borrow_mut().state = LineState::Open;
         }
     }
 

@@ -20,6 +20,7 @@ use remuda_watchtower::{StreamId, StreamMessage, WatchtowerRefusal};
 use wasm_bindgen_futures::spawn_local;
 
 use super::failure::{of_store, of_watchtower};
+use super::token::TokenSource;
 use super::{random, send, Inputs};
 use crate::clock::now_ms;
 use crate::dial::{Endpoint, PlainLoopback};
@@ -117,14 +118,30 @@ pub enum FeedEvent {
 /// Answers one request of a feed with a status and a CBOR body.
 pub type FeedReader = Callback<Request, Result<Answer, HttpFault>>;
 
-/// The default reader: `POST {endpoint}/watchtower/{stream}/{method}`.
-pub fn http_reader(endpoint: &str, stream_id: &StreamId, plain: PlainLoopback) -> FeedReader {
+/// The default reader: `POST {endpoint}/watchtower/{stream}/{method}`. A refused token is replaced once for each request.
+pub fn http_reader(
+    endpoint: &str,
+    stream_id: &StreamId,
+    plain: PlainLoopback,
+    tokens: Option<TokenSource>,
+) -> FeedReader {
     let base = format!("{}/watchtower/{}", endpoint.trim_end_matches('/'), path_segment(stream_id));
     Callback::new(move |request: Request| {
         let endpoint = Endpoint::admit(&format!("{base}/{}", request.method()), Transport::LongPoll, plain);
+        let tokens = tokens.clone();
         async move {
             let endpoint = endpoint.map_err(|refused| HttpFault::Other(refused.to_string()))?;
-            fetch::ask(&endpoint, MEDIA_TYPE, &request.to_bytes(), &[STATUS_REFUSED], LIMITS).await
+            let (body, mut token) = (request.to_bytes(), None);
+            for _ in 0..=usize::from(tokens.is_some()) {
+                if let Some(tokens) = &tokens {
+                    token = Some(tokens.call(token).await.ok_or(HttpFault::Other("`authorization` failed".into()))?);
+                }
+                match fetch::ask(&endpoint, MEDIA_TYPE, token.as_deref(), &body, &[STATUS_REFUSED], LIMITS).await {
+                    Err(HttpFault::Http { status: 401 }) => {}
+                    answer => return answer,
+                }
+            }
+            Err(HttpFault::Other("the token is missing or was refused (status 401); check `authorization`".into()))
         }
     })
 }

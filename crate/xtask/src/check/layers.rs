@@ -4,7 +4,7 @@
 //! wire <- verify <- position <- client <- web <- wasm
 //! wire <- session <- client          wire <- streaming <- position, session
 //! verify <- watchtower <- web     wire <- bps <- web
-//! store <- broker <- provider <- dev-provider
+//! store <- broker <- provider <- dev-provider     streaming, watchtower, bps <- provider
 //! ```
 //!
 //! The provider shares no machine with the client: it never names session, position or client, so that one
@@ -48,7 +48,10 @@ const MAY_NAME: [(&str, &[&str]); 35] = [
     ("store", &[]),
     ("store-postgres", &["store"]),
     ("broker", &["wire", "verify", "store"]),
-    ("provider", &["wire", "verify", "registry", "store", "store-postgres", "broker", "streaming"]),
+    (
+        "provider",
+        &["wire", "verify", "registry", "store", "store-postgres", "broker", "streaming", "watchtower", "bps"],
+    ),
     ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("xtask", &[]),
@@ -141,7 +144,7 @@ mod tests {
     #[test]
     fn the_production_provider_links_nothing_for_tests() {
         for name in ["remuda-store", "remuda-broker", "remuda-provider"] {
-            for other in ["remuda-dev-provider", "remuda-testkit", "remuda-watchtower", "remuda-bps", "remuda-client"] {
+            for other in ["remuda-dev-provider", "remuda-testkit", "remuda-client"] {
                 assert_eq!(violations_of(&package(name, other, false)).len(), 1, "{name}: {other}");
             }
         }

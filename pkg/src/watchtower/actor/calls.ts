@@ -2,6 +2,7 @@
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid, toBytes, toOptions } from "../../common/arguments.js";
+import { tokenFunction } from "../../common/authorization.js";
 import { describe } from "../../common/common-error.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { Use } from "../../common/lazy.js";
@@ -14,6 +15,8 @@ import { event } from "./events.js";
 import { httpCalls, MAX_ANSWER_BYTES, TIMEOUT_MS } from "./http.js";
 import type { ActorAnswer, ActorCall, FeedActorOptions, Submitted } from "./types.js";
 
+/** Sent when the token names the account. */
+const NO_SENDER = new Uint8Array(20);
 const STREAM_METHODS = /^(init|publish|(un)?subscribe|rotate_|set_|allowlist_|get_(head|since|key_|subscription))/;
 
 export function encode(wasm: RecoveryModule, value: unknown): Uint8Array<ArrayBuffer> {
@@ -48,6 +51,7 @@ export class Calls {
   readonly stream: Stream;
   readonly #use: Use<RecoveryModule>;
   readonly #sender: Uint8Array | undefined;
+  readonly #hasToken: boolean;
   readonly #read: NonNullable<FeedActorOptions["read"]>;
   readonly #submit: FeedActorOptions["submit"];
 
@@ -55,7 +59,10 @@ export class Calls {
     this.#use = use;
     this.stream = toStream(toOptions(options).stream);
     this.#sender = ifGiven(options.sender, "sender", toAddress);
-    const http = ifGiven(options.endpoint, "endpoint", (endpoint) => httpCalls(endpoint, this.stream));
+    const http = ifGiven(options.endpoint, "endpoint", (endpoint) =>
+      httpCalls(endpoint, this.stream, tokenFunction(options)),
+    );
+    this.#hasToken = options.authorization !== undefined;
     const read = options.read ?? http?.read;
     if (typeof read !== "function") throw invalid("read", "a function, unless `endpoint` is given", read);
     this.#read = read;
@@ -93,7 +100,8 @@ export class Calls {
       const submit = this.#submit;
       if (typeof submit !== "function") throw invalid("submit", "a function, unless `endpoint` is given", submit);
       const wasm = await this.wasm();
-      const call = { ...this.#call(wasm, method, args), sender: bytesToHex(this.sender) };
+      const sender = this.#hasToken ? (this.#sender ?? NO_SENDER) : this.sender;
+      const call = { ...this.#call(wasm, method, args), sender: bytesToHex(sender) };
       const answer = await abortable(options, () => submit(call)).catch((thrown: unknown) => {
         throw actorError("actor/submit-failed", failureOf(method, thrown), thrown);
       });

@@ -1,6 +1,6 @@
 import { RemudaError } from "../../common/error.js";
 
-/** The error codes of CIP-7 in lower case, and `no-stream`. An actor may answer with these. */
+/** The error codes of CIP-7 in lower case, and four of Remuda's own. An actor may answer with these. */
 const ACTOR_CODES = {
   "actor/account-key-limit-reached": [
     "surface",
@@ -41,15 +41,30 @@ const ACTOR_CODES = {
     "fix-request",
     "The purchase is below the stream's minimum, and nothing was charged. Buy more epochs.",
   ],
-  "actor/no-stream": ["fix-request", "The chain has no such stream. Check `stream` and `endpoint`, or call `init`."],
+  "actor/needs-chain": [
+    "fix-request",
+    "`remuda-provider` serves only open feeds. Payments, subscriptions and key delivery need a chain.",
+  ],
+  "actor/no-stream": ["fix-request", "There is no such stream. Check `stream` and `endpoint`, or call `init`."],
   "actor/not-subscriber-paid-stream": ["fix-request", "The stream is free. Read it without access or keys."],
   "actor/payload-too-large": ["fix-request", "The payload exceeds 16,384 bytes. Split it."],
+  "actor/storage-full": [
+    "surface",
+    "This user's share of the provider's storage is full. The operator must raise `--feeds-max-bytes`.",
+  ],
   "actor/subscriber-cap-reached": [
     "surface",
     "The stream has all the subscribers it allows. Pull without subscribing.",
   ],
   "actor/subscription-not-allowed": ["surface", "The account is not on the allow-list. Ask the stream's owner."],
-  "actor/unauthorized": ["fix-request", "This account may not make the call. Use the owner's account as `sender`."],
+  "actor/unauthenticated": [
+    "fix-request",
+    "The provider refused the token. Check that `authorization` returns `Bearer ` and a current topics token.",
+  ],
+  "actor/unauthorized": [
+    "fix-request",
+    "This account may not make the call. Use the owner's `sender` or token. A new feed's owner must match any `--feeds-publisher`.",
+  ],
 } as const;
 
 const CODES = {

@@ -1,4 +1,5 @@
 /** Remuda's own routes for actor calls: the default `read` and `submit`. */
+import { tokenCache } from "../../common/authorization.js";
 import { bytesToHex } from "../../common/hex.js";
 import { jsonObject, readBounded, secureUrl } from "../../common/http.js";
 import type { ActorAnswer, FeedActorOptions } from "./types.js";
@@ -7,19 +8,36 @@ export const TIMEOUT_MS = 30_000;
 /** The events of the largest purchase take about 100 KB. */
 export const MAX_ANSWER_BYTES = 4 << 20;
 const CBOR = "application/cbor";
-const REFUSED = [400, 404, 409];
+const REFUSED = [400, 401, 404, 409];
+
+type Tokens = ReturnType<typeof tokenCache>;
 
 export function baseUrl(endpoint: string | URL): string {
   return secureUrl(endpoint, "endpoint").href.replace(/\/+$/, "");
+}
+
+/** Replaces a refused token once, and waits out a rate limit. The provider performs no call that it refuses in these ways. */
+async function send(url: string, body: BodyInit, signal: AbortSignal, tokens?: Tokens): Promise<Response> {
+  for (let rejected: string | undefined; ; ) {
+    const authorization = await tokens?.(rejected);
+    const headers = { "content-type": CBOR, ...(authorization && { authorization }) };
+    const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
+    const delayMs = response.status === 429 ? Number(response.headers.get("retry-after")) * 1_000 : 0;
+    const isLimited = delayMs > 0 && delayMs < TIMEOUT_MS;
+    if (!isLimited && !(response.status === 401 && authorization && rejected === undefined)) return response;
+    await response.body?.cancel();
+    if (isLimited) await new Promise((resolve) => setTimeout(resolve, delayMs));
+    else rejected = authorization;
+  }
 }
 
 export async function post(
   url: string,
   body: Uint8Array<ArrayBuffer>,
   signal = AbortSignal.timeout(TIMEOUT_MS),
+  tokens?: Tokens,
 ): Promise<ActorAnswer> {
-  const headers = { "content-type": CBOR };
-  const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
+  const response = await send(url, body, signal, tokens);
   const answer = await readBounded(response, MAX_ANSWER_BYTES);
   if (!answer) throw new Error("the answer is too large");
   const isError = REFUSED.includes(response.status);
@@ -30,11 +48,13 @@ export async function post(
 export function httpCalls(
   endpoint: string | URL,
   stream: FeedActorOptions["stream"],
+  authorization: (() => unknown) | undefined,
 ): Required<Pick<FeedActorOptions, "read" | "submit">> {
   const name = typeof stream === "string" ? encodeURIComponent(stream) : bytesToHex(stream);
   const base = `${baseUrl(endpoint)}/watchtower/${name}`;
+  const tokens = authorization && tokenCache(authorization);
   return {
-    read: ({ method, body, signal }) => post(`${base}/${method}`, body, signal),
-    submit: ({ method, body, sender }) => post(`${base}/submit/${method}?sender=${sender}`, body),
+    read: ({ method, body, signal }) => post(`${base}/${method}`, body, signal, tokens),
+    submit: ({ method, body, sender }) => post(`${base}/submit/${method}?sender=${sender}`, body, undefined, tokens),
   };
 }

@@ -2,6 +2,7 @@
  * The options and records of `remuda/watchtower/actor`. Names are those of CIP-7 in camel case. Amounts are CBY wei.
  * Results give addresses (20 bytes) and ids as lower-case hex without `0x`.
  */
+import type { AuthorizationOptions } from "../../common/authorization.js";
 import type { CommitteeKeys } from "../partials.js";
 import type { WrappedDek } from "../recovery-api.js";
 import type { Filter, Stream } from "../types.js";
@@ -27,11 +28,11 @@ export interface ActorAnswer {
 }
 
 /** Options of `feedActor`. Give `endpoint`, or your own `read` and `submit`. */
-export interface FeedActorOptions {
+export interface FeedActorOptions extends AuthorizationOptions {
   stream: Stream;
-  /** The address of the account that makes transactions. Queries need none. */
+  /** The address of the account that makes transactions. Queries need none, and with `authorization` the token names the account. */
   sender?: string;
-  /** The base URL of Remuda's own routes, which the development provider serves. */
+  /** The base URL of Remuda's own routes, which `remuda-provider --feeds` and the development provider serve. */
   endpoint?: string | URL;
   /** Answers a query. `signal` aborts after 30 seconds. */
   read?: (call: ActorCall & { signal: AbortSignal }) => Promise<ActorAnswer>;

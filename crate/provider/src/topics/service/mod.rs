@@ -46,7 +46,7 @@ impl Service {
     pub async fn publish(
         &self,
         request: PublishRequest,
-        check: fn(ClientEnvelope) -> Result<Entry, Reason>,
+        check: impl Fn(ClientEnvelope) -> Result<Entry, Reason> + Send + 'static,
     ) -> Result<PublishResponse, Status> {
         let publish = move |log: &Log| {
             let check = |(index, envelope)| check(envelope).map_err(|reason| status::invalid_envelope(index, reason));
@@ -55,7 +55,7 @@ impl Service {
                 Refusal::Unsigned(index) => status::invalid_envelope(index, Reason::InvalidSignature),
                 Refusal::Full => {
                     let message =
-                        "the topics are full; the operator must raise --topics-max-bytes or lower the retention";
+                        "this user's share of the storage is full; the operator must raise --topics-max-bytes or lower the retention";
                     status::exhausted("STORAGE_FULL", message.into(), FULL_RETRY_MS)
                 }
                 Refusal::Storage(error) => status::storage_failed(&error),

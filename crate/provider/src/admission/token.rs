@@ -15,7 +15,7 @@ const MAX_USER_BYTES: usize = 256;
 
 /// The holder of a valid token.
 #[derive(Clone, Debug)]
-pub(super) struct Caller {
+pub(crate) struct Caller {
     pub user: String,
     pub expires_ms: u64,
 }
@@ -28,7 +28,7 @@ struct Claims {
     nbf: u64,
 }
 
-pub(super) struct Tokens {
+pub(crate) struct Tokens {
     keys: Vec<DecodingKey>,
     validation: Validation,
 }

@@ -1,17 +1,24 @@
-//! Each user's rates and open subscriptions. They start again when the service is opened.
+//! Each user's share of the storage, rates and open connections. The last two start again when the service is opened.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
-use super::heads::lock;
+use super::lock;
 
 /// A user may spend this much of a rate at once.
 const BURST_MS: u64 = 30_000;
 const NANOS_PER_MS: u128 = 1_000_000;
 
+/// Whether a user may hold `held` of the `used` bytes. Nobody may hold more than stays free.
+///
+/// One user therefore gets at most half of `max_bytes`, and those who hold little can always write.
+pub(crate) const fn is_fair_share(held: u64, used: u64, max_bytes: u64) -> bool {
+    used <= max_bytes && held <= max_bytes - used
+}
+
 /// A leaky bucket for each user.
 #[derive(Debug)]
-pub(super) struct Rate {
+pub(crate) struct Rate {
     pub per_second: u64,
     buckets: Mutex<Buckets>,
 }
@@ -49,16 +56,16 @@ impl Rate {
     }
 }
 
-/// The open subscriptions of each user.
+/// The open subscriptions or connections of each user.
 #[derive(Debug)]
-pub(super) struct Slots {
+pub(crate) struct Slots {
     pub per_user: u64,
     open: Mutex<HashMap<String, u64>>,
 }
 
-/// One open subscription.
+/// One open subscription or connection.
 #[derive(Debug)]
-pub(super) struct Slot {
+pub(crate) struct Slot {
     slots: Arc<Slots>,
     user: String,
 }

@@ -1,7 +1,7 @@
 //! The broker of SWIP-74, revision 8: cohorts by their spec, roles of streams, one cursor for each cohort, bounds,
 //! deadlines and counters. No history, no loopback, no window.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use remuda_bps::message::{Join, Status};
@@ -56,6 +56,17 @@ pub struct Counters {
     pub claim_timeout: u64,
     pub retransmit: u64,
     pub queue_reset: u64,
+}
+
+/// The load of a broker.
+#[derive(Clone, Copy, Debug)]
+pub struct Usage {
+    /// Cohorts with a cursor or a stream.
+    pub cohorts: usize,
+    /// Updates that were accepted.
+    pub published: u64,
+    /// Streams that a bound refused.
+    pub refused_joins: u64,
 }
 
 /// What a stream may do.
@@ -113,6 +124,8 @@ struct BrokerState {
     streams: HashMap<u64, Stream>,
     streams_made: u64,
     counters: Counters,
+    published: u64,
+    refused_joins: u64,
 }
 
 /// A broker.
@@ -142,6 +155,12 @@ impl Broker {
         self.state().counters
     }
 
+    /// The current load.
+    pub fn usage(&self) -> Usage {
+        let state = self.state();
+        Usage { cohorts: state.rooms.len(), published: state.published, refused_joins: state.refused_joins }
+    }
+
     /// How many streams are open.
     pub fn streams(&self) -> usize {
         self.state().streams.len()
@@ -155,15 +174,21 @@ impl Broker {
         let challenge = random32().map_err(|_| Status::Rejected)?;
         let now_ms = self.clock.now_ms();
         let mut state = self.state();
+        let known = state.rooms.contains_key(&spec(&join.cohort));
+        if !known && state.rooms.len() >= self.bounds.cohorts {
+            // Otherwise one user could join and leave until no cohort is left. Subscribers keep their own cursors.
+            let used: HashSet<_> = state.streams.values().map(|stream| spec(&stream.cohort)).collect();
+            state.rooms.retain(|spec, _| used.contains(spec));
+        }
         let of_cohort = || state.streams.values().filter(|stream| stream.cohort == join.cohort);
         let is_admin = join.addr == join.cohort.admin;
         let subscribers = of_cohort().filter(|stream| stream.role == Role::Subscriber).count();
         let of_connection = of_cohort().filter(|stream| stream.connection == connection).count();
-        let known = state.rooms.contains_key(&spec(&join.cohort));
         if (!known && state.rooms.len() >= self.bounds.cohorts)
             || (!is_admin && subscribers >= self.bounds.subscribers)
             || of_connection >= self.bounds.streams_per_connection
         {
+            state.refused_joins += 1;
             return Err(Status::Full);
         }
         state.rooms.entry(spec(&join.cohort)).or_insert(Room { cursor: None, active_ms: now_ms });
@@ -250,7 +275,7 @@ impl BrokerState {
 
     /// A valid frame claims its stream, and is delivered when it is news.
     fn accept(&mut self, number: u64, kind: u8, broadcast: &Broadcast, now_ms: u64) {
-        let Self { rooms, streams, counters, .. } = self;
+        let Self { rooms, streams, counters, published, .. } = self;
         let Some(stream) = streams.get_mut(&number) else { return };
         stream.role = Role::Publisher;
         let cohort = stream.cohort;
@@ -264,6 +289,7 @@ impl BrokerState {
             return;
         }
         room.cursor = Some(broadcast.index);
+        *published += 1;
         streams.retain(|_, stream| {
             if stream.cohort != cohort || stream.role != Role::Subscriber {
                 return true;
