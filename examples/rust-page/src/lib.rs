@@ -1,7 +1,7 @@
 //! Appends a greeting, then shows every verified record of the lane.
 
 use futures_util::TryStreamExt;
-use remuda::{Failure, Item};
+use remuda::{Authorship, Failure, Item};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 #[wasm_bindgen]
@@ -29,6 +29,31 @@ async fn greet(url: &str) -> Result<(), Failure> {
             Item::Gap { .. } => show("Some records are missing."),
             Item::Other { .. } => {}
         }
+    }
+    Ok(())
+}
+
+/// As [`start`], on a stream with verified authors. Each line names the record's author.
+#[wasm_bindgen(js_name = startWithAuthors)]
+pub async fn start_with_authors(url: String) {
+    if let Err(failure) = greet_with_authors(&url).await {
+        show(&failure.to_string());
+    }
+}
+
+async fn greet_with_authors(url: &str) -> Result<(), Failure> {
+    let remuda = remuda::connect(url).await?;
+    let lane = remuda.lane("greetings");
+    let mut items = remuda.subscribe_with_authors(&[lane], 0);
+    remuda.append(lane, "Hello from Rust").await?.durable().await?;
+    while let Some((item, authorship)) = items.try_next().await? {
+        let Item::Record(record) = item else { continue };
+        let author = match &authorship {
+            Some(Authorship::User(user)) => user,
+            Some(other) => other.name(),
+            None => "unknown",
+        };
+        show(&format!("{author}: {}", String::from_utf8_lossy(&record.payload?)));
     }
     Ok(())
 }
