@@ -79,6 +79,11 @@ test("code cites only pages that exist", () => {
   expect(pages.filter((page) => !FILES.includes(page) && !FILES.includes(`pkg/${page}`))).toEqual([]);
 });
 
+test("the manual's Rust code is that of the example", () => {
+  const [, code] = /^```rust\n(.*?)^```/ms.exec(read("pkg/docs/platforms.md"));
+  expect(read("examples/rust-page/src/lib.rs")).toContain(code);
+});
+
 test.each([
   ["README.md", "feed/index.html"],
   ["pkg/docs/getting-started.md", "feed/index.html"],
