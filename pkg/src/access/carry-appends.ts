@@ -1,38 +1,126 @@
-/** Moves the unsent appends of an earlier stream into the outbox of its successor. */
+/** Moves the unsent appends of an earlier stream into the outbox of its successor, and the ids of those that were sent. */
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { placeKey } from "../common/place.js";
 import { userPrefix, withVaultStore } from "../keys/member-vault.js";
+import type { Moves } from "./place-map.js";
+import { placeOf } from "./stored-items.js";
+import type { Sent, SentMethods } from "./types.js";
 
-const DEFAULT_LANE = "0".repeat(64);
+export const DEFAULT_LANE = "0".repeat(64);
+/** How far back, and for how long, a lane is searched for an append whose outcome is unknown. */
+const SEARCH = { pages: 40, records: 250, timeoutMs: 15_000 };
 
-/**
- * Keeps their order and message ids. `successorOf` gives the new id of a lane without a name, if that is known.
- * Returns how many appends stay behind.
- */
-export async function carryAppends(
-  old: Remuda,
-  remuda: Remuda,
-  successorOf: (lane: string) => string | undefined,
-): Promise<number> {
+/** The name, or else the new id, of a lane of the earlier stream. */
+export type LaneOf = (lane: string) => string | undefined;
+
+/** `successorOf` gives the new id of a lane without a name, if that is known. */
+export async function appendedLanes(old: Remuda, successorOf: LaneOf): Promise<LaneOf> {
   const { database, user, streamId } = old.setup.options;
   const names = new Map([[DEFAULT_LANE, DEFAULT_LANE]]);
   const prefix = `${userPrefix(database, user)}lane:${streamId}:`;
   for (const name of await withVaultStore((store) => store.names(prefix), old.setup.profile))
     names.set(await old.lane(name), name);
+  return (lane) => names.get(lane) ?? successorOf(lane);
+}
+
+/** Keeps their order and message ids. Returns how many appends stay behind. */
+export async function carryAppends(old: Remuda, remuda: Remuda, laneOf: LaneOf, report: (thrown: unknown) => void) {
   // An interrupted run may have queued some already.
   const queued = new Set<string>();
   for await (const { messageId } of remuda.outbox()) queued.add(messageId);
+  const entries = await unsentAppends(old);
+  const doubtful = entries.filter(({ state, messageId }) => state !== "queued" && !queued.has(messageId));
+  const signal = AbortSignal.timeout(SEARCH.timeoutMs);
+  const copied = new Set<string>();
+  for (const oldLane of new Set(doubtful.map(({ lane }) => lane))) {
+    const [lane, ids] = [laneOf(oldLane), doubtful.flatMap((it) => (it.lane === oldLane ? it.messageId : []))];
+    // An append that cannot be looked up is sent again, because a repeat is better than a loss.
+    const found = lane
+      ? await findCopies(remuda, lane, new Set(ids), signal).catch((thrown) => void report(thrown))
+      : [];
+    if (found?.length) await sentMethods(remuda)?.rememberSent(found);
+    for (const { message } of found ?? []) copied.add(oldLane + message.slice(64));
+  }
   let left = 0;
-  for (const { entry, lane: oldLane, payload, messageId, expiresAtMs } of await unsentAppends(old)) {
-    const lane = names.get(oldLane) ?? successorOf(oldLane);
+  for (const { entry, lane: oldLane, payload, messageId, expiresAtMs } of entries) {
+    const lane = laneOf(oldLane);
     if (!lane || !payload) {
       left += 1;
       continue;
     }
-    if (!queued.has(messageId)) await remuda.append({ lane, payload, messageId, expiresAtMs });
+    if (!queued.has(messageId) && !copied.has(oldLane + messageId))
+      await remuda.append({ lane, payload, messageId, expiresAtMs });
     await old.dismiss(entry);
   }
   return left;
+}
+
+/** The old provider may have stored an append whose answer was lost. Its copy is then a verified record of the lane. */
+async function findCopies(remuda: Remuda, lane: string, ids: Set<string>, signal: AbortSignal): Promise<Sent[]> {
+  const subscription = remuda.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
+  const isNew = !(await subscription.boundary());
+  const found: Sent[] = [];
+  try {
+    await subscription.caughtUp({ signal });
+    let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
+    for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
+      const page = await subscription.loadEarlier(SEARCH.records, { before, signal });
+      for (const item of page) {
+        if (!("record" in item) || !ids.delete(item.messageId)) continue;
+        const [brokerEpoch, evidence] =
+          item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
+        const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
+        found.push({ entry: 0n, message: item.lane + item.messageId, record, place: placeOf(item) });
+      }
+      if (!page[0]) break;
+      before = page[0].item;
+    }
+  } catch (thrown) {
+    // The lane does not exist, or this user may not read it.
+    if (!/^provider\/(lane-|verb-)|^client\/no-range-reads$/.test(RemudaError.from(thrown).code)) throw thrown;
+  } finally {
+    if (isNew) await subscription.remove();
+  }
+  return found;
+}
+
+/** Passes on the message ids that a folder knows, except those of records that a restore has lost. */
+export async function carrySent(old: Remuda, remuda: Remuda, laneOf: LaneOf, moves: Moves): Promise<void> {
+  const [source, target] = [sentMethods(old), sentMethods(remuda)];
+  if (!source || !target || !moves.isKnown) return;
+  const lanes = new Map<string, string | undefined>();
+  for (
+    let page = await source.listSent(null);
+    page.length > 0;
+    page = await source.listSent(page.at(-1)?.entry ?? null)
+  ) {
+    const kept: Sent[] = [];
+    for (const sent of page) {
+      const { message, record } = sent;
+      const oldLane = message.slice(0, 64);
+      if (!lanes.has(oldLane)) {
+        const lane = laneOf(oldLane);
+        lanes.set(oldLane, lane && (await remuda.lane(lane)));
+      }
+      const place = sent.place ?? placeKey(record.brokerEpoch, record.sequence);
+      // An inherited record's evidence is of a still earlier stream.
+      const isLost = moves.isLost(place, sent.place === undefined ? record.evidence : null);
+      if (lanes.get(oldLane) && !isLost)
+        kept.push({ ...sent, message: lanes.get(oldLane) + message.slice(64), place: moves.at(place) ?? "" });
+    }
+    await target.rememberSent(kept);
+  }
+}
+
+/** Null in a browser, which remembers no message ids. */
+function sentMethods({ setup, worker }: Remuda): SentMethods | null {
+  if (setup.profile === globalThis) return null;
+  return {
+    listSent: (before) => worker.call("listSent" as never, [before] as never),
+    rememberSent: (sent) => worker.call("rememberSent" as never, [sent] as never),
+  };
 }
 
 /** An append that failed for a reason of its own was reported to its author, and is not sent again. */

@@ -1,11 +1,15 @@
 /** What `connect(url)` does after its endpoint has changed streams. It is loaded only then. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { isName } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { AccessCache } from "./cache.js";
-import { carryAppends, unsentAppends } from "./carry-appends.js";
+import { appendedLanes, carryAppends, carrySent, DEFAULT_LANE, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
+import type { Former } from "./carry-subscription.js";
 import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
-import { isRedirected } from "./redirection.js";
+import type { Moves } from "./place-map.js";
+import { verifiedMoves } from "./redirection.js";
+import { chooseBase, Renumbering, storedBase } from "./renumber.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 /** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
@@ -34,10 +38,21 @@ export async function follow(following: Following): Promise<void> {
       await documents.carry(lane, derived).catch(following.report);
     }
   });
-  if (!cache) return;
-  const carryFrom = async (old: FormerAnswer): Promise<void> => {
-    const isSigned = await isRedirected(remuda, old, answer);
-    if (isSigned) {
+  const formers: Former[] = [];
+  let base = remuda.setup.options.storage === "memory" ? 0n : await storedBase(remuda);
+  const carryAll = async (previous: FormerAnswer | null): Promise<void> => {
+    const olds: [FormerAnswer, Moves | null][] = [];
+    for (const old of oldestFirst(previous).filter(({ streamId }) => streamId !== answer.streamId)) {
+      const moves = await verifiedMoves(remuda, old, answer);
+      olds.push([old, moves]);
+      if (moves) formers.unshift(await formerOf(following, old, moves));
+    }
+    // Another tab may have chosen it meanwhile.
+    if (formers.length > 0) base = (await storedBase(remuda)) ?? (await chooseBase(remuda, formers));
+    for (const [old, moves] of olds) await carryFrom(old, moves).catch(report);
+  };
+  const carryFrom = async (old: FormerAnswer, moves: Moves | null): Promise<void> => {
+    if (moves) {
       const documents = new StoredDocuments(remuda, old);
       sources.push({ old, documents });
       for (const lane of await documents.lanes()) {
@@ -46,33 +61,54 @@ export async function follow(following: Following): Promise<void> {
       }
     }
     if (old.isDrained) return;
-    await drain(following, old, isSigned);
+    await drain({ ...following, report }, old, moves);
     old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
   };
-  await remuda.setup.profile.navigator.locks
-    .request(`remuda/follow/${remuda.identity}`, async () => {
-      const previous: FormerAnswer | null = await cache.get("previous");
-      const stored = JSON.stringify(previous);
-      for (const old of oldestFirst(previous)) if (old.streamId !== answer.streamId) await carryFrom(old).catch(report);
-      if (previous && JSON.stringify(previous) !== stored) await cache.put("previous", previous);
-    })
-    .catch(report);
+  if (cache)
+    await remuda.setup.profile.navigator.locks
+      .request(`remuda/follow/${remuda.identity}`, async () => {
+        const previous: FormerAnswer | null = await cache.get("previous");
+        const stored = JSON.stringify(previous);
+        await carryAll(previous);
+        if (previous && JSON.stringify(previous) !== stored) await cache.put("previous", previous);
+      })
+      .catch(report);
+  if (base) new Renumbering(remuda, base, cache && formers).install();
   for (const failure of failures) following.report(failure);
 }
 
-/** Throws `client/stream-changed` while the old stream has unsent appends. */
-async function drain({ remuda, answer, openOffline }: Following, old: AccessAnswer, isSigned: boolean): Promise<void> {
-  const successorOf = (lane: string): string | undefined => {
-    const nonce = successorNonce(old, answer, lane);
-    return nonce && laneId(answer.streamId, nonce);
+async function formerOf({ remuda, answer, openOffline }: Following, old: AccessAnswer, moves: Moves): Promise<Former> {
+  return {
+    base: (await storedBase(remuda, old.streamId)) ?? 0n,
+    moves,
+    open: () => openOffline(old),
+    async laneOf(source, lane) {
+      if (isName(lane) || lane === DEFAULT_LANE) return lane;
+      const used = (await source.usage()).subscriptions.flatMap(({ lanes }) => (lanes === "all" ? [] : lanes));
+      return used.find((it) => successorLane(old, answer, it) === lane);
+    },
   };
+}
+
+/** Throws `client/stream-changed` while the old stream has unsent appends. */
+async function drain({ remuda, answer, openOffline, report }: Following, old: FormerAnswer, moves: Moves | null) {
   const source = await openOffline(old);
   try {
-    const left = isSigned ? await carryAppends(source, remuda, successorOf) : (await unsentAppends(source)).length;
+    const laneOf = await appendedLanes(source, (lane) => successorLane(old, answer, lane));
+    if (moves && !old.isSentCarried) {
+      await carrySent(source, remuda, laneOf, moves);
+      old.isSentCarried = true;
+    }
+    const left = moves ? await carryAppends(source, remuda, laneOf, report) : (await unsentAppends(source)).length;
     if (left > 0) throw RemudaError.client("client/stream-changed", `${left} appends were not moved`);
   } finally {
     await source.close();
   }
+}
+
+function successorLane(old: AccessAnswer, answer: AccessAnswer, lane: string): string | undefined {
+  const nonce = successorNonce(old, answer, lane);
+  return nonce && laneId(answer.streamId, nonce);
 }
 
 /** The nonce of the copy of an old stream's lane. Undefined unless every move since has copied lanes by id. */

@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
 import { keccak256 } from "./keccak.js";
+import { Moves, placeMapsMessage } from "./place-map.js";
 import type { AccessAnswer, Redirection } from "./types.js";
 
 const SIGNATURE_BYTES = 64;
@@ -16,16 +17,20 @@ export function redirectionMessage(
   return new TextEncoder().encode(`remuda/redirection/v1\n${JSON.stringify([context, streamId, issuedAtMs, earlier])}`);
 }
 
-/** Whether the key that signed the grant of `old` has also signed the change from that stream to the one of `now`. */
-export async function isRedirected(remuda: Remuda, old: AccessAnswer, now: AccessAnswer): Promise<boolean> {
+/**
+ * The moves from the stream of `old` to the one of `now`.
+ * Null unless the key that signed the grant of `old` has also signed that change.
+ */
+export async function verifiedMoves(remuda: Remuda, old: AccessAnswer, now: AccessAnswer): Promise<Moves | null> {
   const { redirection } = now;
-  if (!redirection) return false;
-  const ids = redirection.predecessors.map(({ streamId }) => streamId);
+  if (!redirection) return null;
+  const { predecessors, issuedAtMs, places } = redirection;
+  const ids = predecessors.map(({ streamId }) => streamId);
   // A backup from before a recovery leads to a second successor of the same stream. The later one counts.
   const isLaterSibling =
     old.redirection?.predecessors.some(({ streamId }) => ids.includes(streamId)) &&
-    old.redirection.issuedAtMs < redirection.issuedAtMs;
-  if (!ids.includes(old.streamId) && !isLaterSibling) return false;
+    old.redirection.issuedAtMs < issuedAtMs;
+  if (!ids.includes(old.streamId) && !isLaterSibling) return null;
   const grant = hexToBytes(old.grant);
   const digest = keccak256(
     concatenate([new TextEncoder().encode("cbqs/stream-grant/v1"), grant.subarray(0, -SIGNATURE_BYTES)]),
@@ -33,8 +38,14 @@ export async function isRedirected(remuda: Remuda, old: AccessAnswer, now: Acces
   for (const { adminKey, signature } of redirection.signatures) {
     const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
       remuda.worker.call("verifySignature", [hexToBytes(adminKey), message, signed]);
-    if (await verify(digest, grant.slice(-SIGNATURE_BYTES)))
-      return verify(redirectionMessage(now, redirection), hexToBytes(signature));
+    if (!(await verify(digest, grant.slice(-SIGNATURE_BYTES)))) continue;
+    if (!(await verify(redirectionMessage(now, redirection), hexToBytes(signature)))) return null;
+    const signed = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;
+    const isSigned =
+      places && signed && (await verify(placeMapsMessage(now, issuedAtMs, places.maps), hexToBytes(signed)));
+    const wanted = ids.includes(old.streamId) ? ids.slice(ids.indexOf(old.streamId)) : [];
+    const maps = isSigned ? places.maps.filter(({ streamId }) => wanted.includes(streamId)) : [];
+    return new Moves(maps.length === wanted.length ? maps : []);
   }
-  return false;
+  return null;
 }

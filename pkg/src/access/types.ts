@@ -1,5 +1,5 @@
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
-import type { ConnectOptions, OwnerFacts } from "../cbqs/types.js";
+import type { ConnectOptions, DurableAppend, OwnerFacts } from "../cbqs/types.js";
 
 export type { OwnerFacts };
 
@@ -70,6 +70,25 @@ export interface Redirection {
   issuedAtMs: number;
   /** Ed25519, by the current and earlier admin keys of the last predecessor. */
   signatures: { adminKey: string; signature: string }[];
+  /** @internal The maps of the latest moves, oldest first. The same keys sign them. Releases before 0.4.0 made none. */
+  places?: { maps: PlaceMap[]; signatures: Redirection["signatures"] };
+}
+
+/** @internal Consecutive records whose copies are consecutive too. A standard stream has the epoch zero. */
+export type Run = [epoch: number, sequence: number, copyEpoch: number, copySequence: number, count: number];
+
+/** @internal Where the records of a stream are in its successor. The copy has their order. Places are `PlaceKey`s. */
+export interface PlaceMap {
+  streamId: string;
+  /** The records through this place had expired. */
+  floor: string;
+  /** The runs before this place are left out. */
+  known: string;
+  runs: Run[];
+  /** After a recovery: the last application record of each epoch. */
+  ends?: [epoch: number, sequence: number][];
+  /** After a recovery: the first digits of the receipt or checkpoint of the latest records, through the last of `ends`. */
+  tail?: string;
 }
 
 export interface Predecessor {
@@ -78,11 +97,31 @@ export interface Predecessor {
   isCopiedById: boolean;
 }
 
+/** @internal A durable append that a folder remembers. */
+export interface Sent {
+  entry: bigint;
+  /** The lane's id followed by the message id, in hexadecimal. */
+  message: string;
+  record: DurableAppend;
+  /** Present if it was appended to an earlier stream: the place of its copy, or "" if that is unknown. */
+  place?: string;
+}
+
+/** @internal The methods that a client has only in Node, with a folder. */
+export interface SentMethods {
+  /** A page of the appends before an entry, newest first. */
+  listSent(before: bigint | null): Promise<Sent[]>;
+  /** Adds appends of an earlier stream, newest first. They get entries below those that are known. */
+  rememberSent(sent: Sent[]): Promise<void>;
+}
+
 /** @internal The stored answer for a stream that the endpoint has left. */
 export interface FormerAnswer extends AccessAnswer {
   leftAtMs?: number;
   /** Its outbox is empty for good. */
   isDrained?: boolean;
+  /** The message ids that it knew have moved. */
+  isSentCarried?: boolean;
   /** The answer for the stream before it. */
   before?: FormerAnswer | null;
 }

@@ -11,8 +11,8 @@ import { createStream, locateStream, openStream, ownerNonce } from "./open.js";
 import type { Backup, StreamUsage } from "./operator.js";
 import { backUp, deleteStream, listStreams, readUsage } from "./operator.js";
 import type { Platform } from "./platform.js";
-import type { RecoverOptions, Recovery } from "./recover.js";
-import { recoverStream } from "./recover.js";
+import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./recover.js";
+import { forecastRecovery, recoverStream } from "./recover.js";
 import type { StreamAdmin } from "./stream.js";
 import type * as T from "./types.js";
 
@@ -45,6 +45,8 @@ export interface AdminApi {
    * Throws `admin/not-confirmed`, and `admin/stream-lost` if the provider lacks the stream and `lost` is not set.
    */
   recoverStream(options: RecoverOptions): Promise<Recovery>;
+  /** Reads and verifies the stream, and returns the counts and members of a recovery. It changes nothing. */
+  recoverStream(options: DryRunOptions): Promise<RecoveryForecast>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
   /**
@@ -144,7 +146,10 @@ export function adminApi(platform: Platform): AdminApi {
   return {
     createStream: (options) => abortable({ ...options }, () => createStream(platform, options)),
     openStream: (options) => abortable({ ...options }, () => openStream(platform, options)),
-    recoverStream: (options) => abortable({ ...options }, () => recoverStream(platform, { ...options })),
+    recoverStream: ((options: RecoverOptions | DryRunOptions) =>
+      abortable({ ...options }, () =>
+        options?.dryRun === true ? forecastRecovery(platform, options) : recoverStream(platform, { ...options }),
+      )) as AdminApi["recoverStream"],
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
     readUsage: (options) => abortable({ ...options }, async () => readUsage(await locateStream(platform, options))),

@@ -24,6 +24,8 @@ export interface LaneContent {
   hasSnapshot: boolean;
   /** Whether records are gone or unreadable, and no readable snapshot covers them. */
   hasGap: boolean;
+  /** The records that no key decrypts and no snapshot covers. */
+  unreadable: number;
   end: Checkpoint | null;
   /** The place through which the readable snapshot is whole. It is the start of its unproven part, if it has one. */
   covered: PlaceKey;
@@ -47,6 +49,7 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
     entries: base ?? [],
     hasSnapshot: file !== null,
     hasGap: expired > after || Boolean(file && !base),
+    unreadable: 0,
     end,
     covered,
     places: new Set(batches.map(({ end }) => end.place)),
@@ -55,18 +58,19 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
     for (const record of records) {
       requireChecked(reader.remuda, record);
       if (record.payload) content.entries.push([record.payload, Number(committedAtMs), record]);
-      else content.hasGap ||= end.place > after;
+      else if (end.place > after) content.unreadable += 1;
     }
   }
+  content.hasGap ||= content.unreadable > 0;
   return content;
 }
 
-/** Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`. Returns how many there are. */
+/** Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`. */
 export async function copyDocument(
   entries: Entry[],
   target: LaneReader,
   { partBytes, marks }: { partBytes?: number; marks: Entry[] },
-): Promise<number> {
+): Promise<void> {
   const wanted = await updatesOf(entries);
   const lacking = async ({ entries }: LaneContent): Promise<Uint8Array[]> => {
     const present = await updatesOf(entries);
@@ -91,7 +95,6 @@ export async function copyDocument(
     const gaps = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
     await target.publish(pack([...copy.entries, ...gaps, ...marks, ...tables]), copy.end);
   }
-  return wanted.size;
 }
 
 export function updateEntry(update: Uint8Array): Entry {
@@ -112,7 +115,7 @@ export async function appendAll(remuda: Remuda, lane: string, records: Copy[], o
 }
 
 /** Whole updates, by their digests. */
-async function updatesOf(entries: Entry[]): Promise<Map<string, Uint8Array>> {
+export async function updatesOf(entries: Entry[]): Promise<Map<string, Uint8Array>> {
   const [joiner, updates] = [new Joiner(), new Map<string, Uint8Array>()];
   for (const update of entries.flatMap((entry) => joiner.take(...entry) ?? []))
     updates.set(bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(update)))), update);

@@ -16,12 +16,18 @@ export interface Side {
   remuda: Remuda;
 }
 
-/** Returns how many files there are. Chunks from an interrupted run are not sent again. */
-export async function copyFiles(from: Side, to: Side, { signal }: Abortable, progress: Progress): Promise<number> {
-  const [source, target] = [new Transfer(from.remuda, { signal }), new Transfer(to.remuda, { signal })];
+/** Returns how many files there are. Chunks from an interrupted run are not sent again. Without `to` it only counts. */
+export async function copyFiles(
+  from: Side,
+  to: Side | null,
+  { signal }: Abortable,
+  progress: Progress,
+): Promise<number> {
+  const source = new Transfer(from.remuda, { signal });
   // A proxy may also answer 404 while its provider is down, so that answer counts only after the provider has answered.
   const files = (await listSource(source)) ?? (await from.admin.read().then(() => listSource(source))) ?? [];
-  if (files.length === 0) return 0;
+  if (files.length === 0 || !to) return files.length;
+  const target = new Transfer(to.remuda, { signal });
   const lanes = new Map((await mapLanes(from.remuda, to.remuda)).map((copy) => [copy.from, copy]));
   // A custom copy may not have created them.
   await createMissing(to.remuda, [...new Set(files.flatMap(({ lane }) => lanes.get(lane) ?? []))]);

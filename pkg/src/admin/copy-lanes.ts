@@ -15,8 +15,9 @@ export interface LaneCopy {
   creation: NewLane;
 }
 
-/** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. */
-export async function copyLanes(source: Remuda, target: Remuda): Promise<LaneCopy[]> {
+/** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. Without a target, ids stay. */
+export async function copyLanes(source: Remuda, target: Remuda | null): Promise<LaneCopy[]> {
+  if (!target) return (await mapLanes(source, source)).map((copy) => ({ ...copy, to: copy.from }));
   const copies = await mapLanes(source, target);
   await createMissing(target, copies);
   return copies;

@@ -1,12 +1,13 @@
 /** Reports how far a copy has come, and what it waits for. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import type { Failure } from "../common/failure.js";
 
 /** How far a migration or a recovery has come. */
 export interface CopyProgress {
-  /** Records are copied, and on a standard stream then read back. Files come last. */
-  step: "copy" | "verify" | "files";
-  /** The records or files of this step so far. */
+  /** Records are copied and then read back. Documents and files follow. A dry run has only `verify`. */
+  step: "copy" | "verify" | "documents" | "files";
+  /** The records, document updates or files of this step so far. */
   count: number;
   /** Their size. Documents are not counted. */
   bytes: number;
@@ -25,12 +26,16 @@ export class Progress {
     if (count > 0) this.listener?.(this.#state);
   }
 
+  wait({ code, meaning }: Failure): void {
+    this.listener?.({ ...this.#state, obstacle: `${code}: ${meaning}` });
+  }
+
   /** Reports the client's failures. Rejects when its stream is full, because waiting would not end. */
   watch(remuda: Remuda): Promise<never> {
     return new Promise((_, reject) =>
       remuda.addEventListener("failure", ({ detail: { failure } }) => {
         if (failure.code === "provider/backpressure") reject(RemudaError.fromFailure(failure));
-        else this.listener?.({ ...this.#state, obstacle: `${failure.code}: ${failure.meaning}` });
+        else this.wait(failure);
       }),
     );
   }

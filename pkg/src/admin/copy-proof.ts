@@ -1,7 +1,7 @@
 /** Proves that the provider's lists leave out no retained record of a fast stream that is being copied. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { replay } from "../cbqs/store/replay.js";
-import type { PlaceKey } from "../cbqs/store/types.js";
+import type { BatchRecord, PlaceKey } from "../cbqs/store/types.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { LaneContent } from "./copy-document.js";
 import { adminError } from "./error.js";
@@ -17,12 +17,24 @@ export class RetainedBatches {
     private readonly remuda: Remuda,
     private readonly lanes: string[] | "all",
     private readonly through: PlaceKey,
+    private readonly isNeeded: (record: BatchRecord) => boolean = () => true,
   ) {}
 
-  static async read(remuda: Remuda, lanes: string[] | "all", through: PlaceKey): Promise<RetainedBatches> {
-    const found = new RetainedBatches(remuda, lanes, through);
+  /** It remembers only the batches with a record for which `isNeeded` returns true. */
+  static async read(
+    remuda: Remuda,
+    lanes: string[] | "all",
+    through: PlaceKey,
+    isNeeded?: (record: BatchRecord) => boolean,
+  ): Promise<RetainedBatches> {
+    const found = new RetainedBatches(remuda, lanes, through, isNeeded);
     found.#floor = await found.#replay(true);
     return found;
+  }
+
+  /** The place through which batches have expired. */
+  static floor(remuda: Remuda, through: PlaceKey): Promise<PlaceKey> {
+    return new RetainedBatches(remuda, "all", through).#replay(false);
   }
 
   requireListed(lanes: string[]): void {
@@ -55,7 +67,8 @@ export class RetainedBatches {
         reached = end.place;
         if (!isWhole || end.place > this.through) return;
         this.laneEvents.push(...laneEvents);
-        for (const { lane } of records) this.#byLane.set(lane, (this.#byLane.get(lane) ?? new Set()).add(end.place));
+        for (const { lane } of records.filter(this.isNeeded))
+          this.#byLane.set(lane, (this.#byLane.get(lane) ?? new Set()).add(end.place));
       },
       onEnd: (place) => {
         floor ??= place;

@@ -1,130 +1,144 @@
-/** Copies the retained records and the groups of one standard stream to another, and reads the records back verified. */
+/** Copies retained records in the order of their stream, and reads them back verified. */
+import { substituteId } from "../access/place-map.js";
+import { placeOf } from "../access/stored-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { StandardRecordItem } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
 import { requireChecked, signatureOf } from "./copy-authors.js";
-import type { Side } from "./copy-files.js";
-import { copyGroups } from "./copy-groups.js";
-import { copyLanes, finishLanes, isEqual, type LaneCopy, requireListedAsCreated } from "./copy-lanes.js";
+import { isEqual, type LaneCopy, requireListedAsCreated, withinRate } from "./copy-lanes.js";
+import type { AnyRecord, PlaceRecorder } from "./copy-places.js";
 import type { Progress } from "./copy-progress.js";
+import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
-import { randomHex } from "./keys.js";
-import { readToEnd } from "./read-records.js";
-import type { MigrationResult } from "./state.js";
+import { type End, readToEnd } from "./read-records.js";
+import { whenOpen } from "./session.js";
 
-type Readable = StandardRecordItem & { payload: Uint8Array };
+type Readable = AnyRecord & { payload: Uint8Array };
 type Records = AsyncGenerator<Readable, void>;
 
-/** The appends that are under way at once. */
-const WINDOW = { records: 64, bytes: 2 << 20 };
+const RETRY_MS = 250;
 
-/** The target may hold a prefix from an interrupted run. Nothing else may write to either stream. */
-export async function copyRecords(from: Side, to: Side, progress: Progress): Promise<MigrationResult> {
-  const [source, target] = [from.remuda, to.remuda];
-  const laneCopies = await copyLanes(source, target);
-  const lanes = Object.fromEntries(laneCopies.map(({ from, to }) => [from, to]));
-  const found = { hasGap: false };
-  const ids = new Set<string>();
-
-  let originals = recordsOf(source, laneCopies, found);
-  for await (const [original] of pairs(originals, target, lanes)) {
-    ids.add(original.messageId);
-    progress.add("copy", 1, original.payload.length);
+/** The target has lost its connection, and perhaps its latest records. The copy must compare it with the source again. */
+export class Interruption extends RemudaError {
+  constructor() {
+    super({
+      code: "client/no-session",
+      remedy: "retry",
+      meaning: "The copy kept losing its connection. Run it again.",
+    });
   }
-  await appendAll(originals, target, lanes, ids, progress);
-
-  originals = recordsOf(source, laneCopies, found);
-  const sequences = new SequenceMap();
-  let records = 0;
-  for await (const [original, copy] of pairs(originals, target, lanes)) {
-    sequences.add(Number(original.sequence), Number(copy.sequence));
-    records += 1;
-    progress.add("verify", 1, copy.payload.length);
-  }
-  if (!(await originals.next()).done) throw adminError("admin/migration-mismatch", `record ${records + 1} is missing`);
-  const groups = await copyGroups(from, to, { lanes, sequenceOf: (sequence) => sequences.get(sequence) });
-  return { records, ...found, ...groups, lanes: await finishLanes(target, laneCopies) };
 }
 
-/** The application's records. With `copies`, it checks the provider's list of lanes against them. */
-async function* recordsOf(remuda: Remuda, copies?: LaneCopy[], found = { hasGap: false }): Records {
-  const listed = new Map(copies?.map((copy) => [copy.from, copy]));
-  for await (const item of readToEnd(remuda)) {
-    found.hasGap ||= item.kind === "gap";
-    if (item.kind !== "standard-record") continue;
-    if (!item.payload)
-      throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
-    if (copies && item.record === "lane-created") requireListedAsCreated(copies, [item.payload]);
+export interface RecordCopy {
+  source: Remuda;
+  /** Null in a dry run, like `end`. */
+  target: Remuda | null;
+  end: End | null;
+  lanes: LaneCopy[];
+  /** Whether records that no key decrypts are counted and left behind. Otherwise they end the copy. */
+  skipsUnreadable: boolean;
+  places: PlaceRecorder;
+  progress: Progress;
+}
+
+export interface RecordCounts {
+  records: number;
+  unreadable: number;
+  hasGap: boolean;
+}
+
+/**
+ * Copies the records of the `chosen` lanes. The target may hold a prefix from an interrupted run.
+ * Nothing else may write to either stream.
+ */
+export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise<RecordCounts> {
+  const { target, places, progress } = copy;
+  const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
+  const counts = { records: 0, unreadable: 0, hasGap: false };
+  if (!target) {
+    for await (const { payload } of originalsOf(copy, lanes, counts)) progress.add("verify", 1, payload.length);
+    return counts;
+  }
+  let originals = originalsOf(copy, lanes);
+  for await (const [, { payload }] of pairs(originals, target, lanes)) progress.add("copy", 1, payload.length);
+  await sendAll(originals, target, lanes, progress);
+
+  originals = originalsOf(copy, lanes, counts);
+  for await (const [original, copied] of pairs(originals, target, lanes)) {
+    places.add(original, copied);
+    progress.add("verify", 1, copied.payload.length);
+  }
+  if (!(await originals.next()).done)
+    throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  return counts;
+}
+
+/** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
+async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
+  const listed = new Set(copy.lanes.map(({ from }) => from));
+  for await (const item of readToEnd(copy.source, copy.end)) {
+    if (item.kind === "transition" || item.kind === "snapshot") continue;
+    if (counts) {
+      copy.places.see(item);
+      counts.hasGap ||= item.kind === "gap";
+    }
+    if (item.kind === "gap") continue;
+    if (item.record === "lane-created" && item.payload) requireListedAsCreated(copy.lanes, [item.payload]);
     if (item.record !== "application") continue;
-    if (copies && !listed.has(item.lane))
+    if (!listed.has(item.lane))
       throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);
-    requireChecked(remuda, item);
-    yield item as Readable;
+    if (!lanes.has(item.lane)) continue;
+    if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
+      throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
+    requireChecked(copy.source, item);
+    if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
+    if (item.payload) yield item as Readable;
   }
 }
 
-/** Pairs each record of the target with the next original, which it must equal. */
+/** Pairs each record in the target's lanes with the next original, which it must equal. */
 async function* pairs(
   originals: Records,
   target: Remuda,
-  lanes: Record<string, string>,
+  lanes: Map<string, string>,
 ): AsyncGenerator<[original: Readable, copy: Readable]> {
+  const copied = new Set(lanes.values());
   let count = 0;
-  for await (const copy of recordsOf(target)) {
+  for await (const item of readToEnd(target, await withinRate(target, () => markEnd(target)))) {
+    if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
     const { value: original } = await originals.next();
     count += 1;
-    if (!original || lanes[original.lane] !== copy.lane || !isEqual(original.payload, copy.payload))
+    if (!original || lanes.get(original.lane) !== item.lane || !isEqual(original.payload, item.payload ?? undefined))
       throw adminError("admin/migration-mismatch", `record ${count}`);
-    yield [original, copy];
+    yield [original, item as Readable];
   }
 }
 
-async function appendAll(
-  originals: Records,
-  target: Remuda,
-  lanes: Record<string, string>,
-  ids: Set<string>,
-  progress: Progress,
-): Promise<void> {
-  let window = { lane: "", bytes: 0, durable: [] as Promise<unknown>[] };
-  const settle = async (lane: string): Promise<void> => {
-    await Promise.all(window.durable);
-    progress.add("copy", window.durable.length, window.bytes);
-    window = { lane, bytes: 0, durable: [] };
-  };
-  for await (const { lane, payload, messageId, expiresAtMs, ...signed } of originals) {
-    // The outbox keeps order only within a lane.
-    if (lane !== window.lane || window.durable.length >= WINDOW.records || window.bytes >= WINDOW.bytes)
-      await settle(lane);
-    const ticket = await target.append({
-      lane: lanes[lane] as string,
-      payload,
-      expiresAtMs,
-      ...signatureOf(signed),
-      // Two authors may have used one id, which one author cannot.
-      messageId: ids.has(messageId) ? randomHex(32) : messageId,
-    });
-    ids.add(messageId);
-    window.durable.push(ticket.durable);
-    window.bytes += payload.length;
-  }
-  await settle("");
-}
-
-/** The sequences of the copies. It stores only where their distance from the originals changes, which lane events cause. */
-class SequenceMap {
-  readonly #runs: { first: number; last: number; shift: number }[] = [];
-
-  add(original: number, copy: number): void {
-    const run = this.#runs.at(-1);
-    if (run?.last === original - 1 && run.shift === copy - original) run.last = original;
-    else this.#runs.push({ first: original, last: original, shift: copy - original });
-  }
-
-  /** The copy of a record, or else of the next one. Past the end, the sequence after the last copy. */
-  get(sequence: number): number {
-    const run = this.#runs.find(({ last }) => sequence <= last);
-    if (run) return Math.max(sequence, run.first) + run.shift;
-    const { last = 0, shift = 0 } = this.#runs.at(-1) ?? {};
-    return last + shift + 1;
+/** Sends one record at a time. The outbox would keep order only within a lane, and would drop records past `expiresAtMs`. */
+async function sendAll(originals: Records, target: Remuda, lanes: Map<string, string>, progress: Progress) {
+  let isInterrupted = false;
+  target.addEventListener("status", ({ detail }) => {
+    isInterrupted ||= detail.connection !== "open";
+  });
+  for await (const original of originals) {
+    const { payload, expiresAtMs } = original;
+    const record = { lane: lanes.get(original.lane) as string, payload, expiresAtMs, ...signatureOf(original) };
+    for (let { messageId } = original; !isInterrupted; ) {
+      const refusal = await target.send({ ...record, messageId }).then(() => null, RemudaError.from);
+      if (!refusal) break;
+      const { code, remedy } = refusal;
+      if (code === "provider/idempotency-conflict" && messageId === original.messageId)
+        messageId = substituteId(messageId, placeOf(original));
+      else if (code === "client/no-session" || code === "command/outcome-unknown") isInterrupted = true;
+      else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
+      else {
+        progress.wait(refusal.toFailure());
+        await target.wait(RETRY_MS);
+      }
+    }
+    if (isInterrupted) {
+      await whenOpen(target);
+      throw new Interruption();
+    }
+    progress.add("copy", 1, payload.length);
   }
 }

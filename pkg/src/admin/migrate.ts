@@ -3,23 +3,14 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
 import { enableAuthors } from "./authors.js";
-import { copyFast } from "./copy-fast.js";
-import { copyFiles, type Side } from "./copy-files.js";
-import { type CopyProgress, Progress } from "./copy-progress.js";
-import { copyRecords } from "./copy-records.js";
+import { UNKNOWN_PLACES } from "./copy-places.js";
+import { type Copied, type CopyOptions, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { requireCurrent } from "./generation.js";
 import { revoke } from "./revocation.js";
 import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 import { succeed } from "./succession.js";
-
-/** Options of every copy of a stream. */
-export interface CopyOptions extends Abortable {
-  /** Called as records and files are copied, and at once when the copy has to wait. */
-  onProgress?(progress: CopyProgress): void;
-}
 
 /** Options of `migrateStream`: the two streams, and how clients and data move between them. */
 export interface MigrateOptions extends CopyOptions {
@@ -33,12 +24,9 @@ export interface MigrateOptions extends CopyOptions {
    * The default copies every document, retained record and group between streams of one class. Files are always copied.
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
+  /** Counts what the default copy would do now, and changes nothing. It needs Remuda's provider. */
+  dryRun?: boolean;
 }
-
-/** The lanes that a copy creates to mark the ends of both streams. */
-const MARKER_LANES = 6;
-/** With a tenth of the limit, the room for those lanes and for the owner's signatures. */
-const HEADROOM_BYTES = 1n << 16n;
 
 type Migration = NonNullable<StreamState["migration"]>;
 
@@ -49,6 +37,7 @@ type Migration = NonNullable<StreamState["migration"]>;
 export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await checkOptions(options);
+  if (options.dryRun) return countStream(from, "migration", options);
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
@@ -70,7 +59,7 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
     });
   if (!progress.result) {
     if ((await from.state.load()).authors) await enableAuthors(to.state, true);
-    progress.result = await copyData(options);
+    ({ result: progress.result, places: progress.places } = await copyData(options));
     await advance("redirect");
   }
   if (progress.step === "redirect") {
@@ -97,9 +86,11 @@ export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Pro
   );
 }
 
-async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions): Promise<void> {
+async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }: MigrateOptions): Promise<void> {
   signal?.throwIfAborted();
   if (typeof redirect !== "function") throw invalid("redirect", "a function", redirect);
+  if (typeof dryRun !== "boolean") throw invalid("dryRun", "true or false", dryRun);
+  if (dryRun && copy) throw invalid("dryRun", "unset with `copy`, which writes", dryRun);
   if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
   if (!from.state.isDurable || !to.state.isDurable)
     throw invalid("state", "set for both streams, so that the migration can resume", undefined);
@@ -108,67 +99,14 @@ async function checkOptions({ from, to, redirect, copy, signal }: MigrateOptions
     throw invalid("copy", "a function for streams of different classes", copy);
 }
 
-async function copyData(options: MigrateOptions): Promise<MigrationResult> {
+async function copyData(options: MigrateOptions): Promise<Copied> {
   const { from, to, copy } = options;
-  if (!copy) return copyStream(from, to, options);
+  if (!copy) return copyStream(from, to, "migration", options);
   {
     await using source = await from.connect();
     await using target = await to.owner.connect(undefined, true);
     await abortable(options, () => copy(source, target));
   }
-  return withFiles(from, to, options, async () => ({ records: 0, hasGap: false, lanes: {} }));
-}
-
-/** The default copy. Each lane without a name gets its old id as its nonce. */
-export async function copyStream(from: StreamAdmin, to: StreamAdmin, options: CopyOptions): Promise<MigrationResult> {
-  const [{ stream }, { stream: successor }] = await Promise.all([from.read(), to.read()]);
-  const { maxLanes, retainedBytesLimit } = stream.config;
-  // Only a new lane gives a stream a signed end, and nothing is closed without one. A full stream needs room for it.
-  const remedies = new Map<string, ["maxLanes", number] | ["retainedBytesLimit", bigint]>([
-    ["provider/lane-limit-exceeded", ["maxLanes", maxLanes + MARKER_LANES]],
-    ["provider/backpressure", ["retainedBytesLimit", retainedBytesLimit + retainedBytesLimit / 10n + HEADROOM_BYTES]],
-  ]);
-  for (;;) {
-    try {
-      return await withFiles(from, to, options, (source, target, progress) =>
-        stream.deliveryClass === "fast"
-          ? copyFast(source.remuda, target.remuda, successor.config.maxMessageBytes, progress)
-          : copyRecords(source, target, progress),
-      );
-    } catch (thrown) {
-      const { code } = RemudaError.from(thrown);
-      const [name, raised] = remedies.get(code) ?? [];
-      // A target that was made smaller keeps its limit.
-      if (!name || raised === undefined || successor.config[name] < stream.config[name]) throw thrown;
-      remedies.delete(code);
-      await from.configure({ [name]: raised }, options);
-      if (successor.config[name] < raised) await to.configure({ [name]: raised }, options);
-    }
-  }
-}
-
-/** Runs `copy` with the owner's clients, and then copies the files. */
-function withFiles(
-  from: StreamAdmin,
-  to: StreamAdmin,
-  options: CopyOptions,
-  copy: (source: Side, target: Side, progress: Progress) => Promise<MigrationResult>,
-): Promise<MigrationResult> {
-  const progress = new Progress(options.onProgress);
-  const copyAll = async (source: Side, target: Side): Promise<MigrationResult> => {
-    const result = await copy(source, target, progress);
-    const files = await copyFiles(source, target, options, progress);
-    return files > 0 ? { ...result, files } : result;
-  };
-  return from.owner.withClient((source) =>
-    to.owner.withClient((target) =>
-      abortable(options, () =>
-        Promise.race([
-          progress.watch(source),
-          progress.watch(target),
-          copyAll({ admin: from, remuda: source }, { admin: to, remuda: target }),
-        ]),
-      ),
-    ),
-  );
+  const result = { records: 0, hasGap: false, lanes: {} };
+  return withFiles(from, to, options, async () => ({ result, places: UNKNOWN_PLACES }));
 }

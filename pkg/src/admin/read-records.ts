@@ -1,38 +1,66 @@
-/** Reads a standard stream to its signed end, with a bounded part of it in memory. */
+/** Reads a stream from its oldest retained record to its end, with a bounded part of it in memory. */
+import { placeOf } from "../access/stored-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Item } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import { withinRate } from "./copy-lanes.js";
-import { markEnd } from "./end-place.js";
+import type { PlaceKey } from "../common/place.js";
+import { adminError } from "./error.js";
 
 const PAGE_BYTES = 1 << 20;
 const WINDOW_BYTES = 8 << 20;
 /** What an item takes besides its payload. */
 const ITEM_BYTES = 512;
+const EVERYTHING = { lanes: "all", from: "start" } as const;
 
-/** The protocol has no end marker, so the signed receipt of a new lane serves as the anchor. */
-export async function* readToEnd(remuda: Remuda): AsyncGenerator<Item, void> {
-  const { receipt } = await withinRate(remuda, () => markEnd(remuda));
-  const isEnd = (item: Item): boolean => item.kind === "standard-record" && item.receipt === receipt;
-  const subscription = remuda.subscribe({ lanes: "all" });
-  for (let after = 0n; ; ) {
+/** The result of `markEnd`. */
+export interface End {
+  place: PlaceKey;
+  receipt: string;
+}
+
+/** Without a signed `end`, it stops at the head that the provider claims. */
+export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerator<Item, void> {
+  const isEnd = (item: Item): boolean =>
+    end !== null &&
+    (item.kind === "record"
+      ? placeOf(item) >= end.place
+      : item.kind === "standard-record" && item.receipt === end.receipt);
+  const subscription = remuda.subscribe(EVERYTHING);
+  for (let after = 0n, isAtHead = false; ; ) {
     // A subscription downloads only while it is iterated, so a slow consumer reads stored items instead.
     const items = await subscription.read(after, PAGE_BYTES);
-    if (items.length === 0) await download(remuda, after, isEnd);
+    if (items.length === 0 && isAtHead) return;
+    if (items.length === 0) isAtHead = await download(remuda, after, isEnd, end === null);
     for (const item of items) {
-      if (isEnd(item)) return subscription.remove();
       yield item;
+      if (isEnd(item)) return subscription.remove();
       after = item.item;
     }
     if (items.length > 0) await subscription.prune({ through: after });
   }
 }
 
-async function download(remuda: Remuda, after: bigint, isEnd: (item: Item) => boolean): Promise<void> {
-  let bytes = 0;
-  for await (const item of remuda.subscribe({ lanes: "all", after, onGap: "accept" })) {
-    bytes += ITEM_BYTES + ((item.kind === "standard-record" && item.payload?.length) || 0);
-    if (bytes > WINDOW_BYTES || isEnd(item)) return;
-  }
-  throw RemudaError.client("client/closed");
+/** Stores the next items. Returns whether it has stopped at the claimed head. */
+async function download(
+  remuda: Remuda,
+  after: bigint,
+  isEnd: (item: Item) => boolean,
+  stopsAtHead: boolean,
+): Promise<boolean> {
+  const stop = new AbortController();
+  const { signal } = stop;
+  const subscription = remuda.subscribe({ ...EVERYTHING, after, onGap: "accept", signal });
+  const fillWindow = async (): Promise<boolean> => {
+    let bytes = 0;
+    for await (const item of subscription) {
+      bytes += ITEM_BYTES + (("payload" in item && item.payload?.length) || 0);
+      if (bytes > WINDOW_BYTES || isEnd(item)) return false;
+    }
+    throw RemudaError.client("client/closed");
+  };
+  const reachHead = async (): Promise<boolean> => {
+    if (await subscription.caughtUp({ signal })) return true;
+    throw adminError("admin/refused", "A dry run needs the range reads of Remuda's provider.");
+  };
+  return Promise.race(stopsAtHead ? [fillWindow(), reachHead()] : [fillWindow()]).finally(() => stop.abort());
 }

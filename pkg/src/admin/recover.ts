@@ -1,10 +1,11 @@
 /** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { ALL_LOST } from "./copy-places.js";
+import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
 import { adminError } from "./error.js";
 import { isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
-import { type CopyOptions, copyStream } from "./migrate.js";
 import { type NamedStream, NameRecord } from "./names.js";
 import {
   type CreateStreamOptions,
@@ -19,7 +20,7 @@ import {
 import type { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
 import { revoke } from "./revocation.js";
-import type { MigrationResult, StateFile, StreamState } from "./state.js";
+import { type MigrationResult, type StateFile, type StreamState, scratchStore } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 import { succeed, successorNonce } from "./succession.js";
 import type { StreamRecord } from "./types.js";
@@ -35,7 +36,19 @@ export interface RecoverOptions extends OwnerOptions, CopyOptions {
   add?: readonly string[];
   /** Shows the member list to the owner. Nothing changes unless it returns true. */
   confirm(plan: RecoveryPlan): boolean | Promise<boolean>;
+  /** See {@link DryRunOptions}. */
+  dryRun?: false;
 }
+
+/** Options of a `recoverStream` that only counts. */
+export interface DryRunOptions extends Omit<RecoverOptions, "confirm" | "dryRun"> {
+  dryRun: true;
+  /** It is not called. */
+  confirm?: RecoverOptions["confirm"];
+}
+
+/** The result of a dry run: the members and counts that a recovery would have now. */
+export interface RecoveryForecast extends MigrationResult, RecoveryPlan {}
 
 /** The member list that `recoverStream` passes to `confirm` before it changes anything. */
 export interface RecoveryPlan {
@@ -53,9 +66,18 @@ export interface Recovery extends MigrationResult, RecoveryPlan {
 }
 
 /** A stream that has nothing to copy. */
-const NOTHING: MigrationResult = { records: 0, hasGap: true, lanes: {}, documents: 0, incomplete: [] };
+const NOTHING: MigrationResult = {
+  records: 0,
+  proven: 0,
+  unreadable: 0,
+  hasGap: true,
+  lanes: {},
+  documents: 0,
+  incomplete: [],
+};
 
-export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
+/** Finds the stream to recover, and the members of its successor. */
+async function prepare(platform: Platform, options: RecoverOptions | DryRunOptions) {
   const { add, remove } = checkOptions(options);
   const names = await NameRecord.open(platform, options);
   const started = await names.recovery();
@@ -70,6 +92,28 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
 
   const draft = await file.load();
   const plan = planFor(draft, record, add, remove);
+  return { add, remove, names, named, isLost, source, owner, file, record, draft, plan };
+}
+
+export async function forecastRecovery(platform: Platform, options: DryRunOptions): Promise<RecoveryForecast> {
+  checkOptions(options);
+  const state = scratchStore(platform, options.state as NonNullable<DryRunOptions["state"]>);
+  const { owner, file, record, plan } = await prepare(platform, { ...options, state });
+  // With this mark, the owner's client accepts a provider that is back at an earlier key.
+  const copied = await file.change((state) => {
+    state.migration ??= { target: "", step: "copy" };
+    return state.migration.result;
+  });
+  const isOpen = record !== null && !isClosed(record);
+  const result = copied ?? (isOpen ? await countStream(await manage(owner, record), "recovery", options) : NOTHING);
+  return { ...result, ...plan, lanes: {} };
+}
+
+export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
+  const { add, remove, names, named, isLost, source, owner, file, record, draft, plan } = await prepare(
+    platform,
+    options,
+  );
   if ((await options.confirm(plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
 
@@ -90,10 +134,12 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
 
   let result = (await file.load()).migration?.result;
   if (!result) {
-    const copied = isOpen ? await copyStream(await manage(owner, record), to, options) : NOTHING;
+    const copied = isOpen
+      ? await copyStream(await manage(owner, record), to, "recovery", options)
+      : { result: NOTHING, places: ALL_LOST };
     result = await file.change((state) => {
-      state.migration = { target: to.streamId, step: "redirect", result: copied };
-      return copied;
+      state.migration = { target: to.streamId, step: "redirect", ...copied };
+      return copied.result;
     });
   }
   await redirect(owner, file, to, remove);
@@ -117,11 +163,21 @@ async function reserveName(named: Owner, to: StreamAdmin, options: CreateStreamO
   if (!isClosed((await named.read()).stream)) await named.submit({ type: "CloseStream", streamId: named.streamId });
 }
 
-function checkOptions({ name, state, lost = false, add = [], remove = [], confirm }: RecoverOptions) {
+function checkOptions({
+  name,
+  state,
+  lost = false,
+  add = [],
+  remove = [],
+  dryRun = false,
+  confirm,
+}: RecoverOptions | DryRunOptions) {
   if (typeof name !== "string" || !name) throw invalid("name", "the stream's name", name);
   if (state === undefined) throw invalid("state", "set, so that the recovery can resume", state);
   if (typeof lost !== "boolean") throw invalid("lost", "true or false", lost);
-  if (typeof confirm !== "function") throw invalid("confirm", "a function that approves the member list", confirm);
+  if (typeof dryRun !== "boolean") throw invalid("dryRun", "true or false", dryRun);
+  if (!dryRun && typeof confirm !== "function")
+    throw invalid("confirm", "a function that approves the member list", confirm);
   const lists = { add: checkUsers(add, "add"), remove: checkUsers(remove, "remove") };
   const both = add.find((user) => remove.includes(user));
   if (both) throw invalid("add", "free of the users in `remove`", both);

@@ -2,6 +2,7 @@
 import type { Redirection } from "../access/types.js";
 import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
+import type { Places } from "./copy-places.js";
 import { adminError } from "./error.js";
 import type { PinnedFacts } from "./facts.js";
 import type { NameState } from "./names.js";
@@ -50,7 +51,12 @@ export interface StreamState extends NameState {
   isListOnly?: true;
   /** By member key: the first key generation of a device that gets no history. */
   firstKeys?: Record<string, number>;
-  migration?: { target: string; step: "copy" | "redirect" | "close" | "done"; result?: MigrationResult };
+  migration?: {
+    target: string;
+    step: "copy" | "redirect" | "close" | "done";
+    result?: MigrationResult;
+    places?: Places;
+  };
   /** The stream that a recovery has put in this one's place. */
   successor?: string;
   /** Present if this stream has replaced another. */
@@ -70,9 +76,16 @@ export interface AuthorsState {
 export interface MigrationResult {
   /** Records that were copied, then read back and verified. Zero with a custom `copy`. */
   records: number;
+  /**
+   * How many of `records` are proven: signatures show that none is missing between them.
+   * The others belong to documents whose older history rests on the provider's index. Absent with a custom `copy`.
+   */
+  proven?: number;
+  /** Records that no data key decrypts, and that were therefore not copied. Absent with a custom `copy`. */
+  unreadable?: number;
   /** True if retention had already removed older records. */
   hasGap: boolean;
-  /** The new id of each lane, by its old id. Named lanes keep their names. */
+  /** The new id of each lane, by its old id. Named lanes keep their names. Empty after a dry run. */
   lanes: Record<string, string>;
   /** How many documents of a fast stream were copied. */
   documents?: number;
@@ -85,7 +98,7 @@ export interface MigrationResult {
   groups?: { count: number; waiting: number; deadLetters: number };
   /** What the old provider could not export. Absent if nothing. */
   leftOut?: "groups"[];
-  /** The new lanes of documents that had lost history. A member who has a copy adds the rest. */
+  /** The new lanes of documents that had lost history. A member who has a copy adds the rest. A dry run names the old lanes. */
   incomplete?: string[];
   /**
    * On a fast stream, whether signatures prove that the copy lacks no record.
@@ -105,6 +118,13 @@ const MAX_CONFLICTS = 100;
 
 export function openState(platform: Platform, store: StateStore | string | undefined, key: string): StateFile {
   return new StateFile(typeof store === "string" ? platform.store(store) : store, key);
+}
+
+/** A store that reads `store`, and keeps every change in memory. */
+export function scratchStore(platform: Platform, store: StateStore | string): StateStore {
+  const stored = typeof store === "string" ? platform.store(store) : store;
+  const changed = new Map<string, string>();
+  return { get: (key) => changed.get(key) ?? stored.get(key), set: (key, value) => changed.set(key, value) };
 }
 
 export class StateFile {

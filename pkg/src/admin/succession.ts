@@ -1,7 +1,9 @@
 /** The link from a stream to its successor: the owner nonce, the members and the signed redirection. */
+import { placeMapsMessage } from "../access/place-map.js";
 import { redirectionMessage } from "../access/redirection.js";
 import type { Redirection } from "../access/types.js";
 import { RemudaError } from "../common/error.js";
+import { withMap } from "./copy-places.js";
 import { isStale } from "./generation.js";
 import { randomHex } from "./keys.js";
 import { markRemoved, memberOf } from "./members.js";
@@ -60,7 +62,12 @@ async function signRedirection(
     predecessors: [...(old.redirection?.predecessors ?? []), { streamId: signer.streamId, isCopiedById }],
     issuedAtMs: Date.now(),
   };
-  return { ...statement, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
+  const redirection = { ...statement, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
+  const { target, places } = old.migration ?? {};
+  if (!places || target !== to.streamId) return redirection;
+  const maps = withMap(old.redirection?.places?.maps, { streamId: signer.streamId, ...places });
+  const signatures = await signer.signAsAdmin(placeMapsMessage(to, statement.issuedAtMs, maps));
+  return { ...redirection, places: { maps, signatures } };
 }
 
 /** `signer` has the keys of the old stream, which may no longer exist. Calling it again does no harm. */

@@ -85,6 +85,14 @@ export interface GapItem {
   before: Place;
   /** `retention-anchor`: the provider signed that what lay behind its floor is gone. `none`: it merely went on further along. */
   assurance: "retention-anchor" | "none";
+  /** After a recovery: the records that this subscription had stored, and that the restored provider lacked. */
+  lost?: readonly LostRecord[];
+}
+
+/** A record of an earlier stream. A client that is opened with `offline: "previous"` can still read it. */
+export interface LostRecord {
+  item: bigint;
+  messageId: string;
 }
 
 /** Snapshots that stand for everything before them: an application that reads items from the start begins again with what they hold. */

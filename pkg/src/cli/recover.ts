@@ -1,41 +1,60 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
-import type { CopyProgress, OpenStreamOptions, RecoveryPlan } from "../admin.js";
+import type { CopyProgress, MigrationResult, OpenStreamOptions, RecoveryPlan } from "../admin.js";
 import { recoverStream } from "../admin.js";
 import { invalid } from "../common/arguments.js";
 import { printJson } from "./owner.js";
 
 const PROGRESS_MS = 5_000;
-const STEPS = { copy: "Records copied", verify: "Records verified", files: "Files copied" };
+const STEPS = {
+  copy: "Records copied",
+  verify: "Records verified",
+  documents: "Document updates copied",
+  files: "Files copied",
+};
 
 interface Flags {
   yes?: boolean | undefined;
   lost?: boolean | undefined;
+  "dry-run"?: boolean | undefined;
   add?: string[] | undefined;
   remove?: string[] | undefined;
 }
 
 export async function recover(
   options: OpenStreamOptions,
-  { yes, lost = false, add = [], remove = [] }: Flags,
+  { yes, lost = false, add = [], remove = [], "dry-run": isDryRun }: Flags,
 ): Promise<number> {
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
+  const recovery = { ...options, lost, add, remove, onProgress: progressPrinter() };
+  if (isDryRun) {
+    const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true });
+    console.error(describePlan(forecast));
+    printJson(forecast);
+    console.error(`${describeLosses(forecast)}This was a dry run. Nothing has changed.`);
+    return 0;
+  }
   const confirm = async (plan: RecoveryPlan): Promise<boolean> => {
     console.error(describePlan(plan));
     return yes || (await ask());
   };
-  const {
-    stream,
-    lanes: _,
-    ...result
-  } = await recoverStream({ ...options, lost, add, remove, confirm, onProgress: progressPrinter() });
+  const { stream, lanes: _, ...result } = await recoverStream({ ...recovery, confirm });
   printJson({ streamId: stream.streamId, ...result });
-  if (result.leftOut) console.error(`The provider could not export its ${result.leftOut}. They were not copied.`);
   console.error(
-    "Recovered. Members bring their documents and unsent appends when they next connect. Make a backup now.",
+    `${describeLosses(result)}Recovered. Members bring their documents and unsent appends when they next connect. Make a backup now.`,
   );
   return 0;
+}
+
+/** One line for each kind of data that cannot return. */
+function describeLosses({ leftOut, unreadable, incomplete = [] }: Omit<MigrationResult, "lanes">): string {
+  const losses = [
+    leftOut && `The provider cannot export its ${leftOut}, so the copy lacks them.`,
+    unreadable && `Records that no key decrypts, which the copy lacks: ${unreadable}`,
+    incomplete.length > 0 && `Documents with lost history, which only a member's copy completes: ${incomplete.length}`,
+  ];
+  return losses.map((line) => (line ? `${line}\n` : "")).join("");
 }
 
 /** Prints each new step and obstacle at once, and otherwise a line every few seconds. */

@@ -37,9 +37,10 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
   backup-owner FOLDER   copies the key file and the state into a new, private folder there
   verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed
-  recover NAME [--remove USER]... [--add USER]... [--lost] [--yes]
+  recover NAME [--remove USER]... [--add USER]... [--lost] [--yes | --dry-run]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
+                        --dry-run: counts what would be copied, and changes nothing
   delete NAME --yes     deletes the stream's files; the name cannot be used again
   delete-document NAME DOCUMENT --yes [--lane] [--now]
                         --now also deletes its records within retention at once
@@ -65,6 +66,7 @@ const OPTIONS = {
   now: { type: "boolean" },
   "admit-new": { type: "boolean" },
   lost: { type: "boolean" },
+  "dry-run": { type: "boolean" },
   add: { type: "string", multiple: true },
   remove: { type: "string", multiple: true },
 } as const;
@@ -140,7 +142,7 @@ const ACTIONS: Record<string, Action> = {
   "verify-backup": { counts: [1], run: (_, folder) => verify(folder) },
   recover: {
     counts: [1],
-    options: ["yes", "lost", "add", "remove"],
+    options: ["yes", "lost", "dry-run", "add", "remove"],
     run: async (values, name) => recover(await ownerOptions(values, name), values),
   },
   delete: {

@@ -2,12 +2,13 @@
  * An append whose lane and message id are known gets the outcome of the first one. The provider cannot do this:
  * a repeated call has a new time and nonce, so it is another message to a standard stream, and a fast stream knows no retries.
  */
+import type { Sent, SentMethods } from "../access/types.js";
 import type { Enqueued } from "../cbqs/events.js";
 import type { StreamService } from "../cbqs/service.js";
 import type { AppendEvent, AppendRecord, OutboxEntry } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import type { ServiceContext } from "../runtime/service.js";
-import type { Outbox, Sent, SentMessages } from "./sent-messages.js";
+import type { Outbox, SentMessages } from "./sent-messages.js";
 
 const PAGE_BYTES = 1 << 20;
 
@@ -37,6 +38,13 @@ export class Deduplication {
         this.#take(found, context);
       }
     } while (page.length > 0);
+    Object.assign(service.methods.idempotent, {
+      listSent: async (before) => {
+        this.#save();
+        return this.sent.list(this.outbox, before);
+      },
+      rememberSent: async (sent) => this.sent.inherit(this.outbox, sent),
+    } satisfies SentMethods);
     const [append, update] = [appends.append.bind(appends), appends.update.bind(appends)];
     appends.append = (record) => this.#append(service, record, () => append(record, false));
     appends.update = (event) => {
@@ -84,7 +92,7 @@ export class Deduplication {
   #take({ entry, state, record }: Pick<AppendEvent, "entry" | "state" | "record">, context: ServiceContext): void {
     const message = this.#messages.get(entry);
     if (state === "failed") this.#forget(entry);
-    if (state !== "durable" || !message) return;
+    if (state !== "durable" || !message || !record?.durable) return;
     this.#unsaved.push({ entry, message, record });
     // The outcomes of one turn share a commit. It precedes any transaction in which the outbox forgets them.
     Promise.resolve()

@@ -2,7 +2,7 @@
 /** The outcomes of a folder's durable appends, by message id. The outbox remembers only the last 256. */
 import { deserialize, serialize } from "node:v8";
 import type Sqlite from "better-sqlite3";
-import type { AppendEvent } from "../cbqs/types.js";
+import type { Sent } from "../access/types.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { Location } from "../node/storage/sqlite.js";
 import { EXTENSION, openDurable, toDomException } from "../node/storage/sqlite.js";
@@ -11,6 +11,7 @@ import { EXTENSION, openDurable, toDomException } from "../node/storage/sqlite.j
 const REMEMBERED = 100_000n;
 /** A name that no `database` option can give. */
 const FILE = `sent.messages${EXTENSION}`;
+const PAGE_ROWS = 2_000;
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS outboxes (id INTEGER PRIMARY KEY, user TEXT NOT NULL, stream TEXT NOT NULL, UNIQUE (user, stream));
   CREATE TABLE IF NOT EXISTS sent (
@@ -25,9 +26,10 @@ export interface Outbox {
   stream: string;
 }
 
-export interface Sent extends Pick<AppendEvent, "entry" | "record"> {
-  /** The lane's id followed by the message id, in hexadecimal. */
+interface Row {
+  entry: number;
   message: string;
+  record: Buffer;
 }
 
 export class SentMessages {
@@ -41,9 +43,32 @@ export class SentMessages {
       const query = this.#statement(
         `SELECT entry, record FROM sent WHERE outbox = ${OUTBOX} AND message = unhex(@message)`,
       );
-      const row = query.get({ ...outbox, message }) as { entry: number; record: Buffer } | undefined;
-      return row && { message, entry: BigInt(row.entry), record: deserialize(row.record) };
+      const row = query.get({ ...outbox, message }) as Omit<Row, "message"> | undefined;
+      return row && decoded({ ...row, message });
     });
+  }
+
+  /** A page of those before an entry, newest first. */
+  list(outbox: Outbox, before: bigint | null): Sent[] {
+    return explained(() => {
+      const query = this.#statement(
+        `SELECT entry, lower(hex(message)) AS message, record FROM sent
+         WHERE outbox = ${OUTBOX} AND entry < @before ORDER BY entry DESC LIMIT ${PAGE_ROWS}`,
+      );
+      return (query.all({ ...outbox, before: before ?? Number.MAX_SAFE_INTEGER }) as Row[]).map(decoded);
+    });
+  }
+
+  /** Stores appends of an earlier stream, newest first. Their entries count down from -1, so they are deleted first. */
+  inherit(outbox: Outbox, all: Sent[]): void {
+    const lowest = explained(() =>
+      this.#statement(`SELECT min(entry) FROM sent WHERE outbox = ${OUTBOX} AND entry < 0`).pluck().get(outbox),
+    );
+    const first = BigInt((lowest as number | null) ?? 0) - 1n;
+    this.add(
+      outbox,
+      all.map((sent, index) => ({ ...sent, entry: first - BigInt(index) })),
+    );
   }
 
   /** Stores them in one synced commit, and deletes the oldest. */
@@ -53,8 +78,8 @@ export class SentMessages {
       const prune = this.#statement(`DELETE FROM sent WHERE outbox = ${OUTBOX} AND entry <= @entry`);
       insert.database.transaction(() => {
         this.#statement("INSERT OR IGNORE INTO outboxes (user, stream) VALUES (@user, @stream)").run(outbox);
-        for (const { entry, message, record } of all) {
-          insert.run({ ...outbox, entry, message, record: serialize(record) });
+        for (const { entry, message, record, place } of all) {
+          insert.run({ ...outbox, entry, message, record: serialize({ ...record, place }) });
           prune.run({ ...outbox, entry: entry - REMEMBERED });
         }
       })();
@@ -77,6 +102,11 @@ export class SentMessages {
     this.#statements.set(source, statement);
     return statement;
   }
+}
+
+function decoded({ entry, message, record: bytes }: Row): Sent {
+  const { place, ...record } = deserialize(bytes);
+  return { entry: BigInt(entry), message, record, ...(place !== undefined && { place }) };
 }
 
 function explained<T>(task: () => T): T {

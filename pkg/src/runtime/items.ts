@@ -96,7 +96,8 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
     this.#page = await this.#source.read(key, this.#after, PAGE_BYTES);
     this.#next = 0;
     const first = this.#page[0]?.item ?? 0n;
-    if (this.#after > 0n && first > this.#after + 1n) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
+    // Other high bits mean a successor stream, whose numbers start higher.
+    if (this.#after > 0n && first > this.#after + 1n && first >> 40n === this.#after >> 40n) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
     if (this.#page.length > 0 || this.#isDone) return;
     if (failure) throw RemudaError.fromFailure(failure);
     if (changes === this.#changes && !this.#signal?.aborted) {

@@ -1,6 +1,9 @@
 /** A recovery or a migration moves the groups of a stream, and finishes on a stream that is full. */
 import { randomBytes } from "node:crypto";
-import { createStream, migrateStream, recoverStream } from "remuda/admin";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "remuda";
+import { createStream, listStreams, migrateStream, recoverStream } from "remuda/admin";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
 
@@ -8,8 +11,24 @@ const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN", "
 const JOBS = { lane: "jobs", group: "workers" };
 const textOf = ({ payload }) => new TextDecoder().decode(payload);
 
+/** The owner's state, and the provider's streams with their records and bytes. */
+async function stored(team) {
+  const { state } = team.owner;
+  const streams = (await listStreams(team.owner)).map((it) => [it.streamId, it.status, it.recordBytes]);
+  return [
+    readdirSync(state).map((name) => readFileSync(join(state, name), "utf8")),
+    streams,
+    (await team.admin.read()).stream,
+  ];
+}
+
+/** A dry run comes first. It must change nothing, and give the same counts. */
 async function recover(team, options = {}) {
+  const before = await stored(team);
+  const forecast = await recoverStream({ ...team.owner, dryRun: true });
+  expect(await stored(team)).toEqual(before);
   const result = await recoverStream({ ...team.owner, confirm: () => true, ...options });
+  expect({ ...result, lanes: {}, stream: undefined }).toEqual(forecast);
   team.admin = result.stream;
   return result;
 }
@@ -90,8 +109,41 @@ for (const streamClass of ["standard", "fast"]) {
     const config = { retainedBytesLimit: 1 << 20 };
     const to = await createStream({ ...team.owner, name: "small", class: streamClass, config });
     const migrate = () => migrateStream({ from: team.admin, to, redirect: () => null });
+    const dryRun = await migrateStream({ from: team.admin, to, redirect: () => null, dryRun: true });
+    expect([dryRun.records, dryRun.proven, await put(alice, "still open")]).toMatchObject([8, 8, { durable: true }]);
     expect(await refusal(migrate())).toMatch(/^provider\/backpressure.*retainedBytesLimit/);
     await to.configure({ retainedBytesLimit: 4 << 20 });
-    expect((await migrate()).records).toBe(8);
+    expect((await migrate()).records).toBe(9);
   });
 }
+
+test("a copy passes an unreadable record and an overdue one, and outlasts a crash of the provider", async ({
+  programs,
+}) => {
+  const team = await startHosted(programs, { encrypted: true });
+  const alice = await team.join("alice");
+  const texts = Array.from({ length: 40 }, (_, index) => `text ${index}`);
+  await Promise.all(texts.map((text, index) => put(alice, text, index % 2 ? "chat" : "side")));
+  await alice.send({ lane: "chat", payload: "overdue", expiresAtMs: 1n });
+  const { options } = alice.setup;
+  const dataKeys = options.dataKeys.map(({ generation }) => ({ generation, key: randomBytes(32) }));
+  const { context, streamId, grant, key: signer, endpoints: endpoint } = options;
+  const kind = { node: team.host.url, laneNames: true, allowLoopback: true };
+  await put(
+    await programs.own(connect({ ...kind, context, streamId, grant, signer, endpoint, dataKeys })),
+    "wrong key",
+  );
+  const order = async (client) => {
+    const found = [];
+    for await (const item of client.subscribe({ lanes: ["chat", "side"], from: "start" }))
+      if (item.payload && found.push([item.messageId, textOf(item), item.expiresAtMs]) === 41) return found;
+  };
+  const before = await order(alice);
+  let crash: Promise<unknown>;
+  const onProgress = ({ step, count }) => {
+    if (step === "copy" && count === 20) crash ??= team.host.end().then(() => team.host.start());
+  };
+  expect(await recover(team, { onProgress })).toMatchObject({ records: 41, proven: 41, unreadable: 1 });
+  await crash;
+  expect(await order(await team.join("bob"))).toEqual(before);
+});

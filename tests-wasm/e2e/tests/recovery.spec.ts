@@ -84,6 +84,10 @@ test("the manual's backup and restore lose nothing that a member holds", async (
     code: 3,
     stderr: expect.stringMatching(/new keys:\n {2}"alice"\n {2}"bob".*admin\/not-confirmed/s),
   });
+  expect(await team.run("stream recover team --remove bob --dry-run")).toMatchObject({
+    code: 0,
+    json: { documents: 3, members: ["alice"], removed: ["bob"] },
+  });
   expect(await runManual(programs, team, "Recover")).toMatch(/"documents": 3.*Removed:\n {2}"bob"/s);
   expect((await team.admin.read()).stream.status).toBe("closed");
   expect(await refusal(team.join("bob"))).toMatch(/removed/);

@@ -1,0 +1,68 @@
+/** One subscription's stored items, by the numbers of its store. The records from before its start have 0 and below. */
+
+import { unpack } from "../cbqs/page.js";
+import type { HistoryOptions } from "../cbqs/pager.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Item, RecordItem, StandardRecordItem, SubscriptionSpec } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { type PlaceKey, placeKey } from "../common/place.js";
+import { PAGE_BYTES } from "../runtime/items.js";
+
+export type Spec = SubscriptionSpec & HistoryOptions;
+export type Call = Remuda["worker"]["call"];
+
+const EARLIER_PAGE = 128n;
+
+export function placeOf(record: RecordItem | StandardRecordItem): PlaceKey {
+  return placeKey(record.kind === "record" ? record.brokerEpoch : 0, record.sequence);
+}
+
+export function placeBefore(place: PlaceKey): PlaceKey {
+  const number = BigInt(`0x0${place}`);
+  return number > 0n ? (number - 1n).toString(16).padStart(32, "0") : "";
+}
+
+export class StoredItems {
+  /** `call` must not renumber. Only an online client can fetch earlier records. */
+  constructor(
+    private readonly call: Call,
+    readonly key: string,
+    readonly spec: Spec,
+    private readonly isOnline: boolean,
+  ) {}
+
+  /** Whether the first subscription starts near the stream's head, and not at its oldest record. */
+  get startsAtHead(): boolean {
+    const { from, verification } = this.spec;
+    return from ? from !== "start" : verification !== "receipts";
+  }
+
+  /** The next items, ascending. */
+  async after(after: bigint, maxBytes = PAGE_BYTES, maxItems?: number): Promise<Item[]> {
+    for (let from = after; from < 0n; from += EARLIER_PAGE) {
+      const through = from + EARLIER_PAGE < 0n ? from + EARLIER_PAGE : 0n;
+      const page = await this.before(through + 1n, through - from);
+      if (page.length > 0) return page.reverse();
+    }
+    return unpack(await this.call("read", [this.key, after < 0n ? 0n : after, maxBytes, maxItems]));
+  }
+
+  /** The records before the number `before`, which is at most 1. Newest first, and fewer only at the end of the history. */
+  async before(before: bigint, count = EARLIER_PAGE): Promise<Item[]> {
+    const key = await this.call("earlierKey", [this.key]);
+    const found: Item[] = [];
+    for (let left = Number(count); left > 0; left = Number(count) - found.length) {
+      const after = 1n - before + BigInt(found.length);
+      const page = unpack(await this.call("read", [key, after, PAGE_BYTES, left]).catch(skipGone));
+      found.push(...page.map((item) => ({ ...item, item: 1n - item.item })));
+      if (page.length === 0 && !(this.isOnline && (await this.call("loadEarlier", [this.spec, left])))) break;
+    }
+    return found;
+  }
+}
+
+/** Pruning deletes all earlier records. They are fetched again under the same numbers. */
+function skipGone(thrown: unknown): Item[] {
+  if (RemudaError.from(thrown).code !== "client/items-gone") throw thrown;
+  return [];
+}

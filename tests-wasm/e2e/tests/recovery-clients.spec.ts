@@ -1,0 +1,201 @@
+/** Readers and producers continue in a successor stream where they were. */
+import { createHash } from "node:crypto";
+import { cpSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { backUpProvider, createStream, migrateStream, recoverStream } from "remuda/admin";
+import { FULL } from "../../support/machine.mjs";
+import { put, startHosted } from "../support/hosted.js";
+import { expect, type Programs, test } from "../support/programs.js";
+
+const idOf = (text: string) => createHash("sha256").update(text).digest("hex");
+const send = async (client, payload: string, lane = "chat") =>
+  (await client.append({ lane, payload, messageId: idOf(payload) })).durable;
+
+async function start(programs: Programs, kind: object) {
+  const team = await startHosted(programs, kind, ["--backups", "backups"]);
+  let moves = 0;
+  return Object.assign(team, {
+    device: (user: string) => team.join(user, { storage: { path: join(programs.folder, user) } }),
+    async recover() {
+      team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
+    },
+    async migrate() {
+      const to = await createStream({ ...team.owner, ...kind, name: `move ${++moves}` });
+      await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
+    },
+    async restore({ folder }) {
+      await team.host.end();
+      rmSync(join(programs.folder, "data"), { recursive: true });
+      cpSync(resolve(programs.folder, folder), join(programs.folder, "data"), { recursive: true });
+      await team.host.start();
+    },
+  });
+}
+
+/** An application that stores the last item that it has handled. */
+class Reader {
+  after = 0n;
+
+  constructor(readonly options: object) {}
+
+  /** Handles items through the text `last`. A gap shows with the ids that it names. */
+  async read(client, last: string, { prunes = false } = {}): Promise<unknown[]> {
+    const subscription = client.subscribe({ lanes: ["chat", "side"], ...this.options, after: this.after });
+    const seen = [];
+    for await (const item of subscription) {
+      expect(item.item).toBeGreaterThan(this.after);
+      this.after = item.item;
+      if (item.kind === "gap") seen.push(item.lost?.map(({ messageId }) => messageId) ?? "gap");
+      if (item.record === "application") seen.push(new TextDecoder().decode(item.payload));
+      if (seen.at(-1) === last) break;
+    }
+    if (prunes) await subscription.prune({ through: this.after });
+    return seen;
+  }
+
+  open(client): Promise<boolean> {
+    return client.subscribe({ lanes: ["chat", "side"], ...this.options }).caughtUp();
+  }
+}
+
+for (const streamClass of ["standard", "fast"]) {
+  test(`readers and a producer of a ${streamClass} stream follow a recovery and two migrations`, async ({
+    programs,
+  }) => {
+    test.skip(!FULL && streamClass === "standard", "Only the full run covers both classes.");
+    const team = await start(programs, { class: streamClass, encrypted: true, authors: streamClass === "fast" });
+    let writer = await team.device("writer");
+    for (const lane of ["chat", "side"]) await put(writer, "before the readers", lane);
+    let client = await team.device("reader");
+    const [behind, latest] = [new Reader({ from: "start" }), new Reader({ from: { last: 1 } })];
+    const [now, idle] = [new Reader({ from: "now" }), new Reader({ from: "now", lanes: ["quiet"] })];
+    await put(writer, "too early", "quiet");
+    await Promise.all([latest, now, idle].map((reader) => reader.open(client)));
+    for (const text of "abcd") await send(writer, text, text === "b" ? "side" : "chat");
+    await behind.read(client, "a");
+    await latest.read(client, "c");
+    await now.read(client, "d", { prunes: true });
+    await client.close();
+    await send(writer, "e", "side");
+    await put(writer, "first", "quiet");
+    // Another member may use the same id.
+    await (await (await team.join("other")).append({ lane: "chat", payload: "f", messageId: idOf("a") })).durable;
+    await writer.close();
+
+    await team.recover();
+    writer = await team.device("writer");
+    for (const text of "dg") await send(writer, text);
+    await writer.close();
+    client = await team.device("reader");
+    expect((await behind.read(client, "f")).join("")).toBe("bcdef");
+    expect((await latest.read(client, "g")).join("")).toBe("defg");
+    expect((await now.read(client, "e")).filter((it) => it !== "gap")).toEqual(["e"]);
+    expect(await idle.read(client, "first")).toEqual(["first"]);
+    await client.close();
+
+    await team.migrate();
+    await team.migrate();
+    writer = await team.device("writer");
+    for (const text of "agh") await send(writer, text);
+    client = await team.device("reader");
+    expect(await behind.read(client, "h", { prunes: true })).toEqual(["g", "h"]);
+    expect(await latest.read(client, "h")).toEqual(["h"]);
+    expect(await now.read(client, "h")).toEqual(["f", "g", "h"]);
+    const all = await new Reader({ from: "start" }).read(await team.join("newcomer"), "h");
+    expect(all.slice(2).join("")).toBe("abcdefgh");
+    await Promise.all([client.close(), writer.close()]);
+
+    await team.migrate();
+    await send(await team.device("writer"), "i");
+    behind.after = 0n;
+    expect(await behind.read(await team.device("reader"), "i"), "pruned items stay pruned").toEqual(["i"]);
+  });
+
+  test(`a reader of a ${streamClass} stream that was ahead of the backup is told what is lost`, async ({
+    programs,
+  }) => {
+    test.skip(!FULL && streamClass === "fast", "Only the full run covers both classes.");
+    const team = await start(programs, { class: streamClass });
+    let [client, writer] = [await team.device("reader"), await team.device("writer")];
+    const [ahead, behind] = [new Reader({}), new Reader({})];
+    await put(writer, "makes the lane", "side");
+    await ahead.open(client);
+    await send(writer, "a");
+    await send(writer, "b");
+    const backup = await backUpProvider(team.owner);
+    for (const text of "cde") await send(writer, text);
+    await ahead.read(client, "e");
+    await behind.read(client, "a");
+    await Promise.all([client.close(), writer.close()]);
+    await team.restore(backup);
+    // These take the places of lost records.
+    const early = await team.join("early");
+    for (const text of "xy") await send(early, text);
+    await team.recover();
+
+    [client, writer] = [await team.device("reader"), await team.device("writer")];
+    for (const text of "bcz") await send(writer, text);
+    const lost = [..."cde"].map(idOf);
+    expect(await ahead.read(client, "z")).toEqual([lost, ..."xycz"]);
+    expect(await behind.read(client, "z")).toEqual([lost, ..."bxycz"]);
+  });
+}
+
+test("an append whose answer was lost is not repeated in the successor", async ({ programs }) => {
+  test.skip(process.platform === "win32", "It pauses the provider with a signal.");
+  const team = await start(programs, { class: "standard" });
+  const writer = await team.device("writer");
+  await put(writer, "first");
+  team.host.child.kill("SIGSTOP");
+  const ticket = await writer.append({ lane: "chat", payload: "once", messageId: idOf("once") });
+  await expect.poll(() => ticket.state).toBe("sent");
+  cpSync(join(programs.folder, "writer"), join(programs.folder, "crashed"), { recursive: true });
+  team.host.child.kill("SIGCONT");
+  await ticket.durable;
+  await writer.close();
+  await team.migrate();
+  const restarted = await team.join("writer", { storage: { path: join(programs.folder, "crashed") } });
+  for (const text of ["once", "last"]) await send(restarted, text);
+  expect(await new Reader({ lanes: ["chat"] }).read(restarted, "last")).toEqual(["first", "once", "last"]);
+});
+
+test("a page continues after its last item, and pages back from there", async ({ context, programs }) => {
+  const team = await start(programs, {});
+  await context.addCookies([{ name: "user", value: "alice", url: team.url }]);
+  const page = await context.newPage();
+  const open = async () => {
+    await page.goto(`${team.url}/app.html`);
+    await page.evaluate(async () => {
+      const client = await app.remuda.connect("/access");
+      window.chat = client.subscribe({ lanes: ["chat"], after: BigInt(localStorage.after ?? 0) });
+      await chat.caughtUp();
+    });
+  };
+  const write = async (texts: string) => {
+    const bob = await team.join("bob");
+    for (const text of texts) await put(bob, text);
+    await bob.close();
+  };
+  const readThrough = (last: string) =>
+    page.evaluate(async (last) => {
+      let texts = "";
+      for await (const item of chat) {
+        localStorage.after = item.item;
+        if (item.kind !== "transition") texts += item.payload ? new TextDecoder().decode(item.payload) : item.kind;
+        if (texts.endsWith(last)) return texts;
+      }
+    }, last);
+  await write("a");
+  await open();
+  await write("bc");
+  expect(await readThrough("b")).toBe("b");
+  await page.goto("about:blank");
+  await write("d");
+  await team.recover();
+  await write("e");
+  await open();
+  expect(await readThrough("e")).toBe("cde");
+  await open();
+  const earlier = () => chat.loadEarlier(9).then((all) => all.map((it) => new TextDecoder().decode(it.payload)));
+  expect((await page.evaluate(earlier)).join("")).toBe("abcde");
+});
