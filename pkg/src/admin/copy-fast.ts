@@ -32,7 +32,7 @@ export async function copyFast(copy: RecordCopy, maxMessageBytes: number): Promi
   const hasGap = hasExpired || unreadable > 0;
   const result = { records, proven: records, unreadable, hasGap, documents: 0, incomplete: [] as string[] };
   await inParallel(
-    lanes.filter((lane) => !plain.has(lane)),
+    lanes.filter((lane) => !plain.has(lane) && !lane.isDeleted),
     async ({ from, to, isNamed }) => {
       const content = await readLane(new LaneReader(source, from));
       await retained.requireWhole(from, content);
@@ -72,7 +72,7 @@ async function survey({ source, end, lanes }: RecordCopy) {
   const candidates = new Map<string, { copy: LaneCopy; hasExpired: boolean }>();
   await inParallel(lanes, async (copy) => {
     const [head] = (await heads([copy.from])).lanes;
-    if (!head || head.snapshot) return;
+    if (!head || head.snapshot || copy.isDeleted) return;
     const mayHaveArchive = floor !== "" && head.last > head.expired;
     const [first] = mayHaveArchive ? (await source.worker.call("history", [copy.from, ""])).batches : [];
     if (!first || first.end.place > floor) candidates.set(copy.from, { copy, hasExpired: head.expired !== "" });

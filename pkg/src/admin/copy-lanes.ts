@@ -12,6 +12,8 @@ export interface LaneCopy {
   to: string;
   isNamed: boolean;
   isClosed: boolean;
+  /** The owner has deleted its document. Its copy stays empty. */
+  isDeleted?: boolean;
   creation: NewLane;
 }
 

@@ -68,7 +68,10 @@ export async function countStream(from: StreamAdmin, purpose: Purpose, options: 
 async function copyContent(from: Side, to: Side | null, progress: Progress, purpose: Purpose): Promise<Copied> {
   const [source, target] = [from.remuda, to?.remuda ?? null];
   const { deliveryClass, config } = (await (to ?? from).admin.read()).stream;
-  const lanes = await copyLanes(source, target);
+  const deleted = new Set((await from.admin.state.load()).deletedLanes);
+  const lanes = (await copyLanes(source, target)).map((lane) =>
+    lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane,
+  );
   const end = target && (await withinRate(source, () => markEnd(source)));
   const places = new PlaceRecorder();
   // A recovery has no `copy` option that could read them instead.

@@ -57,7 +57,11 @@ export async function deleteDocument(
     throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
-  return { lanes, goneAtMs: await deleteLanes(owner, lanes, now) };
+  const goneAtMs = await deleteLanes(owner, lanes, now);
+  await owner.state.change((state) => {
+    state.deletedLanes = [...new Set([...(state.deletedLanes ?? []), ...lanes])];
+  });
+  return { lanes, goneAtMs };
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */

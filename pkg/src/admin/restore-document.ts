@@ -65,6 +65,9 @@ export function restoreDocument(
     if ((await state.load()).migration) throw adminError("admin/migrating");
     return owner.withClient(async (remuda) => {
       const { lane, existing } = await findDocument(owner, remuda, document);
+      await state.change((stored) => {
+        stored.deletedLanes &&= stored.deletedLanes.filter((id) => !existing.some((entry) => entry.lane === id));
+      });
       await reopenLanes(
         owner,
         existing.map((entry) => entry.lane),
