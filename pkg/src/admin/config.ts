@@ -30,3 +30,8 @@ export function changeConfig(config: StreamConfig, changes: ConfigChanges = {}):
   if (unknown) throw invalid("config", `made of ${Object.keys(config).join(", ")}`, unknown);
   return { ...config, ...changes };
 }
+
+/** The form that the state stores. */
+export function toNumbers(config: Loose<StreamConfig>): Record<string, number> {
+  return Object.fromEntries(Object.entries(config).map(([field, value]) => [field, Number(value)]));
+}

@@ -1,6 +1,7 @@
 /** Copies retained records in the order of their stream, and reads them back verified. */
 import { substituteId } from "../access/place-map.js";
 import { placeOf } from "../access/stored-items.js";
+import { mayApply } from "../authors/documents.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { requireChecked, signatureOf } from "./copy-authors.js";
@@ -36,6 +37,8 @@ export interface RecordCopy {
   lanes: LaneCopy[];
   /** Whether records that no key decrypts are counted and left behind. Otherwise they end the copy. */
   skipsUnreadable: boolean;
+  /** Whether the stream has had authors since its first record. */
+  isStrict: boolean;
   places: PlaceRecorder;
   progress: Progress;
 }
@@ -90,6 +93,8 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
       throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
     requireChecked(copy.source, item);
+    // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
+    if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
     if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
     if (item.payload) yield item as Readable;
   }

@@ -68,7 +68,8 @@ export async function countStream(from: StreamAdmin, purpose: Purpose, options: 
 async function copyContent(from: Side, to: Side | null, progress: Progress, purpose: Purpose): Promise<Copied> {
   const [source, target] = [from.remuda, to?.remuda ?? null];
   const { deliveryClass, config } = (await (to ?? from).admin.read()).stream;
-  const deleted = new Set((await from.admin.state.load()).deletedLanes);
+  const { deletedLanes, authors } = await from.admin.state.load();
+  const deleted = new Set(deletedLanes);
   const lanes = (await copyLanes(source, target)).map((lane) =>
     lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane,
   );
@@ -76,7 +77,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const places = new PlaceRecorder();
   // A recovery has no `copy` option that could read them instead.
   const skipsUnreadable = purpose === "recovery" || deliveryClass === "fast";
-  const copy = { source, target, end, lanes, skipsUnreadable, places, progress };
+  const copy = { source, target, end, lanes, skipsUnreadable, isStrict: authors?.isStrict === true, places, progress };
   const copyStandard = async (): Promise<Omit<MigrationResult, "lanes">> => {
     const counts = await copyRecords(copy, lanes);
     return { ...counts, proven: counts.records, ...(await copyGroups(from, to, { lanes, runs: places.runs })) };

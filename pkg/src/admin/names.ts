@@ -1,5 +1,6 @@
 /** The streams that have had one name. The record outlasts their provider, and leads from the name to a successor. */
 import { bytesToHex } from "../common/hex.js";
+import { toNumbers } from "./config.js";
 import { checkOwnerKeys, type OwnerKeys } from "./keys.js";
 import type { Platform } from "./platform.js";
 import { openState, type StateFile, type StateStore } from "./state.js";
@@ -44,8 +45,7 @@ export class NameRecord {
   }
 
   static describe(context: string, { streamId, deliveryClass, encrypted, config }: StreamRecord): NamedStream {
-    const numbers = Object.fromEntries(Object.entries(config).map(([field, value]) => [field, Number(value)]));
-    return { context, streamId, class: deliveryClass, encrypted, config: numbers };
+    return { context, streamId, class: deliveryClass, encrypted, config: toNumbers(config) };
   }
 
   async streams(): Promise<NamedStream[]> {

@@ -119,7 +119,8 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
 
   const recovery = await names.begin({ source, isLost, successorNonce: successorNonce(source.streamId) });
   const authors = Boolean(draft.authors ?? options.authors);
-  const kind = { class: source.class, encrypted: source.encrypted, config: source.config, authors };
+  const config = (isLost && draft.config) || source.config;
+  const kind = { class: source.class, encrypted: source.encrypted, config, authors };
   const to = await createByNonce(named, BigInt(`0x${recovery.successorNonce}`), { ...options, ...kind });
   const lock = (state: StreamState): void => {
     // A member who has joined since the list was shown stays, unless the list replaces stale state.

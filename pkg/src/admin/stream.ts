@@ -11,7 +11,7 @@ import { Access } from "./access.js";
 import type { AdminKeyRotation } from "./admin-key.js";
 import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
-import { changeConfig } from "./config.js";
+import { changeConfig, toNumbers } from "./config.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
@@ -154,6 +154,9 @@ export class StreamAdmin {
       { type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false },
       options,
     );
+    await this.state.change((state) => {
+      state.config = toNumbers(config);
+    });
   }
 
   /** Closes the stream for good. Nobody can read or append afterwards. */

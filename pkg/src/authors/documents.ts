@@ -12,7 +12,7 @@ import { NO_MESSAGE_ID } from "./format.js";
 import type { Subject, Verdict, Verifier } from "./verifier.js";
 
 /** One rule for records and snapshots, so that all readers apply the same edits. */
-function mayApply(authorship: Authorship, isStrict: boolean): boolean {
+export function mayApply(authorship: Authorship, isStrict: boolean): boolean {
   if (authorship === "unsigned" || authorship === "unknown-key") return !isStrict;
   return authorship !== "forged" && authorship !== "removed";
 }
