@@ -1,4 +1,7 @@
-/** The peak memory of a process that recovers a standard stream of 100 MB, and one of 1 GB. Each record has 50 kB. */
+/**
+ * The peak memory of a process that recovers a stream of 100 MB, and one of 1 GB. `REMUDA_MEGABYTES` sets the smaller size.
+ * Small records are counted with the provider's overhead.
+ */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
@@ -10,24 +13,37 @@ const RECOVER = `import { recoverStream } from "remuda/admin";
   await recoverStream({ ...JSON.parse(process.argv[1]), confirm: () => true });
   process.stdout.write(String(process.resourceUsage().maxRSS / 1024));`;
 
-test("recovery", async ({ programs }) => {
-  const host = await programs.host([]);
-  const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+const MEGABYTES = Number(process.env.REMUDA_MEGABYTES ?? 100);
+const SHAPES = [
+  { streamClass: "standard", size: "large", bytes: 50_000, perMegabyte: 20 },
+  { streamClass: "fast", size: "large", bytes: 50_000, perMegabyte: 20 },
+  { streamClass: "standard", size: "small", bytes: 150, perMegabyte: 1_000 },
+] as const;
 
-  async function measure(megabytes: number): Promise<number> {
-    const options = { ...owner, name: `${megabytes} MB` };
-    const config = { retainedBytesLimit: 2e9, maxAppendBytesPerSec: 64e6 };
-    const writer = await programs.own((await createStream({ ...options, class: "standard", config })).connect());
-    const add = async () => (await writer.append({ lane: "log", payload: randomBytes(50_000) })).durable;
-    for (let done = 0; done < megabytes; done++) await Promise.all(Array.from({ length: 20 }, add));
-    await writer.close();
-    const startMs = performance.now();
-    const args = ["--input-type=module", "-e", RECOVER, JSON.stringify(options)];
-    const peak = Number((await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })).stdout);
-    console.log(`bench: recovery of ${megabytes} MB, time = ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
-    console.log(`bench: recovery of ${megabytes} MB, peak memory = ${peak.toFixed(0)} MB`);
-    return peak;
-  }
-  const small = await measure(100);
-  console.log(`bench: recovery, peak memory of 1 GB over 100 MB = ${((await measure(1_000)) / small).toFixed(2)} x`);
-});
+for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
+  test(`recovery of a ${streamClass} stream with ${size} records`, async ({ programs }) => {
+    const host = await programs.host([]);
+    const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+    const title = `bench: recovery, ${streamClass}, ${size} records`;
+
+    async function measure(megabytes: number): Promise<number> {
+      const options = { ...owner, name: `${megabytes} MB` };
+      const config = { retainedBytesLimit: 2e9, maxAppendBytesPerSec: 64e6 };
+      const writer = await programs.own((await createStream({ ...options, class: streamClass, config })).connect());
+      const add = async () =>
+        (await writer.append({ lane: "log", payload: randomBytes(bytes), ordered: false })).durable;
+      for (let done = 0; done < megabytes; done++) await Promise.all(Array.from({ length: perMegabyte }, add));
+      await writer.close();
+      const startMs = performance.now();
+      const args = ["--input-type=module", "-e", RECOVER, JSON.stringify(options)];
+      const peak = Number((await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })).stdout);
+      console.log(`${title}, ${megabytes} MB, time = ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
+      console.log(`${title}, ${megabytes} MB, peak memory = ${peak.toFixed(0)} MB`);
+      return peak;
+    }
+    const small = await measure(MEGABYTES);
+    console.log(
+      `${title}, peak memory of ten times the size = ${((await measure(10 * MEGABYTES)) / small).toFixed(2)} x`,
+    );
+  });
+}
