@@ -5,9 +5,9 @@ import * as Y from "yjs";
 import { CLASSES } from "./servers.mjs";
 
 export const DOCUMENTS = ["plan", "notes"];
-const GROUP = { lane: "jobs", group: "workers" };
+export const GROUP = { lane: "jobs", group: "workers" };
 
-const textOf = ({ payload }) => new TextDecoder().decode(payload);
+export const textOf = ({ payload }) => new TextDecoder().decode(payload);
 const describe = (client) => {
   const { connection, halted, subscriptions, outbox, clockOffsetMs } = client.status;
   return {

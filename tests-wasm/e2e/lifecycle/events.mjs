@@ -2,9 +2,12 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { backUpProvider, recoverStream } from "remuda/admin";
+import { backUpProvider, defaultConfig, recoverStream } from "remuda/admin";
 import { setClock } from "./clock.cjs";
+import { DOCUMENTS } from "./devices.mjs";
+import { requireModel, takeInventory } from "./inventory.mjs";
 import { CLASSES } from "./servers.mjs";
+import { Stock } from "./stock.mjs";
 import { replace } from "./storage.mjs";
 import { DAY_MS, until } from "./team.mjs";
 
@@ -16,6 +19,7 @@ export class Events {
   #clock = { passedMs: 0, provider: 0, application: 0 };
   #backup;
   #joins = 0;
+  #stocks = 0;
   #wasProviderLost = false;
   /** The offline edit of each absent device. */
   #offlineEdits = new Map();
@@ -138,14 +142,73 @@ export class Events {
   }
 
   async backUp() {
+    // Devices may still be sending edits that they have brought from an earlier stream.
+    const providers = this.team.present.flatMap((device) => device.providers);
+    await Promise.all(providers.map((provider) => provider.whenSynced.then(() => provider.whenDurable())));
     const { folder, skipped } = await backUpProvider(this.team.endpoint.owner);
     assert.deepEqual(skipped, []);
     replace("state.backup", "state");
     this.#backup = { folder, saved: new Set(this.team.saved) };
   }
 
+  /** Backs up state of every kind, in streams that are full. Bots get ahead of the backup before it is restored. */
+  async restoreStock() {
+    const { team } = this;
+    const stock = new Stock(team, ++this.#stocks);
+    await Promise.all([stock.store(), team.writeBulk()]);
+    await team.check();
+    await this.#setLimits(async (stream) => (await stream.usage()).recordBytes + team.pick([100, 50_000]));
+    await this.backUp();
+    await this.#setLimits();
+    await Promise.all([stock.advance(), team.write()]);
+    await team.check();
+    await this.#restore({ stock });
+  }
+
+  #setLimits(limitOf = () => defaultConfig("fast").retainedBytesLimit) {
+    return this.team.endpoint.onEachStream(async (stream) =>
+      stream.configure({ retainedBytesLimit: await limitOf(stream) }),
+    );
+  }
+
+  /** Recovers one stream. The successor must hold what the restored stream held, and that must be what the model says. */
+  async #recover(name, options, stock) {
+    const { team } = this;
+    const { owner } = team.endpoint;
+    const recover = (more) => recoverStream({ ...owner, name, ...options, confirm: () => true, ...more });
+    if (options.lost) return recover();
+    const backedUp = [...this.#backup.saved].filter(({ isRolledBack }) => !isRolledBack);
+    const recent = backedUp.filter(({ atMs }) => Date.now() - atMs < DAY_MS / 2);
+    const isRecent = (lane, text) => stock?.lanes.includes(lane) || recent.some((facts) => facts.text === text);
+    const before = await takeInventory(team, { ...owner, state: "state.restored" }, name, isRecent);
+    const forecast = stock && (await recover({ dryRun: true }));
+    const { stream: _, ...result } = await recover();
+    const after = await takeInventory(team, owner, name, isRecent);
+
+    const textsOf = (isInLane) => recent.filter(isInLane).map(({ text }) => text);
+    const chat = textsOf((facts) => facts.chat === name);
+    const jobs = textsOf(({ isJob }) => isJob && name === "standard");
+    requireModel(before, { records: { chat, jobs } });
+    if (stock) requireModel(before, stock.model[name]);
+    for (const [index, room] of name === "fast" ? DOCUMENTS.entries() : []) {
+      const edits = [...this.#backup.saved].filter(({ document }) => document === index);
+      for (const { text } of edits) assert(before.documents[room].includes(text), `${room} lacks ${text}`);
+    }
+    // The copy raises the limit of a full stream, and the owner has corrected the members.
+    const { retainedBytesLimit } = after.settings.config;
+    assert(retainedBytesLimit >= before.settings.config.retainedBytesLimit);
+    Object.assign(before.settings.config, stock && { retainedBytesLimit });
+    assert.deepEqual(after, { ...before, members: [...options.add].sort() });
+    if (stock)
+      assert.deepEqual(
+        [forecast.groups, forecast.files, forecast.documents],
+        [result.groups, result.files, result.documents],
+      );
+    assert.equal(result.unreadable, 0);
+  }
+
   /** Follows the manual's steps for a restore, or for a provider that is lost for good. */
-  async #restore({ lost = false } = {}) {
+  async #restore({ lost = false, stock } = {}) {
     const { team } = this;
     const { endpoint } = team;
     endpoint.isDown = true;
@@ -153,6 +216,7 @@ export class Events {
     await this.#restart("SIGKILL", () => {
       if (lost) return team.provider.storage.lose();
       team.provider.storage.restore(this.#backup.folder);
+      replace("state.restored", "state.backup");
       if (team.pick([true, false])) replace("state", "state.backup");
     });
     await until(() => team.present.flatMap((device) => this.#unreportedRollback(device)), 30_000);
@@ -160,14 +224,14 @@ export class Events {
     for (const facts of team.saved) facts.isRolledBack ||= lost || !this.#backup.saved.has(facts);
 
     const [add, remove] = [[...team.users, "bot"], team.removed.map(({ device }) => device.user)];
-    for (const name of CLASSES)
-      await recoverStream({ ...endpoint.owner, name, lost, add, remove, confirm: () => true });
+    await Promise.all(CLASSES.map((name) => this.#recover(name, { lost, add, remove }, stock)));
     await endpoint.deploy();
+    if (stock) await this.#setLimits();
     endpoint.isDown = false;
     await team.bot.client.close();
     await team.bot.connect();
     for (const device of team.devices) device.isOnOldStream = true;
-    await Promise.all(team.present.map((device) => this.#followRecovery(device)));
+    await Promise.all([stock?.use(), ...team.present.map((device) => this.#followRecovery(device))]);
     await this.backUp();
   }
 

@@ -3,12 +3,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { getRequestListener } from "@hono/node-server";
 import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
 import { Database, Folder } from "./storage.mjs";
 
 export const CLASSES = ["fast", "standard"];
-const BOT_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "LANE_ADMIN"];
+const BOT_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 
 export class Provider {
   /** How far its clock will be ahead of the system's after the next start. */
@@ -77,9 +78,16 @@ export class Endpoint {
   }
 
   async listen() {
-    const server = createServer((request, response) => {
-      if (this.isDown || this.unreachable.has(request.headers.authorization.slice(7))) request.destroy();
-      else this.#handlers[request.url.slice(1)](request, response);
+    // An outage refuses a client's first request and delays the later ones, so that the test waits for no back-off.
+    const refused = new Set();
+    const server = createServer(async (request, response) => {
+      const [name, token] = [request.url.slice(1), request.headers.authorization.slice(7)];
+      const isCut = () => this.isDown || this.unreachable.has(token);
+      if (isCut() && !refused.has(name + token)) return refused.add(name + token) && request.destroy();
+      while (isCut() && !request.socket.destroyed) await sleep(50);
+      if (request.socket.destroyed) return;
+      refused.delete(name + token);
+      this.#handlers[name](request, response);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     this.url = `http://127.0.0.1:${server.address().port}`;
@@ -91,7 +99,7 @@ export class Endpoint {
       const stream = await createStream({ ...this.owner, name, class: name, encrypted: this.encrypted });
       const authorize = ({ headers }) => {
         const [user] = headers.get("authorization").slice(7).split("/");
-        return user === "bot" ? { user, verbs: BOT_VERBS } : { user };
+        return user === "bot" ? { user, verbs: BOT_VERBS, closeLanes: true } : { user };
       };
       const handler = accessHandler({ stream, authorize, onError: (error) => this.errors.push(error.message) });
       this.streams[name] = stream;

@@ -1,7 +1,8 @@
 /** A team, everything that it has saved, and the guarantees that must hold after each event. */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Bot, Device, DOCUMENTS } from "./devices.mjs";
+import { Bot, Device, DOCUMENTS, GROUP } from "./devices.mjs";
 import { CLASSES, Endpoint, Provider } from "./servers.mjs";
 
 export const DAY_MS = 86_400_000;
@@ -25,6 +26,11 @@ export class Team {
   removed = [];
   /** Every text that was reported as durable: an edit, a message or a job. */
   saved = [];
+  /** The names of everything that an inventory looks for, and the references of files by class. */
+  lanes = ["chat", "jobs", "bulk"];
+  documents = [...DOCUMENTS];
+  groups = [GROUP];
+  files = { fast: [], standard: [] };
   #written = 0;
   #deviceCount = 0;
 
@@ -99,6 +105,13 @@ export class Team {
   /** One edit, one message on each stream, and one job. */
   write(device = this.pick(this.present)) {
     return Promise.all(Object.values(this.writers(device)).map((write) => write()));
+  }
+
+  /** Writes about 1 MiB to each stream, so that storage which never shrinks shows by the end of the year. */
+  async writeBulk() {
+    const [device] = this.present;
+    const post = (name) => Array.from({ length: 6 }, () => device.post(name, "bulk", randomBytes(180_000)));
+    await Promise.all(CLASSES.flatMap(post));
   }
 
   #missing(device) {

@@ -1,11 +1,11 @@
-/** Plays one seeded year in the current folder: `year.mjs SEED PORT`. The exit code is 0 if every guarantee held. */
+/** Plays one seeded year in the current folder: `year.mjs SEED PORT MONTHS`. The exit code is 0 if every guarantee held. */
 import assert from "node:assert/strict";
-import { hash, randomBytes } from "node:crypto";
+import { hash } from "node:crypto";
 import { listStreams } from "remuda/admin";
 import { Events } from "./events.mjs";
 import { DAY_MS, Team, until } from "./team.mjs";
 
-const [seed, port] = process.argv.slice(2).map(Number);
+const [seed, port, months] = process.argv.slice(2).map(Number);
 const MIB = 1 << 20;
 
 let draws = 0;
@@ -22,13 +22,6 @@ async function step(name, event) {
   await team.write();
   await team.check();
   for (const timer of [limit, hint]) clearTimeout(timer);
-}
-
-/** Writes about 1 MiB to each stream, so that storage which never shrinks shows by the end of the year. */
-async function writeBulk() {
-  const [device] = team.present;
-  const post = (name) => Array.from({ length: 5 }, () => device.post(name, "bulk", randomBytes(200_000)));
-  await Promise.all([...post("fast"), ...post("standard")]);
 }
 
 /** Waits until last month's records are pruned. No file may be much larger than one month's writes need. */
@@ -57,17 +50,18 @@ async function play() {
     await events.backUp();
   });
   let firstPeakBytes;
-  for (let month = 1; month <= 12; month++) {
+  for (let month = 1; month <= months; month++) {
     for (let count = pick([1, 2]); count > 0; count--) {
       const name = pick(Object.keys(events.random));
       await step(name, events.random[name]);
     }
-    await writeBulk();
-    firstPeakBytes ??= team.provider.peakMemoryBytes();
+    if (month === (seed % months) + 1) await step("restore of a stocked backup", () => events.restoreStock());
     await step(`month ${month} ends`, async () => {
+      await team.writeBulk();
+      firstPeakBytes ??= team.provider.peakMemoryBytes();
       await events.pass(30 * DAY_MS);
       await checkResources(firstPeakBytes);
-      await events.comeBack(() => month === 12 || pick([true, false]));
+      await events.comeBack(() => month === months || pick([true, false]));
     });
   }
   await step("a newcomer reads everything", async () => {
