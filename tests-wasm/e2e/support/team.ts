@@ -65,15 +65,18 @@ export interface Team {
   crash(): Promise<void>;
 }
 
-export const test = base.extend<{ startTeam(...flags: string[]): Promise<Team> }>({
-  startTeam: async ({ browser, provide, watch }, use) => {
+export const test = base.extend<{ isOnDisk: boolean; startTeam(...flags: string[]): Promise<Team> }>({
+  isOnDisk: [false, { option: true }],
+  startTeam: async ({ browser, launchOptions, isOnDisk, provide, watch }, use) => {
+    const newContext = () =>
+      isOnDisk ? browser.browserType().launchPersistentContext("", launchOptions) : browser.newContext();
     const opened: (BrowserContext | Line)[] = [];
     await use(async (...more) => {
       const provider = await provide({ writer: 0, batchMs: 30, control: true, pages: PAGES, more });
       return {
         provider,
         async join(parameters) {
-          const [context, line] = await Promise.all([browser.newContext(), Line.open(provider.url)]);
+          const [context, line] = await Promise.all([newContext(), Line.open(provider.url)]);
           opened.push(context, line);
           watch(context);
           const page = await context.newPage();

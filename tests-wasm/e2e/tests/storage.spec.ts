@@ -1,5 +1,8 @@
 /** Lane sets, pruning, a full database, and history that the provider has pruned. */
 import { expect, STANDARD, test } from "../support/app.js";
+import { ON_DISK } from "../support/disk.js";
+
+test.use(ON_DISK);
 
 for (const [verification, flags] of [
   ["scoped-proofs", []],

@@ -1,5 +1,8 @@
 /** Streams, users and tabs in the default database. */
 import { expect, test } from "../support/app.js";
+import { ON_DISK } from "../support/disk.js";
+
+test.use(ON_DISK);
 
 test("two streams and two memory clients all receive their records", async ({ site }) => {
   await site.stream();

@@ -2,6 +2,8 @@
 import { test } from "../support/team.js";
 import { expect } from "../support/test.js";
 
+test.use({ isOnDisk: true });
+
 test("a paste larger than the outbox, and what is typed after it, outlive an offline tab", async ({ startTeam }) => {
   const { join } = await startTeam();
   const author = await join();
