@@ -334,7 +334,7 @@ export const FAILED = {
 } as const;
 
 export function status(over: Partial<Status> = {}): Status {
-  return { ...UNKNOWN, connection: "open", transport: "web-socket", ...over };
+  return { ...UNKNOWN, connection: "open", transport: "long-poll", ...over };
 }
 
 /** A worker's host, driven as its page would. */

@@ -234,7 +234,7 @@ test("whoever is present or arrives is asked for history that has expired", asyn
   stream.connect(b.client);
   await poll(() => stream.presence.some(([kind]) => kind === REQUEST)).toBe(true);
   expect([provider.synced, errors]).toEqual([false, ["client/history-missing"]]);
-  const greeting = stream.presence[0]!;
+  const greeting = stream.presence.find(([kind]) => kind !== REQUEST)!;
   stream.paint(1n, greeting, AWARENESS);
   await poll(() => stream.presence.filter(([kind]) => kind === REQUEST).length).toBe(2);
 });

@@ -7,6 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::select_all;
+use remuda_wire::grant::Verb;
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -53,6 +54,15 @@ impl Limit {
         let (all, own) = peers.fold((1, 1), |(all, own), peer| (all + 1, own + usize::from(peer.member == member)));
         self.admit(all, own, what)
     }
+}
+
+/// The tab that speaks for a peer on a persistent connection. The peer is removed when either ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Speaker {
+    /// Unique in this process.
+    pub connection: u64,
+    /// The client's name for the tab.
+    pub tab: [u8; 36],
 }
 
 /// A request to set or remove a peer's state.
@@ -119,6 +129,7 @@ struct Peer {
     state: String,
     version: u64,
     expires_ms: u64,
+    speaker: Option<Speaker>,
 }
 
 /// The peers of one lane.
@@ -142,6 +153,14 @@ impl Room {
     fn advance(&self) -> u64 {
         self.version.send_modify(|version| *version += 1);
         *self.version.borrow()
+    }
+
+    fn retain(&mut self, stays: impl Fn(&Peer, bool) -> bool) {
+        let before = self.peers.len();
+        self.peers.retain(|id, peer| stays(peer, self.polls.contains_key(id)));
+        if self.peers.len() < before {
+            self.removed = self.advance();
+        }
     }
 
     fn changes(&self, own: &str, since: Option<u64>) -> Changes {
@@ -185,11 +204,7 @@ impl Rooms {
         }
         self.swept_ms = now_ms;
         self.by_lane.retain(|_, room| {
-            let before = room.peers.len();
-            room.peers.retain(|id, peer| peer.expires_ms > now_ms || room.polls.contains_key(id));
-            if room.peers.len() < before {
-                room.removed = room.advance();
-            }
+            room.retain(|peer, is_polling| is_polling || peer.expires_ms > now_ms);
             !room.peers.is_empty() || !room.polls.is_empty()
         });
     }
@@ -206,11 +221,27 @@ impl Relay {
         rooms
     }
 
+    /// Removes the peers whose speaker has left.
+    pub fn dismiss(&self, env: &Env, has_left: impl Fn(&Speaker) -> bool) {
+        for room in self.rooms(env).by_lane.values_mut() {
+            room.retain(|peer, _| !peer.speaker.as_ref().is_some_and(&has_left));
+        }
+    }
+
     /// Sets or removes the caller's state.
     ///
     /// # Errors
     /// When the update is invalid or outside the grant, or a limit on peers is reached.
-    pub fn set(&self, env: &Env, caller: &AdmittedGrant, update: Update) -> Result<(), Denied> {
+    pub fn set(
+        &self,
+        env: &Env,
+        caller: &AdmittedGrant,
+        update: Update,
+        speaker: Option<Speaker>,
+    ) -> Result<(), Denied> {
+        if !caller.grant.verbs.contains(Verb::Append) {
+            require_consume(caller)?;
+        }
         let Update { lane, session, clock, generation, state } = update;
         let (lane, id, member) = (parse_lane(&lane)?, peer_id(caller, &session)?, caller.member());
         require_lane(&caller.grant, &lane)?;
@@ -241,7 +272,7 @@ impl Relay {
         }
         let room = rooms.open(lane)?;
         let (version, expires_ms) = (room.advance(), env.clock.steady_ms() + GRACE_MS);
-        room.peers.insert(id, Peer { member, clock, generation, state, version, expires_ms });
+        room.peers.insert(id, Peer { member, clock, generation, state, version, expires_ms, speaker });
         Ok(())
     }
 
@@ -249,11 +280,18 @@ impl Relay {
     ///
     /// # Errors
     /// When the poll is invalid, too many are held, or the grant ends meanwhile.
-    pub async fn poll(&self, env: &Env, caller: &AdmittedGrant, poll: &Poll) -> Result<Answer, Denied> {
+    pub async fn poll(
+        &self,
+        env: &Env,
+        caller: &AdmittedGrant,
+        poll: &Poll,
+        speaker: Option<Speaker>,
+    ) -> Result<Answer, Denied> {
+        require_consume(caller)?;
         if !(1..=MAX_LANES_PER_POLL).contains(&poll.lanes.len()) {
             return Err(Denied::malformed(format!("a poll has from 1 to {MAX_LANES_PER_POLL} lanes")));
         }
-        let (mut held, mut versions) = Held::new(self, env, caller, poll)?;
+        let (mut held, mut versions) = Held::new(self, env, caller, poll, speaker)?;
         let (start_ms, first_generation) = (env.clock.steady_ms(), env.stream().encryption_generation);
         loop {
             versions.iter_mut().for_each(watch::Receiver::mark_unchanged);
@@ -272,6 +310,11 @@ impl Relay {
             }
         }
     }
+}
+
+fn require_consume(caller: &AdmittedGrant) -> Result<(), Denied> {
+    let is_allowed = caller.grant.verbs.contains(Verb::Consume);
+    is_allowed.then_some(()).ok_or_else(|| Denied::Forbidden("the grant lacks CONSUME".into()))
 }
 
 fn peer_id(caller: &AdmittedGrant, session: &str) -> Result<String, Denied> {
@@ -297,6 +340,7 @@ impl<'a> Held<'a> {
         env: &'a Env,
         caller: &AdmittedGrant,
         poll: &Poll,
+        speaker: Option<Speaker>,
     ) -> Result<(Self, Vec<watch::Receiver<u64>>), Denied> {
         let (member, mut peers, mut versions) = (caller.member(), Vec::new(), Vec::new());
         for Cursor { lane, session, .. } in &poll.lanes {
@@ -314,6 +358,7 @@ impl<'a> Held<'a> {
         for (lane, id) in peers.iter().flatten() {
             if let Some(room) = rooms.by_lane.get_mut(lane) {
                 *room.polls.entry(id.clone()).or_default() += 1;
+                room.peers.entry(id.clone()).and_modify(|peer| peer.speaker = speaker);
             }
         }
         Ok((Self { relay, env, member, peers, grace_ms: DROPPED_GRACE_MS }, versions))

@@ -166,6 +166,23 @@ fn a_session_is_of_one_transport() {
 }
 
 #[test]
+fn presence_needs_a_session_and_a_wellformed_message() {
+    let provider = Provider::start(&fresh_directory("presence-link"), &[]);
+    let message = |json: &str| Message::Binary(format!("PR{:36}{json}", "tab").into_bytes().into());
+    let cursor = serde_json::json!({ "lane": "0".repeat(64), "session": "0".repeat(16), "version": null });
+    let poll = serde_json::json!({ "id": 7, "poll": { "waitMs": 0, "lanes": [cursor] } }).to_string();
+    let mut socket = Socket::connect(&provider);
+    socket.send(message(&poll));
+    let reply: serde_json::Value = serde_json::from_slice(&socket.bytes()[2..]).expect("JSON");
+    assert_eq!((&reply["id"], &reply["status"], reply["body"].is_null()), (&7.into(), &401.into(), true));
+    for malformed in [Message::Binary("PR".into()), message("{"), message(&format!("{poll:20000}"))] {
+        let mut socket = Socket::connect(&provider);
+        socket.send(malformed);
+        assert_eq!(socket.closed(), 1002);
+    }
+}
+
+#[test]
 fn what_is_no_frame_closes_the_connection() {
     let provider = Provider::start(&fresh_directory("no-frame"), &[]);
     let mut socket = Socket::connect(&provider);

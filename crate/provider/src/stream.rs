@@ -6,6 +6,7 @@ use anyhow::Result;
 use futures_util::future::BoxFuture;
 use remuda_broker::documents::Denied;
 use remuda_broker::exchange::{Connection, Ended, Exchange};
+use remuda_broker::grant::AdmittedGrant;
 use remuda_broker::range;
 use remuda_wire::chain::BrokerState;
 use remuda_wire::frame::ClientFrame;
@@ -45,6 +46,9 @@ pub trait Link: Send {
 
     /// Waits for frames to push. None mean that the connection is over. Cancelling the wait loses nothing.
     fn ready(&mut self) -> BoxFuture<'_, Result<Frames>>;
+
+    /// The grant that the peer has proved. See [`Connection::caller`].
+    fn caller(&self) -> Option<&AdmittedGrant>;
 }
 
 /// A broker with its chain.
@@ -81,5 +85,9 @@ impl Link for Connection<'_> {
 
     fn ready(&mut self) -> BoxFuture<'_, Result<Frames>> {
         Box::pin(Connection::ready(self))
+    }
+
+    fn caller(&self) -> Option<&AdmittedGrant> {
+        Connection::caller(self)
     }
 }

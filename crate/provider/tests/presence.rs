@@ -28,13 +28,13 @@ impl Peer {
 
     fn set(&self, clock: u64, state: Option<&str>) -> Result<(), Denied> {
         let update = json!({ "lane": Bytes32::ZERO.to_string(), "session": self.session, "clock": clock, "generation": 0, "state": state });
-        self.exchange.presence.set(&self.exchange.env, &self.admitted, from_value(update).unwrap())
+        self.exchange.presence.set(&self.exchange.env, &self.admitted, from_value(update).unwrap(), None)
     }
 
     async fn try_poll(&self, last: &Value) -> Result<Value, Denied> {
         let cursor = json!({ "lane": Bytes32::ZERO.to_string(), "session": self.session, "version": last["version"] });
         let poll = from_value(json!({ "lanes": [cursor], "waitMs": u64::MAX })).unwrap();
-        let answer = self.exchange.presence.poll(&self.exchange.env, &self.admitted, &poll).await?;
+        let answer = self.exchange.presence.poll(&self.exchange.env, &self.admitted, &poll, None).await?;
         Ok(to_value(answer).unwrap()["lanes"][0].take())
     }
 
@@ -53,6 +53,8 @@ async fn pair() -> (World, Peer, Peer) {
 #[tokio::test(start_paused = true)]
 async fn a_poll_waits_for_other_peers_and_nothing_is_stored() {
     let (_world, alice, bob) = pair().await;
+    // The first upkeep of a stream commits once.
+    sleep(Duration::from_secs(60)).await;
     let commits = alice.exchange.env.store.commits();
     let first = bob.poll(&Value::Null).await;
     let start = Instant::now();

@@ -42,6 +42,8 @@ use crate::web_socket::{Socket, SocketEvent};
 
 /// What is read of an outbox at a time.
 const OUTBOX_PAGE_BYTES: usize = 1024 * 1024;
+/// The start of a message that is no CBQS frame (`spec/PRESENCE.md`).
+const PRESENCE_PREFIX: &[u8] = b"PR";
 
 /// Where a driver finds its peers.
 #[derive(Clone, Debug)]
@@ -195,6 +197,8 @@ pub enum Command {
     ReadChain,
     /// Use this grant from now on.
     Grant(Box<StreamGrant>),
+    /// Send a presence message on the open WebSocket, if there is one. The function gets the bytes of every later reply.
+    Presence(Vec<u8>, js_sys::Function),
     /// Close for good.
     Close,
 }
@@ -253,6 +257,7 @@ pub struct Driver<S, H> {
     exchanges: Rc<RefCell<VecMap<(Slot, PostId), AbortHandle>>>,
     /// The connections that are open or being opened: one, nearly always.
     sockets: VecMap<SocketId, Socket>,
+    presence: Option<js_sys::Function>,
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
@@ -280,6 +285,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             inputs: inputs.0,
             exchanges: Rc::default(),
             sockets: VecMap::new(),
+            presence: None,
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
@@ -370,7 +376,17 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Progress { slot, post } => engine.handle_progress(slot, post, now),
             Input::PollSlotStolen => engine.yield_poll(now),
             Input::Socket { socket, event: SocketEvent::Opened } => engine.handle_connected(socket, now),
-            Input::Socket { socket, event: SocketEvent::Message(bytes) } => engine.handle_message(socket, &bytes, now),
+            Input::Socket { socket, event: SocketEvent::Message(bytes) } => match &self.presence {
+                // The listener only posts the bytes to a page. A lost reply times out there.
+                Some(listener) if bytes.starts_with(PRESENCE_PREFIX) => {
+                    drop(listener.call1(listener, &js_sys::Uint8Array::from(&bytes[..])))
+                }
+                _ => engine.handle_message(socket, &bytes, now),
+            },
+            Input::Command(Command::Presence(message, listener)) => {
+                self.presence = Some(listener);
+                self.sockets.values().for_each(|socket| socket.send(&message));
+            }
             Input::Socket { socket, event: SocketEvent::Ended(error) } => self.ended(engine, socket, error, now),
             // CBQS has none.
             Input::Socket { socket, event: SocketEvent::Text(_) } => {

@@ -7,8 +7,8 @@ import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
 import type { AccessAnswer } from "./types.js";
 
-/** `previous` is the last answer that named another stream. */
-type Slot = "current" | "previous";
+/** `previous` is the last answer that named another stream. `disputed` holds changes whose author is unknown. */
+type Slot = "current" | "previous" | "disputed";
 
 /** The user whom an endpoint last named for the keys called `keyName`. */
 export async function lastUser(database: string, keyName: string, profile?: Profile): Promise<string> {
@@ -40,10 +40,14 @@ export class AccessCache {
     const row = (await withVaultStore((store) => store.get(entry), this.#profile)) as Wrapped | undefined;
     if (!row) return null;
     const bytes = await unwrap(await transferKey(this.#profile), row, entry).catch(async (thrown: unknown) => {
-      await withVaultStore((store) => store.delete(entry), this.#profile);
+      await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
     return jsonObject(bytes) as AccessAnswer | null;
+  }
+
+  delete(slot: Slot): Promise<void> {
+    return withVaultStore((store) => store.delete(this.#prefix + slot), this.#profile);
   }
 
   async put(slot: Slot, answer: AccessAnswer): Promise<void> {

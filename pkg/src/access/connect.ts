@@ -83,8 +83,10 @@ export async function connectThrough(api: Client, given: string | URL, options: 
 
   const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
     try {
-      if (answer.redirection || (await cache?.get("previous").catch(reporter(remuda))))
-        await (await import("./follow.js")).follow({ remuda, answer, cache, openOffline, report: reporter(remuda) });
+      const report = reporter(remuda);
+      const has = (slot: "previous" | "disputed"): unknown => cache?.get(slot).catch(report);
+      if (answer.redirection || (await has("previous")) || (await has("disputed")))
+        await (await import("./follow.js")).follow({ remuda, answer, cache, options, openOffline, report });
       return remuda;
     } catch (thrown) {
       await remuda.close();
@@ -105,6 +107,9 @@ export async function connectThrough(api: Client, given: string | URL, options: 
 
   const user = options.user ?? answer.user ?? keyName;
   const cache = isDurable ? cacheOf(user) : null;
+  // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
+  if (!isConfirmed && !options.token && !options.user && globalThis.navigator?.onLine !== false)
+    await cache?.put("current", { unconfirmedAtMs: Date.now(), ...answer });
   const renewal = new Renewal(answer, request, cache);
   let known = answer;
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
@@ -144,10 +149,13 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     remuda.worker.gate = () => remuda.role === "owner" || remuda.status.connection === "waiting" || confirming;
   watchForMove(remuda, answer, request);
   if (confirming) confirming.catch(report);
-  else if (cache)
+  else if (cache) {
+    if (cached?.unconfirmedAtMs && cached.user !== answer.user)
+      await (await import("./follow.js")).setAside(cached, cacheOf(cached.user ?? keyName), openOffline).catch(report);
     await setLastUser(database, keyName, user, profile)
       .then(() => remember(cache, answer))
       .catch(report);
+  }
   await follow(remuda, answer, cache);
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));

@@ -1,4 +1,4 @@
-/** What `connect(url)` does after its endpoint has changed streams. It is loaded only then. */
+/** What `connect(url)` does after its endpoint has changed streams, or has named an unexpected user. It is loaded only then. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -6,11 +6,14 @@ import type { AccessCache } from "./cache.js";
 import { appendedLanes, carryAppends, carrySent, DEFAULT_LANE, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
 import type { Former } from "./carry-subscription.js";
+import { settle } from "./disputes.js";
 import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
-import type { AccessAnswer, FormerAnswer } from "./types.js";
+import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
+
+export { setAside } from "./disputes.js";
 
 /** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
 const LONGEST_GRANT_MS = 86_400_000;
@@ -20,6 +23,7 @@ export interface Following {
   answer: AccessAnswer;
   /** Null for a client that must not move stored data. */
   cache: AccessCache | null;
+  options: AccessOptions;
   openOffline(answer: AccessAnswer): Promise<Remuda>;
   report(thrown: unknown): void;
 }
@@ -38,6 +42,7 @@ export async function follow(following: Following): Promise<void> {
       await documents.carry(lane, derived).catch(following.report);
     }
   });
+  if (cache && !remuda.setup.undo) await settle(remuda, cache, following.openOffline, following.options).catch(report);
   const formers: Former[] = [];
   let base = remuda.setup.options.storage === "memory" ? 0n : await storedBase(remuda);
   const carryAll = async (previous: FormerAnswer | null): Promise<void> => {

@@ -22,6 +22,11 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    * - `hide`: never. An offline start then needs the token of the last visit.
    */
   unconfirmed?: "offline" | "show" | "hide";
+  /**
+   * Called at a start if changes were set aside, because a page made them unconfirmed and the endpoint then named another user.
+   * Ask the user. True restores and sends them, false deletes them, and any other result leaves them for the next start.
+   */
+  onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
   /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
   staleAppends?: "fail" | "reseal";
   /**
@@ -58,6 +63,8 @@ export interface AccessAnswer {
   facts?: OwnerFacts;
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
+  /** @internal When a page first used this cached answer without knowing who is signed in. The next answer replaces it. */
+  unconfirmedAtMs?: number;
 }
 
 /** @internal The digests of a token and of the user whom it names. */

@@ -2,6 +2,7 @@
 import type { Abortable } from "../common/abort.js";
 import type { Delivery } from "./group.js";
 import type { GroupName } from "./group-types.js";
+import type { Remuda } from "./remuda.js";
 
 /** The options of `Remuda.consume`. */
 export interface ConsumeOptions extends GroupName, Abortable {
@@ -14,8 +15,23 @@ export interface ConsumeOptions extends GroupName, Abortable {
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 300_000;
 
+/** Runs `length` loops over a group. It ends only after all of them have. */
+export async function consume(
+  remuda: Remuda,
+  { lane, group, signal, onError = (error) => console.error(error) }: ConsumeOptions,
+  handler: (delivery: Delivery) => unknown,
+  length: number,
+): Promise<void> {
+  const loops = Array.from({ length }, async () => {
+    for await (const delivery of remuda.group({ lane, group, ...(signal && { signal }) }))
+      await handle(delivery, handler, (ms) => remuda.wait(ms), onError);
+  });
+  await Promise.allSettled(loops);
+  await Promise.all(loops);
+}
+
 /** Runs one handler, extends its lease meanwhile, and settles the lease unless the handler did. */
-export async function handle(
+async function handle(
   delivery: Delivery,
   handler: (delivery: Delivery) => unknown,
   wait: (ms: number) => Promise<void>,

@@ -39,6 +39,8 @@ export type ClientEvent =
   | { type: "forgotten"; entry: bigint }
   /** A tab has renewed the grant. A grant is no secret, because it needs its holder's key. */
   | { type: "grant"; grant: Uint8Array }
+  /** A reply of the presence relay. */
+  | { type: "presence"; bytes: Uint8Array }
   | CommittedEvent
   | SignedEvent
   | FollowedEvent
@@ -90,6 +92,7 @@ export type TabMessage =
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  | { type: "announce"; text: string }
   | { type: "lane-named"; lane: string }
   | { type: "data-key"; generation: bigint; wrapped: Wrapped }
   /** The leader has put more data keys into the vault. */

@@ -1,4 +1,5 @@
-import { RemudaError } from "../common/error.js";
+/** Loaded at the first `acceptGap()`. It imports no code, because that would split the main bundle. */
+import type { RemudaError } from "../common/error.js";
 import type { Remuda, RemudaEvents } from "./remuda.js";
 
 /** How often a floor is accepted that a subscription is told anew meanwhile. */
@@ -8,7 +9,7 @@ const GAP_ATTEMPTS = 3;
  * Has a subscription go on behind the floor that it failed at. Whether it is behind one is known once it has failed, or is live; whether it goes
  * on, once its gap is durable. `accept` asks for it; each of `ends` ends the wait with its reason.
  */
-export async function acceptGap(client: Remuda, key: string, accept: () => Promise<void>, ends: readonly AbortSignal[]): Promise<void> {
+export async function acceptGap(client: Remuda, key: string, accept: () => Promise<void>, ends: readonly AbortSignal[], errors: typeof RemudaError): Promise<void> {
   const end = new AbortController();
   const when = <Name extends keyof RemudaEvents>(name: Name, is: (event: RemudaEvents[Name]) => boolean) =>
     new Promise<RemudaEvents[Name]>((resolve) => {
@@ -24,14 +25,14 @@ export async function acceptGap(client: Remuda, key: string, accept: () => Promi
       for (const one of ends) one.throwIfAborted();
       if (!known()) await Promise.race([ended, when("status", () => known() !== undefined)]);
       const { floor = null, failure = null } = known() ?? {};
-      if (floor === null) throw failure ? RemudaError.fromFailure(failure) : RemudaError.client("client/no-floor");
+      if (floor === null) throw failure ? errors.fromFailure(failure) : errors.client("client/no-floor");
       const gap = when("gap", ({ detail }) => detail.key === key).then(() => null);
       const failed = when("failure", ({ detail }) => detail.key === key).then(({ detail }) => detail.failure);
       await accept();
       const refused = await Promise.race([ended, gap, failed]);
       if (!refused) return;
       // What was known was of the subscription before this one: it asks again, and is told the same.
-      if (refused.code !== "provider/cursor-too-old" || attempt === GAP_ATTEMPTS) throw RemudaError.fromFailure(refused);
+      if (refused.code !== "provider/cursor-too-old" || attempt === GAP_ATTEMPTS) throw errors.fromFailure(refused);
     }
   } finally {
     end.abort();

@@ -31,6 +31,7 @@ export function streamMethods(service: StreamService) {
       ),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
+      ...bind(service, "announce"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),
       ...bind(appends, "watch"),

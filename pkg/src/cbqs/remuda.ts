@@ -1,45 +1,35 @@
 import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
-import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { enqueue } from "./enqueue.js";
-import { acceptGap } from "./gap.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { Holdings } from "./holdings.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource, Numbered } from "../runtime/items.js";
 import type { Spawn } from "../runtime/supervisor.js";
-import { ReadableGenerator } from "../runtime/readable.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
 import type { ConsumeOptions } from "./consume.js";
-import { DEFAULT_GROUP, Delivery, GroupIterator, Groups } from "./group.js";
+import { Delivery, GroupIterator, Groups } from "./group.js";
 import type {
   DeadLetterRecord,
   DeliveryEvent,
   DeliveryStateEvent,
   GroupEvent,
-  GroupMutation,
   GroupName,
-  GroupSettings,
-  GroupStatus,
-  NewGroup,
-  Redrive,
-  Redriven,
   UndecryptableEvent,
 } from "./group-types.js";
 import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
-import type { Place } from "./snapshots.js";
+import { Requests } from "./requests.js";
 import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
 import type { VoidAppends, VoidHandler } from "./void.js";
 import type { StreamMethods } from "./methods.js";
-import { invalid, toBytes, toCount, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
-import { TypedEventTarget } from "../common/typed-event-target.js";
+import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
 import { Setup } from "./setup.js";
@@ -47,21 +37,13 @@ import type {
   AppendEvent,
   AppendRecord,
   BatchEvent,
-  DataKey,
   FailureEvent,
-  KeyBatch,
   KeyEvent,
-  Lane,
-  LaneMutation,
-  LanePage,
-  NewLane,
-  OutboxEntry,
   PaintedRecord,
   ReceiptsEvent,
   Role,
   ConnectOptions,
   Status,
-  StorageUsage,
   SubscriptionSpec,
   TextRecord,
   TransitionEvent,
@@ -104,10 +86,6 @@ export interface GroupOptions {
   signal?: AbortSignal;
 }
 
-/** About how much of the outbox is read at a time. */
-const OUTBOX_PAGE_BYTES = 1 << 20;
-/** How many lanes are asked for at a time. */
-const LANES_A_PAGE = 256;
 /** What keeps a database from being opened anew. */
 const STORAGE: Record<string, Status["storage"]> = { "store/blocked": "blocked", "store/quota": "quota" };
 
@@ -118,18 +96,19 @@ const STORAGE: Record<string, Status["storage"]> = { "store/blocked": "blocked",
  * `CustomEvent` with its value as `detail`. Of several tabs on one
  * database one is the `owner` of the connection; all of them see the same items and the same events.
  */
-export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDisposable {
+export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   #status: Status = UNKNOWN;
   /** @internal The same in all clients that may see each other's data. */
   readonly identity: string;
   /** @internal */
   readonly setup: Setup;
-  readonly #worker: Supervisor<StreamMethods>;
+  /** @internal */
+  readonly worker: Supervisor<StreamMethods>;
   readonly #holdings: Holdings;
   /** Who iterates over which tail. */
   readonly #listeners = new Map<string, Set<PushListener<PaintedRecord>>>();
   readonly #groups = new Groups((key, wanted) => {
-    this.#worker.call("want", [key, wanted]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
+    this.worker.call("want", [key, wanted]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
   });
   readonly #onVoid: VoidHandler | null;
   #void: VoidAppends | undefined;
@@ -147,7 +126,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
     this.setup = new Setup(options, wasm);
     const { database, user, context, storage } = this.setup.options;
     this.identity = storage === "memory" ? lockName(user, context) : lockName(database, user, context);
-    this.#worker = new Supervisor(spawn, {
+    this.worker = new Supervisor(spawn, {
       options: this.setup.options,
       methods: this.setup.methods,
       event: (event: ClientEvent) => this.#happened(event),
@@ -162,18 +141,18 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
         if (this.#ended.signal.aborted) this.#ended = new AbortController();
         await this.#holdings.renew();
         this.#groups.announce(true);
-        if (this.#tickets.size > 0) await this.#worker.call("watch", [[...this.#tickets.keys()]]);
+        if (this.#tickets.size > 0) await this.worker.call("watch", [[...this.#tickets.keys()]]);
         this.#holdings.wake();
       },
     });
     this.#onVoid = onVoid;
     this.#holdings = new Holdings({
-      subscribe: (spec) => this.#worker.call("subscribe", [spec]),
-      unsubscribe: (key) => this.#worker.call("unsubscribe", [key]),
+      subscribe: (spec) => this.worker.call("subscribe", [spec]),
+      unsubscribe: (key) => this.worker.call("unsubscribe", [key]),
       left: (key) => {
         // What is not followed any more can be settled no more.
         this.#groups.end(key);
-        this.#worker.call("unsubscribe", [key]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
+        this.worker.call("unsubscribe", [key]).catch((thrown) => this.#ended.signal.aborted || this.#fail(key, thrown));
       },
     });
   }
@@ -189,14 +168,9 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
     return code === "client/signed-out" || (code === "client/user-changed" && this.setup.undo !== undefined);
   }
 
-  /** @internal */
-  get worker(): Supervisor<StreamMethods> {
-    return this.#worker;
-  }
-
   /** Whether this tab holds the connection. A follower becomes the owner when the other tab ends; a tab that was put to rest begins again as either. */
   get role(): Role {
-    return this.#worker.role;
+    return this.worker.role;
   }
 
   /** @internal */
@@ -205,11 +179,11 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
       // Only an application with `onVoid` downloads this.
       if (this.#onVoid)
         this.#void = new (await import("./void.js")).VoidAppends(this.#onVoid, {
-          resend: (entry) => this.#worker.call("resend", [entry]),
+          resend: (entry) => this.worker.call("resend", [entry]),
           dismiss: (entry) => this.dismiss(entry),
           failed: (thrown) => this.#fail(null, thrown),
         });
-      await this.#worker.open();
+      await this.worker.open();
     } catch (thrown) {
       await this.close();
       throw thrown;
@@ -234,10 +208,13 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
       new Pager(this, rest, this.#items(rest), after, onGap),
       {
         spec: rest,
-        worker: this.#worker as Supervisor,
-        acceptGap: (key, aborted) => {
+        worker: this.worker as Supervisor,
+        acceptGap: async (key, aborted) => {
           const ends = [this.#ended.signal, ...(aborted ? [aborted] : [])];
-          return acceptGap(this, key, () => this.#worker.call("acceptGap", [key]), ends);
+          const { acceptGap } = await import("./gap.js").catch((thrown: unknown) => {
+            throw RemudaError.client("client/no-worker", String(thrown), thrown);
+          });
+          return acceptGap(this, key, () => this.worker.call("acceptGap", [key]), ends, RemudaError);
         },
       },
       after,
@@ -259,7 +236,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
         acquire: () => this.#holdings.acquire({ lanes: options.lanes, verification: "none" }),
         release: (key) => this.#holdings.release(key),
         listen: (key, listener) => {
-          if (this.#ended.signal.aborted) listener.ended(this.#worker.halted);
+          if (this.#ended.signal.aborted) listener.ended(this.worker.halted);
           return addTo(this.#listeners, key, listener);
         },
       },
@@ -276,7 +253,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
   live(options: { lanes: readonly string[] | "all" } & SubscribeOptions): LiveIterator {
     const { lanes, after = 0n, signal } = toOptions(options);
     const spec: SubscriptionSpec = lanes === "all" ? { lanes, verification: "full-stream" } : { lanes, verification: "scoped-proofs" };
-    const boundary = (key: string) => this.#worker.call("boundary", [key]);
+    const boundary = (key: string) => this.worker.call("boundary", [key]);
     return new LiveIterator(this.#items(spec), boundary, this.tail(signal ? { lanes, signal } : { lanes }), toU64(after, "after"), signal);
   }
 
@@ -297,7 +274,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
         acquire: () => this.#holdings.acquire({ lane, group, verification: "group" }),
         release: (key) => this.#holdings.release(key),
         listen: (key, { pushed, ended }) => {
-          if (this.#ended.signal.aborted) ended(this.#worker.halted);
+          if (this.#ended.signal.aborted) ended(this.worker.halted);
           const undo = [this.#groups.add(key, { pushed, wants: () => iterator.wants }), addTo(this.#groupEnds, key, ended)];
           return () => undo.forEach((one) => one());
         },
@@ -319,17 +296,11 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
    * Either happens only after the running handlers have ended.
    */
   async consume(options: ConsumeOptions, handler: (delivery: Delivery) => unknown): Promise<void> {
-    const { concurrency = 1, onError = (error: unknown) => console.error(error) } = toOptions(options);
+    const { concurrency = 1 } = toOptions(options);
     if (typeof handler !== "function") throw invalid("handler", "a function", handler);
-    const { lane, group, signal } = options;
     const length = toCount(concurrency, "concurrency", 1);
     // Only a worker of a queue downloads this.
-    const { handle } = await import("./consume.js");
-    const loops = Array.from({ length }, async () => {
-      for await (const delivery of this.group({ lane, group, ...(signal && { signal }) })) await handle(delivery, handler, (ms) => this.wait(ms), onError);
-    });
-    await Promise.allSettled(loops);
-    await Promise.all(loops);
+    return (await import("./consume.js")).consume(this, options, handler, length);
   }
 
   /**
@@ -349,66 +320,6 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
   }
 
   /**
-   * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.
-   * Throws `provider/idempotency-conflict` for other settings or the name of a deleted group, and `provider/verb-denied` without `GROUP_ADMIN`.
-   */
-  async createGroup(group: NewGroup | (GroupName & Partial<NewGroup>), options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
-    return this.#worker.call("createGroup", [{ ...DEFAULT_GROUP, ...group }], options.signal);
-  }
-
-  /**
-   * Reads a group's settings and depth, or resolves to null if there is no such group. It needs Remuda's provider, and `CONSUME` or `GROUP_ADMIN`.
-   * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
-   */
-  async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
-    const read = () => this.#worker.call("readGroup", [toOptions(group)], options.signal);
-    // A client without a subscription does not notice a revocation by itself.
-    return read().catch((error: RemudaError) =>
-      error?.details?.includes("HTTP 401") && this.setup.options.renewsGrant ? this.renew(options).then(read) : Promise.reject(error),
-    );
-  }
-
-  /**
-   * Changes a group's settings. Missing ones are read first, as by {@link readGroup}, and stay. Records in the queue keep their earlier terms.
-   * Throws `provider/group-not-found`, `provider/group-config-invalid`, or `provider/verb-denied` without `GROUP_ADMIN`.
-   */
-  async updateGroup(group: (GroupName & GroupSettings) | (GroupName & Partial<GroupSettings>), options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
-    const given = Object.fromEntries(Object.entries(toOptions(group)).filter(([, value]) => value !== undefined)) as typeof group;
-    const found = Object.keys(DEFAULT_GROUP).every((name) => name in given) ? null : await this.readGroup(group, options);
-    return this.#worker.call("updateGroup", [{ ...DEFAULT_GROUP, ...found?.config, ...given }], options.signal);
-  }
-
-  /**
-   * Deletes a group permanently and ends its leases.
-   *
-   * Throws:
-   * - `provider/verb-denied` without `GROUP_ADMIN`, or another `provider/…` refusal.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`. The request may still take effect.
-   */
-  async deleteGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupMutation> {
-    return this.#worker.call("deleteGroup", [group], options.signal);
-  }
-
-  /**
-   * Delivers a record again in a new cycle, after its last cycle ended. Repeated calls cause one new cycle.
-   * Take `sequence` and `cycle` from the dead letter or from its `delivery-state` event.
-   *
-   * Throws:
-   * - `provider/verb-denied` without `REDRIVE`, `provider/delivery-terminal` after the dead letter or its record has
-   *   expired, or another `provider/…` refusal.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`. The request may still take effect.
-   */
-  async redrive(over: Redrive, options: { signal?: AbortSignal } = {}): Promise<Redriven> {
-    return this.#worker.call("redrive", [over], options.signal);
-  }
-
-  /**
    * Puts a record into the outbox of the database, sealed where the stream is encrypted, and resolves once it is durable there: from then on it
    * is sent, as the same bytes under the same `messageId`, until its outcome is known, whatever becomes of this page. Offline too. What becomes
    * of it is said by the {@link AppendTicket}, by `append` events in every tab, and by {@link outbox} to whoever comes later.
@@ -422,7 +333,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
    * `client/closed`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
-    const { entry, messageId } = await enqueue(this.#worker, this.setup.record(record), options.signal);
+    const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), options.signal);
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
@@ -434,171 +345,19 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
   }
 
   /**
-   * Appends a record once, without the outbox. The client neither stores nor resends it.
-   * Use it for data that the next record supersedes, such as cursors and presence, preferably with `expiresAtMs`.
-   * Resolves to the record's place after the provider accepts it.
-   *
-   * Throws:
-   * - `client/no-session` while there is no connection. The record was not sent.
-   * - An `encryption/…` code if the record cannot be encrypted.
-   * - A `provider/…` refusal, such as `provider/message-too-large`.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`. The request may still take effect.
-   */
-  async send(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
-    return this.#worker.call("send", [this.setup.record(record)], options.signal);
-  }
-
-  /** What waits to be appended, then the newest of what has ended, ascending. Throws a `store/…`, `client/closed`, the reason of `signal`. */
-  outbox(options: { signal?: AbortSignal } = {}): AsyncIterableIterator<OutboxEntry> {
-    return new ReadableGenerator(this.#outbox(options));
-  }
-
-  async *#outbox(options: { signal?: AbortSignal }): AsyncGenerator<OutboxEntry, void, undefined> {
-    let page: OutboxEntry[];
-    let after = 0n;
-    do {
-      page = await this.#worker.call("outbox", [after, OUTBOX_PAGE_BYTES], options.signal);
-      yield* page;
-      after = page.at(-1)?.entry ?? after;
-    } while (page.length > 0);
-  }
-
-  /**
    * Forgets a `failed` entry of the outbox that was seen, or takes back a `queued` one: it is not sent any more, unless it is on its way
    * meanwhile. Throws `client/closed`, or the reason of `signal`.
    */
   async dismiss(entry: bigint, options: { signal?: AbortSignal } = {}): Promise<void> {
-    await this.#worker.call("dismiss", [toU64(entry, "entry")], options.signal);
+    await this.worker.call("dismiss", [toU64(entry, "entry")], options.signal);
     this.#settle(BigInt(entry), (ticket) => {
       if (ticket.state === "void") ticket.reject(RemudaError.client("client/outcome-forgotten"));
     });
   }
 
-  /**
-   * Creates a lane; its event arrives as an item of the default lane.
-   *
-   * Throws `RemudaError`:
-   * - a `provider/…` code that the provider refused it with;
-   * - `client/owner-unreachable` (not sent), `command/outcome-unknown`, `client/owner-lost` or `client/trap` (outcome unknown);
-   * - `client/invalid-argument`, `client/closed`;
-   *
-   * or the reason of `signal`: it may be done nevertheless.
-   */
-  async createLane(lane: NewLane = {}, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
-    return this.#worker.call("createLane", [toOptions(lane ?? {}, "lane")], options.signal);
-  }
-
-  /** The id of the lane that {@link createLane} makes of this nonce, whether it is there or not. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
-  async laneId(laneNonce: string, options: { signal?: AbortSignal } = {}): Promise<string> {
-    toId(laneNonce, "laneNonce");
-    return this.#worker.call("laneId", [laneNonce], options.signal);
-  }
-
-  /** The id of a named lane, as items show it. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
-  async lane(name: string, options: { signal?: AbortSignal } = {}): Promise<string> {
-    return this.#worker.call("lane", [this.setup.lane(name)], options.signal);
-  }
-
-  /**
-   * Closes a lane permanently. Later appends to it fail with `provider/lane-closed`.
-   *
-   * Throws:
-   * - `provider/verb-denied` without `LANE_ADMIN`, `provider/lane-scope-denied` outside the grant's lanes, or another
-   *   `provider/…` refusal.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`. The request may still take effect.
-   */
-  async closeLane(lane: string, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
-    return this.#worker.call("closeLane", [this.setup.lane(lane)], options.signal);
-  }
-
-  /**
-   * Yields the lanes that the grant covers, ascending by id, and fetches them in pages of `pageSize`.
-   * The default lane is not listed.
-   *
-   * Throws:
-   * - `provider/verb-denied` unless the grant has `CONSUME`, `REPLAY` or `LANE_ADMIN`, or another `provider/…` refusal.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`.
-   */
-  lanes(options: { signal?: AbortSignal; pageSize?: number } = {}): AsyncIterableIterator<Lane> {
-    return new ReadableGenerator(this.#listLanes(options));
-  }
-
-  async *#listLanes(options: { signal?: AbortSignal; pageSize?: number }): AsyncGenerator<Lane, void, undefined> {
-    const { signal, pageSize: limit = LANES_A_PAGE } = options;
-    if (!(limit >= 1)) throw invalid("pageSize", "at least 1", limit);
-    let after: string | null = null;
-    do {
-      const page: LanePage = await this.#worker.call("listLanes", [after, toLimit(limit)], signal);
-      yield* page.lanes;
-      after = page.nextAfter;
-    } while (after !== null);
-  }
-
-  /**
-   * Adds the key of an encryption generation, in every tab: items that were `sealed` for want of it can be read from now on.
-   *
-   * Throws `misuse/argument` for a key of another length, or of a stream that was not opened with `dataKeys`, and
-   * `encryption/generation-conflict` when another key of the generation is known.
-   */
-  async addDataKey(dataKey: DataKey, options: { signal?: AbortSignal } = {}): Promise<void> {
-    const given = { generation: toU64(dataKey?.generation, "generation"), key: toBytes(dataKey.key, "key") };
-    await this.#worker.call("addDataKey", [given], options.signal);
-    this.setup.addDataKey(given);
-  }
-
-  /**
-   * Publishes a key batch on the key stream, and resolves to its receipt (`KeyBatchReceiptV1`, canonical bytes) once it is durable there: what
-   * the stream's owner activates a next generation with. It is sent as the same bytes until then, however often the connection breaks. The
-   * grant of `keyStream` has APPEND for it. Where another tab holds the connection, that one publishes, and is given the data key.
-   *
-   * Throws:
-   * - `encryption/empty-rotation`, `encryption/membership-too-large` or `encryption/membership-unknown`.
-   * - `verify/key-generation`, or `verify/signature` if the rotation key is not the stream's.
-   * - `verify/envelope-root` if the provider committed another batch.
-   * - A `provider/…` refusal, such as `provider/invalid-key-batch`.
-   * - `client/owner-unreachable` if the request was not sent.
-   * - `command/outcome-unknown`, `client/owner-lost` or `client/trap` if its outcome is unknown.
-   * - `client/invalid-argument` or `client/closed`.
-   * - The reason of `signal`. The request may still take effect.
-   */
-  async publishKeyBatch(batch: KeyBatch, options: { signal?: AbortSignal } = {}): Promise<Uint8Array> {
-    return this.#worker.call("publishKeyBatch", [batch], options.signal);
-  }
-
-  /**
-   * Fetches a new grant and uses it in all tabs. Call it after the user's rights have changed. Requests made after it resolves use the new rights.
-   * It waits while the access endpoint is unreachable, and emits a `failure` for each attempt.
-   *
-   * Throws `client/invalid-argument` without an access endpoint or `renewGrant`, `client/access-denied`, the error of `renewGrant`,
-   * `client/holder-mismatch`, a `misuse/…` or a `decode/…` for an unusable grant, `client/closed`, or the reason of `signal`.
-   */
-  renew(options: { signal?: AbortSignal } = {}): Promise<void> {
-    return abortable(options, async () => this.#worker.call("useGrant", [await this.setup.fetchGrant()]));
-  }
-
-  /** What this user stores of this stream. Throws a `store/…`, `client/closed`, the reason of `signal`. */
-  async usage(options: { signal?: AbortSignal } = {}): Promise<StorageUsage> {
-    const { subscriptions, outbox }: StorageUsage = await this.#worker.call("usage", [], options.signal);
-    return { bytes: subscriptions.reduce((sum, { bytes }) => sum + bytes, outbox.bytes), subscriptions, outbox };
-  }
-
-  /** Resolves after so many milliseconds, by the clock of the worker, which browsers do not slow down while the page is hidden. Throws `client/closed`, or the reason of `signal`. */
-  async wait(ms: number, options: { signal?: AbortSignal } = {}): Promise<void> {
-    await this.#worker.call("wait", [ms], options.signal);
-  }
-
   /** `true` reports a network change: the client retries now and reopens connections that stay silent. Pages get it from `connect` already. Throws nothing. */
   online(isOnline: boolean): void {
-    if (isOnline) this.#worker.online(true);
+    if (isOnline) this.worker.online(true);
   }
 
   /** @internal Emits a `failure`. */
@@ -608,17 +367,17 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
 
   /** @internal Ends networking. Stored data stays readable. */
   halt(thrown: unknown): Promise<void> {
-    return this.#worker.call("halt", [RemudaError.from(thrown).toFailure()]);
+    return this.worker.call("halt", [RemudaError.from(thrown).toFailure()]);
   }
 
   /** @internal The page is put to rest: it lets go of connection, database and lock. */
   suspend(): void {
-    this.#worker.suspend();
+    this.worker.suspend();
   }
 
   /** @internal The page is back. */
   resume(): void {
-    this.#worker.resume();
+    this.worker.resume();
   }
 
   /**
@@ -626,8 +385,8 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
    * Throws nothing; closing twice is closing once.
    */
   async close(): Promise<void> {
-    if (this.#worker.isClosed) return;
-    const closing = this.#worker.close();
+    if (this.worker.isClosed) return;
+    const closing = this.worker.close();
     this.#end(null);
     await closing;
   }
@@ -643,13 +402,13 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (...args) => this.#worker.call("read", args).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.worker.call("read", args).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.#status.subscriptions.find((subscription) => subscription.key === key);
         return status?.state === "failed" ? status.failure : (this.#status.halted ?? null);
       },
-      isClosed: () => this.#worker.isClosed,
+      isClosed: () => this.worker.isClosed,
     };
   }
 
@@ -668,6 +427,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
         return;
       }
       case "followed":
+      case "presence":
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
         return;
       case "grant":
@@ -705,7 +465,7 @@ export class Remuda extends TypedEventTarget<RemudaEvents> implements AsyncDispo
 
   #deliver({ type: _, key, leaseMs, receivedAtMs, ...record }: DeliveryEvent): void {
     const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
-      this.#worker.call("decide", [key, record.lease, decision], signal);
+      this.worker.call("decide", [key, record.lease, decision], signal);
     this.#groups.hand(key, new Delivery(record, decide, Number(leaseMs ?? Infinity), receivedAtMs));
   }
 

@@ -62,6 +62,8 @@ export class StreamService implements Service {
   readonly dataKeys: SharedKeys;
   readonly storeAccess: Omit<StoreAccess, "grant">;
   readonly #environment: Environment;
+  /** The tabs that have sent presence messages through this one. */
+  readonly #present = new Set<string>();
   #status: Status;
 
   constructor(
@@ -121,6 +123,9 @@ export class StreamService implements Service {
         return;
       case "unsubscribe":
         return this.subscriptions.close(message.key, from);
+      case "announce":
+        if (isLeader) this.announce(message.text, from);
+        return;
       case "enqueued":
         if (isLeader) this.client.enqueued();
         return;
@@ -143,6 +148,8 @@ export class StreamService implements Service {
 
   tabLeft(tab: string): void {
     this.subscriptions.closeAll(tab);
+    if (this.#present.has(tab)) this.announce("", tab);
+    this.#present.delete(tab);
   }
 
   leaderChanged(): void {
@@ -169,6 +176,14 @@ export class StreamService implements Service {
     else if (event.type === "delivery") this.subscriptions.deliver(event);
     else if (event.type === "void") this.context.emit(event);
     else this.#share(event);
+  }
+
+  /** Sends a presence message on the leader's WebSocket. Every tab gets the replies, and picks its own. */
+  announce(text: string, tab = this.context.tab): void {
+    if (this.context.isLeader) {
+      this.#present.add(tab);
+      this.client.presence(`PR${tab}${text}`, (bytes: Uint8Array) => this.#share({ type: "presence", bytes }));
+    } else this.context.broadcast({ type: "announce", text } satisfies TabMessage);
   }
 
   /** In the leader: uses a grant from now on, and passes it to the tabs that may lead later. */

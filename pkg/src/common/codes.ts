@@ -255,6 +255,7 @@ export type FailureCode =
   | "client/author-unknown"
   | "client/authors-off"
   | "client/chain-disagreement"
+  | "client/changes-disputed"
   | "client/clock"
   | "client/clock-window"
   | "client/closed"

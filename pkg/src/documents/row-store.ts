@@ -12,8 +12,8 @@ import { type Change, documentTableOf, type RowKey, type Table } from "./table.j
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
   id: string;
-  /** An `edit` is an update that is not verified yet. A `state` is a list of verified entries. */
-  kind: "edit" | "state";
+  /** An `edit` is an update that is not verified yet. A `state` is a list of verified entries. A `disputed` edit has an unknown author. */
+  kind: "edit" | "state" | "disputed";
   bytes: Uint8Array;
   /** An edit of another member that an own edit may depend on. */
   isPainted?: boolean;

@@ -1,12 +1,10 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
 import type { AuthorLayer } from "../authors/layer.js";
-import type { Remuda } from "../cbqs/remuda.js";
 import { endOf, permissionsOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { encode } from "./codec.js";
-import type { PresenceKeys } from "./keys.js";
-import type { Changes, StreamFacts } from "./poller.js";
+import type { Changes, Poller, StreamFacts } from "./poller.js";
 import { delayAfter, PACE_MS, pause, request } from "./request.js";
 
 /** Where a grant has its holder's key: after its context, stream, generation, nonce and the key's tag. */
@@ -30,8 +28,7 @@ export class Announcer {
   #sending: Promise<void> | null = null;
 
   constructor(
-    private readonly remuda: Remuda,
-    private readonly keys: PresenceKeys,
+    private readonly poller: Poller,
     private readonly onError: () => void,
   ) {}
 
@@ -53,7 +50,7 @@ export class Announcer {
     this.#end.abort();
     this.#json = null;
     await this.#sending;
-    if (!endOf(this.remuda)) await this.#send();
+    if (!endOf(this.poller.remuda)) await this.#send();
   }
 
   #schedule(): void {
@@ -62,7 +59,7 @@ export class Announcer {
   }
 
   async #run(): Promise<void> {
-    const { remuda } = this;
+    const { remuda } = this.poller;
     const { signal } = this.#end;
     // States that are set in one turn share a request.
     await Promise.resolve();
@@ -87,16 +84,18 @@ export class Announcer {
     const { lane } = target;
     let sealed: { generation: number; state: string | null } = { generation: 0, state: null };
     if (json !== null) {
-      const { grant, generation: known } = await permissionsOf(this.remuda, this.#end.signal);
+      const { grant, generation: known } = await permissionsOf(this.poller.remuda, this.#end.signal);
       // A removed member has the keys before the chain's generation, so the provider cannot choose one of those.
       const generation = Math.max(Number(known), target.generation);
-      const key = target.encrypted ? await this.keys.require(generation) : null;
+      const key = target.encrypted ? await this.poller.keys.require(generation) : null;
       const id = `${bytesToHex(grant.subarray(HOLDER_KEY_OFFSET, HOLDER_KEY_OFFSET + 32))}:${session}`;
-      const certificateId = await (this.remuda.worker.layer as AuthorLayer | undefined)?.identity.certificateId();
+      const certificateId = await (
+        this.poller.remuda.worker.layer as AuthorLayer | undefined
+      )?.identity.certificateId();
       sealed = { generation, state: await encode({ state: json, certificateId }, key, lane, id) };
     }
     try {
-      await request(this.remuda, "presence-set", { lane, session, clock: ++this.#clock, ...sealed }, LIMITS);
+      await request(this.poller, "set", { lane, session, clock: ++this.#clock, ...sealed }, LIMITS);
       this.#mayBeListed = json !== null;
     } catch (thrown) {
       // Only the answer may have been lost.

@@ -5,6 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { hold, lockName, untilAborted } from "../runtime/locks.js";
 import { PresenceKeys } from "./keys.js";
+import { Link } from "./link.js";
 import { delayAfter, PACE_MS, pause, presenceError, REFUSED_DELAY_MS, request } from "./request.js";
 
 const MAX_LANES = 64;
@@ -12,8 +13,9 @@ const MAX_PEERS = 256;
 const MAX_ANSWER_BYTES = 16 << 20;
 const WAIT_MS = 20_000;
 const TIMEOUT_MS = 10_000;
+const CONNECTING_MS = 1_000;
 /**
- * A browser opens six HTTP/1.1 connections to a host, for all its tabs. Only this many tabs hold a poll.
+ * A browser opens six HTTP/1.1 connections to a host, for all its tabs. Only this many tabs hold a poll over HTTP.
  * The others ask at an interval.
  */
 const HELD_POLLS = 3;
@@ -49,7 +51,11 @@ export class Poller {
   readonly #watchers = new Map<Watcher, number>();
   #round: AbortController | null = null;
 
-  private constructor(private readonly remuda: Remuda) {
+  /** With `isLinkOnly` it makes no requests while the WebSocket does not carry presence. */
+  constructor(
+    readonly remuda: Remuda,
+    readonly isLinkOnly = false,
+  ) {
     this.keys = new PresenceKeys(remuda);
   }
 
@@ -59,9 +65,12 @@ export class Poller {
     return poller;
   }
 
+  get isFull(): boolean {
+    return this.#watchers.size >= MAX_LANES;
+  }
+
   add(watcher: Watcher): void {
-    if (this.#watchers.size >= MAX_LANES)
-      throw presenceError("client/presence-full", `a client watches at most ${MAX_LANES} lanes`);
+    if (this.isFull) throw presenceError("client/presence-full", `a client watches at most ${MAX_LANES} lanes`);
     this.#watchers.set(watcher, 0);
     if (this.#round) this.#round.abort();
     else void this.#run();
@@ -79,10 +88,12 @@ export class Poller {
       this.#round = round;
       // Watchers that are added in one turn share the first request.
       await Promise.resolve();
+      // The connection usually opens soon, which ends this pause.
+      if (/idle|connecting/.test(remuda.status.connection)) await pause(remuda, CONNECTING_MS, round.signal);
       const watchers = [...this.#watchers].flatMap(([it, fromMs]) => (fromMs <= performance.now() ? [it] : []));
       let delayMs = REFUSED_DELAY_MS;
       try {
-        if (watchers.length > 0) delayMs = await this.#poll(watchers, round.signal);
+        if (watchers.length > 0 && !round.signal.aborted) delayMs = await this.#poll(watchers, round.signal);
         failures = 0;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
@@ -118,9 +129,10 @@ export class Poller {
     const lanes = await Promise.all(watchers.map((watcher) => watcher.cursor()));
     const done = new AbortController();
     try {
-      const waitMs = (await this.#takeSlot(done.signal)) ? WAIT_MS : 0;
+      const isHeld = (await Link.of(this.remuda).isUsable()) || (await this.#takeSlot(done.signal));
+      const waitMs = isHeld ? WAIT_MS : 0;
       const limits = { signal, maxBytes: MAX_ANSWER_BYTES, timeoutMs: waitMs + TIMEOUT_MS };
-      const answer = parse(await request(this.remuda, "presence-poll", { lanes, waitMs }, limits), lanes.length);
+      const answer = parse(await request(this, "poll", { lanes, waitMs }, limits), lanes.length);
       for (const [index, watcher] of watchers.entries()) {
         const changes = answer.lanes[index] as Changes;
         if (!this.#watchers.has(watcher)) continue;
@@ -129,7 +141,7 @@ export class Poller {
           watcher.fail(presenceError("client/presence-denied", String(changes.denied).slice(0, 200)));
         } else await watcher.take(changes, answer);
       }
-      return waitMs > 0 ? PACE_MS : INTERVAL_MS;
+      return isHeld ? PACE_MS : INTERVAL_MS;
     } finally {
       done.abort();
     }

@@ -38,7 +38,7 @@ export interface PresenceOptions<State = unknown> {
 
 /**
  * Joins the presence of a lane in the background, on a stream of either class. It reconnects by itself.
- * Watching needs `CONSUME` for the lane, and setting a state needs `APPEND`. Refusals and outages appear in `error`.
+ * It needs `CONSUME` for the lane, so a viewer is listed too. Refusals and outages appear in `error`.
  *
  * Throws `client/invalid-argument`, `client/presence-full` beyond 64 lanes of one client, or the reason of `signal`.
  */
@@ -64,7 +64,7 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
   #leaving: Promise<void> | null = null;
 
   /** @internal Use `presence`. */
-  constructor(remuda: Remuda, options: PresenceOptions<State>) {
+  constructor(remuda: Remuda, options: PresenceOptions<State>, poller?: Poller) {
     super();
     allowProxy(this);
     if (!remuda?.setup) throw invalid("remuda", "the result of `await connect(…)`", remuda);
@@ -72,8 +72,8 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     remuda.setup.lane(lane);
     signal?.throwIfAborted();
     this.#authors = remuda.worker.layer as AuthorLayer | undefined;
-    this.#poller = Poller.of(remuda);
-    this.#announcer = new Announcer(remuda, this.#poller.keys, () => this.#end.signal.aborted || this.#emit());
+    this.#poller = poller ?? Poller.of(remuda);
+    this.#announcer = new Announcer(this.#poller, () => this.#end.signal.aborted || this.#emit());
     this.set(state);
     this.#watcher = {
       cursor: async () => {

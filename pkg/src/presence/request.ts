@@ -1,12 +1,13 @@
 /** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { post, type RequestLimits, readChain } from "../cbqs/store/page-request.js";
+import { type Answer, post, type RequestLimits, readChain } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
+import { Link } from "./link.js";
 
 const CODES = {
   "client/presence-denied": [
     "fix-request",
-    "The provider refused presence in this lane. The grant must cover the lane, with CONSUME to watch and APPEND to set a state.",
+    "The provider refused presence in this lane. The grant must cover the lane, with CONSUME. An earlier provider also needs APPEND to set a state.",
   ],
   "client/presence-full": [
     "surface",
@@ -29,8 +30,20 @@ export function presenceError(code: keyof typeof CODES, details: string): Remuda
   return new RemudaError({ code, remedy, meaning, details });
 }
 
-export async function request(remuda: Remuda, route: string, body: object, limits: RequestLimits): Promise<Uint8Array> {
-  const { status, bytes, cause } = await post(remuda, route, new TextEncoder().encode(JSON.stringify(body)), limits);
+/** Uses the open WebSocket if it can. Otherwise it uses HTTP, unless `isLinkOnly`. */
+export async function request(
+  { remuda, isLinkOnly }: { remuda: Remuda; isLinkOnly: boolean },
+  kind: "set" | "poll",
+  body: object,
+  limits: RequestLimits,
+): Promise<Uint8Array> {
+  const link = Link.of(remuda);
+  let answer: Answer | null = (await link.isUsable()) ? await link.request(kind, body, limits) : null;
+  if (!answer && isLinkOnly) throw presenceError("client/presence-unreachable", "no open connection carries presence");
+  // An answer that is too long for the connection is fetched beside it.
+  if (!answer || answer.status === 413)
+    answer = await post(remuda, `presence-${kind}`, new TextEncoder().encode(JSON.stringify(body)), limits);
+  const { status, bytes, cause } = answer;
   if (status === 200) return bytes;
   // The data key was rotated.
   if (status === 409) readChain(remuda);

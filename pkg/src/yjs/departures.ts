@@ -1,11 +1,11 @@
-/** A page that unloads loses its worker before it can say that it has left. The tab's next page says it instead. */
-import { farewell } from "./presence.js";
+/** A page that unloads loses its worker before it can say in a lane that it has left. The tab's next page says it instead. */
+import { type Entry, toMessage } from "./awareness.js";
 
 const PREFIX = "remuda/left/";
 
 /** Notes the client id and clock of a cursor. */
-export function noteDeparture(lane: string, identity: [number, number]): void {
-  withStorage((storage) => storage.setItem(`${PREFIX}${lane}/${identity[0]}`, String(identity[1])));
+export function noteDeparture(lane: string, { client, clock }: Entry): void {
+  withStorage((storage) => storage.setItem(`${PREFIX}${lane}/${client}`, String(clock)));
 }
 
 /** The messages that remove the cursors of this tab's earlier pages. */
@@ -14,7 +14,7 @@ export function takeFarewells(lane: string, ownClient: number): Uint8Array[] {
   withStorage((storage) => {
     for (const key of Object.keys(storage).filter((key) => key.startsWith(`${PREFIX}${lane}/`))) {
       const client = Number(key.split("/").at(-1));
-      if (client !== ownClient) messages.push(farewell(client, Number(storage.getItem(key))));
+      if (client !== ownClient) messages.push(toMessage({ client, clock: Number(storage.getItem(key)), state: null }));
       storage.removeItem(key);
     }
   });

@@ -3,11 +3,12 @@ import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
+import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
-import { expiry, Presence } from "./presence.js";
+import { Relay } from "./relay.js";
 
 /** How often the own presence is checked, by the worker's clock. */
 const RENEW_MS = 5_000;
@@ -21,15 +22,25 @@ const EXPECTED = /^(provider|transport|command|encryption|session)\/|no-session|
 /** The open exchanges of each `Y.Doc`. An editor may make its next provider before it destroys the last. */
 const exchanges = new WeakMap<Y.Doc, Set<Members>>();
 
-/** A connected document's exchange with other tabs, and with the members on its awareness lane. */
+/**
+ * A connected document's exchange with other tabs and members. Awareness travels through the presence relay.
+ * It also travels as records of the awareness lane while this client, or another, cannot use the relay.
+ */
 export class Members {
   readonly #end = new AbortController();
   readonly #tabs: BroadcastChannel | null;
-  readonly #presence: Presence;
+  readonly #shared: SharedAwareness;
+  readonly #relay: Relay;
   /** Names the document on an awareness lane that others may share. */
   readonly #room: number;
   #hasGreeted = false;
   #hasAsked = false;
+  #hasGreetedLane = false;
+  /** Until this time, a member without the relay may be present. */
+  #laneUntilMs = 0;
+  /** The next record of the own state. Records are sent one at a time, and only the newest matters. */
+  #unsent: Uint8Array | null = null;
+  #isSending = false;
 
   constructor(
     private readonly hub: Hub,
@@ -45,11 +56,16 @@ export class Members {
     this.#tabs?.addEventListener("message", ({ data }) => this.hear(data, true));
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
-    this.#presence = new Presence(awareness, (message) => this.#say(message));
+    this.#shared = new SharedAwareness(awareness, () => this.#announce());
+    this.#relay = new Relay(remuda, this.#shared, (hasNewcomer) => {
+      // The newcomer may have missing history.
+      if (hasNewcomer) this.#hasAsked = false;
+      this.#greetLane();
+    });
     const leave = (): void => {
       const lane = document.awarenessLane;
-      if (lane && this.#hasGreeted && storage !== "memory") noteDeparture(lane, this.#presence.identity());
-      this.#presence.leave();
+      if (lane && this.#usesLane && storage !== "memory") noteDeparture(lane, this.#shared.own());
+      this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
     if (document.awarenessLane) this.#renew().catch(this.#report);
@@ -59,15 +75,20 @@ export class Members {
   update(): void {
     const { target, error } = this.document.history;
     if (this.#hasGreeted && !this.hub.isOpen) {
-      this.#hasGreeted = this.#hasAsked = false;
-      this.#presence.forget();
+      this.#hasGreeted = this.#hasGreetedLane = this.#hasAsked = false;
+      this.#relay.leave();
+      this.#shared.forget();
     }
-    if (target === null || !this.document.awarenessLane) return;
+    const lane = this.document.awarenessLane;
+    if (target === null || !lane) return;
     if (!this.#hasGreeted) {
       this.#hasGreeted = true;
-      for (const message of takeFarewells(this.document.awarenessLane, this.awareness.clientID))
-        void this.#say(message);
-      void this.#say(concatenate([this.#presence.renewed(), Uint8Array.of(GREETING)]));
+      this.#shared.advance();
+      this.#relay.set(this.#shared.own());
+      this.#relay.refresh();
+      this.#relay.join(lane).catch(this.#report);
+      this.#tabs?.postMessage(this.#greeting);
+      for (const message of takeFarewells(lane, this.#shared.client)) void this.#say(message);
     }
     if (error && !this.#hasAsked)
       void this.#say(encode(REQUEST, [this.#room, this.doc.clientID, 0], Y.encodeSnapshot(Y.snapshot(this.doc))));
@@ -84,30 +105,78 @@ export class Members {
     try {
       if (message.kind === UPDATE && isTab) this.document.adopt(message.bytes, "tab");
       if (!this.document.awarenessLane) return;
-      if (message.kind === AWARENESS) this.#presence.hear(message.bytes);
       if (message.kind === REQUEST && !isTab) this.#answer(message);
-      if (message.kind === AWARENESS && payload.at(-1) === GREETING) {
-        // The newcomer may have missing history.
-        this.#hasAsked = false;
-        void this.#presence.announce();
-      }
+      if (message.kind === AWARENESS) this.#hearStates(entriesOf(message.bytes), payload.at(-1) === GREETING, isTab);
     } catch (thrown) {
       this.#report(thrown);
     }
   }
 
   close(): void {
-    this.#presence.leave();
-    this.#presence.end();
+    this.#shared.end();
+    const farewell = toMessage({ ...this.#shared.own(), state: null });
+    if (this.document.awarenessLane) this.#tabs?.postMessage(farewell);
+    if (this.#usesLane) void this.#say(farewell);
+    this.#relay.leave();
     this.#end.abort();
     this.#tabs?.close();
-    if (this.document.awarenessLane) this.#presence.forget();
+    if (this.document.awarenessLane) this.#shared.forget();
     exchanges.get(this.doc)?.delete(this);
     // The farewell has removed their cursor too.
     for (const other of exchanges.get(this.doc) ?? []) {
-      other.#hasGreeted = false;
+      other.#hasGreeted = other.#hasGreetedLane = false;
       other.update();
     }
+  }
+
+  get #usesLane(): boolean {
+    return this.#hasGreetedLane || performance.now() < this.#laneUntilMs;
+  }
+
+  get #greeting(): Uint8Array {
+    return concatenate([toMessage(this.#shared.own()), Uint8Array.of(GREETING)]);
+  }
+
+  #hearStates(entries: Entry[], isGreeting: boolean, isTab: boolean): void {
+    const admitted = entries.filter((entry) => isTab || this.#relay.admits(entry));
+    for (const entry of admitted) this.#shared.hear(entry);
+    const usedLane = this.#usesLane;
+    if (!isTab && admitted.some(({ client, state }) => client !== this.#shared.client && (state || isGreeting)))
+      this.#laneUntilMs = performance.now() + OUTDATED_MS;
+    // The newcomer may have missing history.
+    if (isGreeting) this.#hasAsked = false;
+    if (isGreeting || usedLane !== this.#usesLane) this.#announce();
+  }
+
+  #announce(own: Entry = this.#shared.own()): void {
+    if (!this.document.awarenessLane) return;
+    this.#relay.set(own);
+    this.#greetLane();
+    if (own.clock === 0) return;
+    const message = toMessage(own);
+    this.#tabs?.postMessage(message);
+    if (!this.#usesLane) return;
+    this.#unsent = message;
+    if (!this.#isSending) void this.#sendStates();
+  }
+
+  /** Starts or stops using the lane, by whether the relay carries the own state. */
+  #greetLane(): void {
+    const needsLane = this.#hasGreeted && this.#relay.needsLane;
+    if (needsLane && !this.#hasGreetedLane) {
+      this.#shared.advance();
+      void this.#say(this.#greeting);
+    }
+    this.#hasGreetedLane = needsLane;
+  }
+
+  async #sendStates(): Promise<void> {
+    this.#isSending = true;
+    for (let message = this.#unsent; message; message = this.#unsent) {
+      this.#unsent = null;
+      await this.#say(message);
+    }
+    this.#isSending = false;
   }
 
   /** Appends what a member lacks who cannot get it from the store, or who runs version 0.1. */
@@ -121,9 +190,8 @@ export class Members {
     const { hub } = this;
     const lane = this.document.awarenessLane;
     if (!lane || this.#end.signal.aborted) return;
-    this.#tabs?.postMessage(payload);
     if (!hub.isOpen || !hub.canAppend) return;
-    const expiresAtMs = expiry() + BigInt(hub.remuda.status.clockOffsetMs);
+    const expiresAtMs = BigInt(Date.now() + OUTDATED_MS + hub.remuda.status.clockOffsetMs);
     const laneNonce = this.#isWorthLane && this.laneNonce;
     const create = laneNonce ? () => hub.announcing(() => hub.remuda.createLane({ laneNonce })) : null;
     await sendTo(hub.remuda, { lane, payload, expiresAtMs }, create, hub.announcing).catch(this.#report);
@@ -138,7 +206,9 @@ export class Members {
   async #renew(): Promise<void> {
     for (;;) {
       await this.hub.remuda.wait(RENEW_MS, { signal: this.#end.signal });
-      this.#presence.renew();
+      this.#shared.renew();
+      const lane = this.document.awarenessLane;
+      if (lane && this.#hasGreeted) await this.#relay.join(lane);
     }
   }
 

@@ -6,6 +6,9 @@ import { buffer } from "node:stream/consumers";
 import { WebSocket, WebSocketServer } from "ws";
 import { type Kind, open } from "./answers.js";
 
+/** The start of a presence message, which is JSON. */
+const PRESENCE = Buffer.from("PR");
+
 export interface Lie {
   /** A field, or a whole route. */
   field: string;
@@ -128,9 +131,13 @@ export class Liar {
       opened.then(() => far.send(bytes));
     });
     far.on("message", (bytes: Buffer) => {
-      const lie = this.#about(`frame-${bytes[1]}`);
+      const isPresence = bytes.subarray(0, PRESENCE.length).equals(PRESENCE);
+      const lie = this.#about(isPresence ? "presence" : `frame-${bytes[1]}`);
       if (lie === "refuse") near.terminate();
-      else if (!lie) near.send(this.#decoded("frame", bytes));
+      else if (lie) return;
+      else if (isPresence)
+        near.send(Buffer.concat([PRESENCE, this.#decoded("presence", bytes.subarray(PRESENCE.length))]));
+      else near.send(this.#decoded("frame", bytes));
     });
     for (const [one, other] of [
       [near, far],

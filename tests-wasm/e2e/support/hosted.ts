@@ -34,6 +34,8 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     userOf: (token: string) => token,
     /** The status of the web page that is served in the access endpoint's place. */
     portal: 0,
+    /** The access endpoint answers only after this has resolved. */
+    delay: null as Promise<unknown> | null,
     /** The HTML at the root. */
     page: "",
     requests: 0,
@@ -51,11 +53,12 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     onError: (error) => team.errors.push(error),
   });
   const [access, pages] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(PAGES)];
-  server.on("request", (request, response) => {
+  server.on("request", async (request, response) => {
     if (request.url === "/" && team.page)
       return response.writeHead(200, { "content-type": "text/html" }).end(team.page);
     if (request.url.split("?")[0] !== "/access") return pages(request, response);
     team.requests += 1;
+    if (team.delay) await team.delay;
     if (team.portal)
       response.writeHead(team.portal, { "content-type": "text/html" }).end("<h1>Sign in to this network</h1>");
     else access(request, response);

@@ -2,9 +2,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { BrowserContext, Page } from "@playwright/test";
 import { type Presence, presence } from "remuda/presence";
+import { lanesOf, RemudaProvider } from "remuda/yjs";
+import * as Y from "yjs";
 import { FULL } from "../../support/machine.mjs";
 import { startHosted } from "../support/hosted.js";
-import { intercept } from "../support/interception.js";
+import { type Interception, intercept } from "../support/interception.js";
 import { expect, test } from "../support/programs.js";
 import { test as withTeam } from "../support/team.js";
 
@@ -15,27 +17,21 @@ const sees = (room: Presence, ...states: unknown[]): Promise<void> =>
 const fails = (room: Presence, code: string | undefined): Promise<void> =>
   expect.poll(() => room.error?.code, { intervals: [20] }).toBe(code);
 
+/** Answers as a provider whose WebSocket does not carry presence. */
+const withoutLink: Interception["handle"] = async ({ route }, forward) =>
+  route === "presence-link" ? new Response(null, { status: 404 }) : forward();
+
 for (const kind of [{ class: "fast" }, { class: "standard", encrypted: true }]) {
   test(`peers meet on a ${kind.class} stream, through a restart and a removal`, async ({ programs }) => {
-    const [team, network] = [await startHosted(programs, kind), intercept(programs)];
+    const team = await startHosted(programs, kind);
     const clients = await Promise.all(["alice", "bob", "carol"].map((user) => team.join(user)));
     const before = await team.admin.usage();
     const [alice, bob, carol] = clients.map((client) => presence<string>(client, CHAT));
     const elsewhere = presence(clients[1], { lane: "other", state: "elsewhere" });
     alice.set("secret");
     await sees(bob, "secret");
-    const { body } = network.seen.find(
-      ({ route, body }) => route === "presence-set" && body.includes(bob.peers[0].id.slice(65)),
-    );
-    expect([body.includes(Buffer.from(bob.peers[0].holderKey, "hex")), body.includes(btoa('"secret"'))]).toEqual([
-      true,
-      !kind.encrypted,
-    ]);
-
-    network.seen = [];
     for (let count = 0; count <= 1_000; count++) bob.set(`typed ${count}`);
     await sees(alice, "typed 1000");
-    expect(network.count(/set/)).toBeLessThanOrEqual(2);
     await team.host.end();
     await fails(bob, "client/presence-unreachable");
     expect(bob.isConnected).toBe(false);
@@ -58,16 +54,16 @@ for (const kind of [{ class: "fast" }, { class: "standard", encrypted: true }]) 
   });
 }
 
-test("a refusal affects only its lane and its verb, and bad input throws", async ({ programs }) => {
+test("a viewer is listed, a refusal affects only its lane, and bad input throws", async ({ programs }) => {
   const team = await startHosted(programs);
   team.rights.reader = { lanes: ["chat"], verbs: ["CONSUME", "REPLAY"] };
   const [alice, reader] = [await team.join("alice"), await team.join("reader")];
   const [room] = ["chat", "private"].map((lane) => presence<unknown>(alice, { lane, state: "here" }));
   const [open, shut] = ["chat", "private"].map((lane) => presence(reader, { lane, state: "lurking" }));
-  await Promise.all([sees(open, "here"), fails(open, "client/presence-denied"), fails(shut, "client/presence-denied")]);
+  await Promise.all([sees(open, "here"), sees(room, "lurking"), fails(shut, "client/presence-denied")]);
   room.set("still here");
   await sees(open, "still here");
-  expect([shut.peers, room.peers, room.error]).toEqual([[], [], null]);
+  expect([shut.peers, open.error, room.error]).toEqual([[], null, null]);
   for (const state of ["é".repeat(1_024), 1n, undefined]) expect(() => room.set(state)).toThrow(/`state` must be/);
   room.set("x".repeat(2_046));
   await sees(open, "x".repeat(2_046));
@@ -79,9 +75,9 @@ test("a refusal affects only its lane and its verb, and bad input throws", async
 
 test("a provider cannot read, move or invent the states of an encrypted stream", async ({ programs }) => {
   const [team, network] = [await startHosted(programs, { encrypted: true }), intercept(programs)];
-  network.handle = async ({ route }, forward) => {
-    const response = await forward();
-    if (route !== "presence-poll" || !response.ok) return response;
+  network.handle = async (exchange, forward) => {
+    const response = await withoutLink(exchange, forward);
+    if (exchange.route !== "presence-poll" || !response.ok) return response;
     const answer = await response.json();
     const [{ changed }] = answer.lanes;
     const moved = changed.map((peer) => ({ ...peer, id: `${"1".repeat(64)}:${peer.id.slice(65)}` }));
@@ -90,7 +86,69 @@ test("a provider cannot read, move or invent the states of an encrypted stream",
   };
   presence(await team.join("alice"), { ...CHAT, state: "secret" });
   await sees(presence(await team.join("bob"), CHAT), "secret");
+  expect(network.count(/set/)).toBeGreaterThan(0);
   expect(network.seen.filter(({ body }) => body.includes(btoa('"secret"')))).toEqual([]);
+});
+
+/** Opens a document as each user, who sets their name as their state. */
+async function edit(programs, team, ...users: string[]): Promise<RemudaProvider[]> {
+  const clients = await Promise.all(users.map((user) => team.join(user)));
+  return clients.map((client, index) => {
+    const provider = new RemudaProvider(client, "page", new Y.Doc());
+    programs.cleanups.push(() => provider.doc.destroy());
+    provider.awareness.setLocalState({ name: users[index] });
+    return provider;
+  });
+}
+
+const shows = ({ awareness }: RemudaProvider, ...names: string[]): Promise<void> =>
+  expect
+    .poll(() => [...awareness.getStates().values()].map(({ name }) => name).sort(), { intervals: [20] })
+    .toEqual(names);
+
+test("awareness travels on the open connection, shows viewers and stores nothing", async ({ programs }) => {
+  const [team, network] = [await startHosted(programs, { encrypted: true, authors: true }), intercept(programs)];
+  team.rights.viewer = { verbs: ["CONSUME", "REPLAY"] };
+  const before = await team.admin.usage();
+  const all = await edit(programs, team, "alice", "bob", "viewer");
+  const [alice, bob, viewer] = all;
+  for (const provider of all) await shows(provider, "alice", "bob", "viewer");
+  const room = presence(alice.remuda, CHAT);
+  presence(viewer.remuda, { ...CHAT, state: "typing" });
+  await sees(room, "typing");
+  expect([network.count(/set|poll/), (await team.admin.usage()).recordBytes]).toEqual([0, before.recordBytes]);
+
+  // Bob claims Alice's cursor, under a clock that `y-protocols` alone would accept.
+  const { awareness: lane } = await lanesOf(bob.remuda, "page");
+  const watcher = presence<{ clock: number }>(viewer.remuda, { lane });
+  const forged = presence(bob.remuda, {
+    lane,
+    state: { client: alice.doc.clientID, clock: 1e6, state: { name: "x" } },
+  });
+  await expect.poll(() => watcher.peers.some(({ state }) => state.clock === 1e6)).toBe(true);
+  bob.awareness.setLocalState({ name: "bob again" });
+  await shows(viewer, "alice", "bob again", "viewer");
+  await forged.leave();
+
+  await team.admin.revokeGrants();
+  alice.awareness.setLocalState({ name: "alice again" });
+  await shows(viewer, "alice again", "bob again", "viewer");
+  await bob.remuda.close();
+  await shows(alice, "alice again", "viewer");
+});
+
+test("a member without the relay, or with a state too large for it, still meets the others", async ({ programs }) => {
+  const [team, network] = [await startHosted(programs), intercept(programs)];
+  const [alice, bob] = await edit(programs, team, "alice", "bob");
+  await shows(alice, "alice", "bob");
+  await shows(bob, "alice", "bob");
+  network.handle = withoutLink;
+  const [carol] = await edit(programs, team, "carol");
+  for (const provider of [alice, carol]) await shows(provider, "alice", "bob", "carol");
+  bob.awareness.setLocalState({ name: "bob with a picture", picture: "x".repeat(10_000) });
+  for (const provider of [alice, carol]) await shows(provider, "alice", "bob with a picture", "carol");
+  carol.destroy();
+  await shows(alice, "alice", "bob with a picture");
 });
 
 async function tab(context: BrowserContext, url: string, state: number): Promise<Page> {
@@ -163,7 +221,7 @@ test("eight tabs leave connections for a file", async ({ context, programs }) =>
   expect(await pages[7].evaluate(upload)).toBe("ok");
 });
 
-test("an idle client makes a request every 20 seconds, and stays listed", async ({ programs }) => {
+test("an idle client makes no HTTP request, and stays listed", async ({ programs }) => {
   test.skip(!FULL, "runs with --full");
   const [team, network] = [await startHosted(programs, { class: "standard" }), intercept(programs)];
   const [alice, bob] = [await team.join("alice"), await team.join("bob")];
@@ -175,6 +233,5 @@ test("an idle client makes a request every 20 seconds, and stays listed", async 
   await sleep(1_000);
   network.seen = [];
   await sleep(45_000);
-  console.log(network.seen.map(({ body }) => body.length));
-  expect([network.seen.length, changes, (await team.admin.usage()).recordBytes]).toEqual([4, 0, 0]);
+  expect([network.seen.length, changes, (await team.admin.usage()).recordBytes]).toEqual([0, 0, 0]);
 });

@@ -4,6 +4,7 @@ import type { Page } from "@playwright/test";
 import { connect, signOut } from "remuda";
 import { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
+import { FULL } from "../../support/machine.mjs";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { test as base, expect } from "../support/programs.js";
 
@@ -112,6 +113,50 @@ for (const hasOpenTab of [false, true]) {
   });
 }
 
+for (const isOwn of FULL ? [false, true] : [false]) {
+  test(`the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`, async ({
+    device: { team, tab },
+  }) => {
+    await visit(await tab("alice"), "Alice.");
+    team.portal = 503;
+    const unknown = await tab(isOwn ? "alice" : "bob");
+    await open(unknown);
+    await type(unknown, " Unknown.", "whenStored");
+    await unknown.evaluate(async () => void (await provider.remuda.append({ lane: "chat", payload: "unknown" })));
+    await unknown.close();
+    team.portal = 0;
+    await visit(await tab("bob"), " Bob.");
+
+    const alice = await tab("alice");
+    const reported = await alice.evaluate(async () => {
+      const remuda = await team.connect("/access");
+      const code = await new Promise((go) =>
+        remuda.addEventListener("failure", ({ detail }) => go(detail.failure.code)),
+      );
+      await (await remuda.append({ lane: "chat", payload: "first" })).durable;
+      await remuda.close();
+      return code;
+    });
+    const asked = await alice.evaluate(async (isOwn) => {
+      const asked = [];
+      const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
+      await (await team.connect("/access", { onDisputed })).close();
+      window.provider = new team.RemudaProvider(team.connect("/access", { onDisputed }), "page", new team.Y.Doc());
+      await provider.whenSynced;
+      await provider.whenDurable();
+      await (await provider.remuda.append({ lane: "chat", payload: "last" })).durable;
+      return asked;
+    }, isOwn);
+    expect([reported, asked, (await text(alice)).includes("Unknown")]).toEqual([
+      "client/changes-disputed",
+      [[1, 1]],
+      isOwn,
+    ]);
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await expect.poll(() => texts).toEqual(isOwn ? ["first", "unknown", "last"] : ["first", "last"]);
+  });
+}
+
 test("the same user's unconfirmed edits are sent once the endpoint answers", async ({ device: { team, tab } }) => {
   await visit(await tab("alice"), "Before.");
   team.portal = 503;
@@ -174,18 +219,23 @@ test("a database that vanished between two visits is reported", async ({ device 
   expect(code).toBe("client/data-lost");
 });
 
-test("a reload leaves no second cursor", async ({ device }) => {
-  const bob = new RemudaProvider(await device.team.join("bob"), "page", new Y.Doc());
-  const lives = () => [...bob.awareness.getStates().values()].flatMap(({ life }) => life ?? []);
-  const page = await device.tab("alice");
-  for (const life of [1, 2]) {
-    await page.reload();
-    await open(page);
-    await page.evaluate((life) => provider.awareness.setLocalState({ life }), life);
-    await expect.poll(lives, { timeout: 15_000 }).toEqual([life]);
-  }
-  bob.doc.destroy();
-});
+for (const role of FULL ? ["owner", "follower"] : ["follower"]) {
+  test(`a reload leaves no second cursor, in the tab of the ${role}`, async ({ device }) => {
+    const bob = new RemudaProvider(await device.team.join("bob"), "page", new Y.Doc());
+    const lives = () => [...bob.awareness.getStates().values()].flatMap(({ life }) => life ?? []);
+    const page = await device.tab("alice");
+    if (role === "follower") await (await device.tab()).evaluate(async () => void (await team.connect("/access")));
+    for (const life of [1, 2]) {
+      await page.reload();
+      await open(page);
+      await page.evaluate((life) => provider.awareness.setLocalState({ life }), life);
+      await expect.poll(lives, { timeout: 15_000 }).toEqual([life]);
+    }
+    await page.close();
+    await expect.poll(lives, { timeout: 15_000 }).toEqual([]);
+    bob.doc.destroy();
+  });
+}
 
 test("a forbidden or removed user's client halts, and one who is not signed in waits", async ({ programs }) => {
   const team = await startHosted(programs, { class: "standard" });

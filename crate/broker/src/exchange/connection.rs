@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::wait::Wait;
 use super::{body, Exchange, Staged};
 use crate::deliver::fill;
-use crate::grant::check_standing;
+use crate::grant::{check_standing, AdmittedGrant};
 use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Transport, CHALLENGE_MS};
@@ -41,6 +41,13 @@ impl<'a> Connection<'a> {
     pub fn new(exchange: &'a Exchange) -> Self {
         let idle_until_ms = exchange.env.now_ms().saturating_add(CHALLENGE_MS);
         Self { exchange, sessions: Vec::new(), turn: 0, idle_until_ms, wait: Wait::new(exchange) }
+    }
+
+    /// The grant of the newest session of the main stream that is still valid.
+    pub fn caller(&self) -> Option<&AdmittedGrant> {
+        let (stream_id, now) = (self.exchange.env.stream_id(), self.exchange.env.now_ms());
+        let is_valid = |it: &&Arc<Session>| it.admitted.grant.stream_id == stream_id && self.standing(it, now).is_ok();
+        self.sessions.iter().rfind(is_valid).map(|session| &session.admitted)
     }
 
     /// Takes binary messages that arrived together. The inner error is for one that is no canonical client frame.

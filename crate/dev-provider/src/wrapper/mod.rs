@@ -9,6 +9,7 @@ use anyhow::Result;
 use futures_util::future::BoxFuture;
 use remuda_broker::documents::Denied;
 use remuda_broker::exchange::{Connection, Ended, Exchange};
+use remuda_broker::grant::AdmittedGrant;
 use remuda_broker::range;
 use remuda_provider::stream::{Endpoint, Frames, Link};
 use remuda_wire::chain::BrokerState;
@@ -212,5 +213,9 @@ impl Link for WrappedLink<'_> {
 
     fn ready(&mut self) -> BoxFuture<'_, Result<Frames>> {
         Box::pin(self.push())
+    }
+
+    fn caller(&self) -> Option<&AdmittedGrant> {
+        self.honest.caller()
     }
 }

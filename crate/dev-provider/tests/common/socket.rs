@@ -72,6 +72,12 @@ impl Socket {
         self.waiting.pop_front().or_else(|| self.read(WAIT))
     }
 
+    /// The bytes of the next message.
+    pub fn bytes(&mut self) -> Vec<u8> {
+        self.socket.get_ref().set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
+        self.socket.read().expect("a message").into_data().into()
+    }
+
     /// The code that the other side closed with.
     pub fn closed(&mut self) -> u16 {
         self.socket.get_ref().set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");

@@ -6,7 +6,7 @@ use remuda_broker::documents;
 
 /// A refused request: its status, and a sentence that names the cause.
 #[derive(Debug)]
-pub(super) struct Denied(StatusCode, String);
+pub(super) struct Denied(pub StatusCode, pub String);
 
 impl Denied {
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {

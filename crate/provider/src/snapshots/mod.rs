@@ -37,12 +37,14 @@ use remuda_wire::Canonical;
 use tracing::Instrument;
 
 use self::denied::Denied;
+pub use self::presence_link::PresenceLink;
 use self::proof::Caller;
 use crate::stream::Endpoint;
 
 mod denied;
 mod files;
 mod presence;
+mod presence_link;
 mod proof;
 
 /// The limit of a query, and of everything in a snapshot file but its content.
@@ -68,6 +70,7 @@ async fn request(
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,
             ["presence-poll"] => return presence::poll(&exchange, caller).await,
+            ["presence-link"] => return Ok(().into_response()),
             ["files", ref path @ ..] => {
                 let request = files::Request::read(&mut caller, path).await?;
                 return blocking(exchange, move |exchange| request.answer(&exchange.env, &caller)).await;

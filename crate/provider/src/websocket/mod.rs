@@ -27,6 +27,7 @@ use tokio_tungstenite::WebSocketStream;
 use self::deflate::Deflater;
 use self::flags::Flagged;
 use crate::http::is_loopback;
+use crate::snapshots::PresenceLink;
 use crate::stream::Endpoint;
 
 /// The most messages, and about the most bytes, that are taken together.
@@ -109,13 +110,13 @@ async fn converse(
     socket: &mut WebSocket,
     mut deflater: Option<Deflater>,
 ) -> anyhow::Result<Option<Ended>> {
-    let mut connection = endpoint.connect();
+    let mut connection = PresenceLink::new(endpoint);
     loop {
         let mut end = None;
         let frames = tokio::select! {
             message = socket.next() => {
                 let (messages, ended) = waiting(socket, message);
-                let frames = match connection.take(&messages).await? {
+                let frames = match connection.take(messages).await? {
                     Ok(frames) => frames,
                     Err(ended) => return Ok(Some(ended)),
                 };

@@ -56,6 +56,11 @@ impl Client {
         }
     }
 
+    /// Sends a presence message on the open WebSocket. `listener` gets the bytes of every later reply.
+    pub fn presence(&self, message: String, listener: js_sys::Function) {
+        self.send(Command::Presence(message.into_bytes(), listener));
+    }
+
     /// Reads the stream's chain record again.
     #[wasm_bindgen(js_name = readChain)]
     pub fn read_chain(&self) {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::StreamExt;
 use js_sys::{Function, Uint8Array};
+use remuda_provider::snapshots::PresenceLink;
 use remuda_provider::stream::Endpoint;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
@@ -44,10 +45,10 @@ async fn converse(
     mut messages: UnboundedReceiver<Vec<u8>>,
     tell: impl Fn(&[u8]),
 ) -> Option<u16> {
-    let mut connection = endpoint.connect();
+    let mut connection = PresenceLink::new(endpoint);
     loop {
         let frames = tokio::select! {
-            message = messages.next() => match connection.take(&[message?]).await {
+            message = messages.next() => match connection.take(vec![message?]).await {
                 Ok(Ok(frames)) => frames,
                 Ok(Err((code, _))) => return Some(code),
                 Err(_) => return Some(1011),

@@ -1,0 +1,121 @@
+/** Carries presence requests on the client's WebSocket, whichever tab holds it. `spec/PRESENCE.md` has the format. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { type Answer, post, type RequestLimits, renew } from "../cbqs/store/page-request.js";
+import { jsonObject } from "../common/http.js";
+
+const PREFIX_BYTES = 2;
+const TIMEOUT_MS = 10_000;
+/** How often one connection asks a provider that gives no clear answer. */
+const MAX_PROBES = 4;
+/** After this many connections in a row have ended without a reply, the next one is left alone. */
+const MAX_SILENT = 2;
+
+/** What is known about one open WebSocket. */
+interface Socket {
+  probe: Promise<boolean> | null;
+  probes: number;
+  hasAsked: boolean;
+  hasReplied: boolean;
+}
+
+const links = new WeakMap<Remuda, Link>();
+
+export class Link {
+  #socket: Socket | null = null;
+  #silent = 0;
+  /** All tabs get all replies, so each starts at a random id. */
+  #id = Math.floor(Math.random() * 2 ** 52);
+  readonly #pending = new Map<number, (answer: Answer) => void>();
+
+  static of(remuda: Remuda): Link {
+    const link = links.get(remuda) ?? new Link(remuda);
+    links.set(remuda, link);
+    return link;
+  }
+
+  private constructor(private readonly remuda: Remuda) {
+    remuda.addEventListener("status", () => this.#follow());
+    remuda.addEventListener("presence", (event) => this.#receive((event as CustomEvent).detail.bytes));
+    this.#follow();
+  }
+
+  /** Whether a WebSocket is open and carries presence. An earlier provider would close it at the first message. */
+  async isUsable(): Promise<boolean> {
+    const socket = this.#socket;
+    if (!socket) return false;
+    socket.probe ??= this.#probe(socket);
+    return (await socket.probe) && socket === this.#socket;
+  }
+
+  /** Call it after `isUsable`. Throws only the reason of `signal`. */
+  async request(kind: "set" | "poll", body: object, { signal, timeoutMs }: RequestLimits): Promise<Answer> {
+    const [socket, id] = [this.#socket, ++this.#id];
+    signal?.throwIfAborted();
+    if (!socket) return unanswered("the connection is closed");
+    socket.hasAsked = true;
+    const answer = await new Promise<Answer>((resolve) => {
+      const settle = (answer: Answer): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", cancel);
+        this.#pending.delete(id);
+        resolve(answer);
+      };
+      const send = (message: object): void =>
+        void this.remuda.worker
+          .call("announce", [JSON.stringify({ id, ...message })])
+          .catch((thrown: unknown) => settle(unanswered(String(thrown))));
+      const cancel = (): void => {
+        if (kind === "poll") send({});
+        settle(unanswered("no answer in time"));
+      };
+      const expire = (): void => {
+        // A tab of an earlier release may hold the connection.
+        if (!socket.hasReplied) socket.probe = Promise.resolve(false);
+        cancel();
+      };
+      const timer = setTimeout(expire, socket.hasReplied ? timeoutMs : TIMEOUT_MS);
+      signal?.addEventListener("abort", cancel);
+      this.#pending.set(id, settle);
+      send({ [kind]: body });
+    });
+    signal?.throwIfAborted();
+    if (answer.status === 401) renew(this.remuda);
+    return answer;
+  }
+
+  async #probe(socket: Socket): Promise<boolean> {
+    const limits = { signal: undefined, maxBytes: 0, timeoutMs: TIMEOUT_MS };
+    const { status } = await post(this.remuda, "presence-link", new Uint8Array(), limits);
+    const mayPass = status === 0 || status === 401 || status === 429 || status >= 500;
+    if (mayPass && ++socket.probes < MAX_PROBES) socket.probe = null;
+    return status === 200;
+  }
+
+  #follow(): void {
+    const { connection, transport } = this.remuda.status;
+    const isOpen = connection === "open" && transport === "web-socket";
+    if (isOpen && !this.#socket) {
+      const probe = this.#silent >= MAX_SILENT ? Promise.resolve(false) : null;
+      this.#socket = { probe, probes: 0, hasAsked: false, hasReplied: false };
+    } else if (!isOpen && this.#socket) {
+      this.#silent = this.#socket.hasAsked && !this.#socket.hasReplied ? this.#silent + 1 : 0;
+      this.#socket = null;
+      for (const settle of this.#pending.values()) settle(unanswered("the connection has closed"));
+    }
+  }
+
+  #receive(message: Uint8Array): void {
+    if (this.#socket) this.#socket.hasReplied = true;
+    if (this.#pending.size === 0) return;
+    const { id, status, body, cause } = jsonObject(message.subarray(PREFIX_BYTES)) ?? {};
+    this.#pending.get(id as number)?.({
+      status: Number(status),
+      bytes: new TextEncoder().encode(JSON.stringify(body)),
+      cause: `status ${status}, ${String(cause).slice(0, 300)}`,
+    });
+  }
+}
+
+function unanswered(cause: string): Answer {
+  return { status: 0, bytes: new Uint8Array(), cause };
+}

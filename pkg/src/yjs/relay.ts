@@ -1,0 +1,118 @@
+/** Shares an awareness through the provider's presence relay, on the open connection. */
+import type { Remuda } from "../cbqs/remuda.js";
+import { RemudaError } from "../common/error.js";
+import type { Peer, Presence } from "../presence/presence.js";
+import type { Entry, SharedAwareness } from "./awareness.js";
+
+export class Relay {
+  #room: Presence<Entry> | null = null;
+  /** The latest attempt to join. Leaving voids it. */
+  #joining: object | null = null;
+  #isDecided = false;
+  #own: Entry | null = null;
+  #isTooLarge = false;
+  /** The peer who speaks for each Yjs client. No other member can change that client's state. */
+  readonly #speakers = new Map<number, Peer<Entry>>();
+  /** The newest state that the lane had for such a client. It counts once the client has left the relay. */
+  readonly #deferred = new Map<number, Entry>();
+
+  constructor(
+    private readonly remuda: Remuda,
+    private readonly awareness: SharedAwareness,
+    private readonly onChange: (hasNewcomer: boolean) => void,
+  ) {}
+
+  /** Whether the own state must travel as records, because the relay cannot carry it. */
+  get needsLane(): boolean {
+    if (!this.#room) return this.#isDecided;
+    const { error } = this.#room;
+    return this.#isTooLarge || (error !== null && error.code !== "client/presence-unreachable");
+  }
+
+  /** Joins or leaves the relay, by whether the open connection carries presence now. */
+  async join(lane: string): Promise<void> {
+    const { remuda } = this;
+    const attempt = {};
+    this.#joining = attempt;
+    // Without the module, as after a deploy, the lane carries the state. The next call tries again.
+    const relay = await import("../presence/documents.js").catch(() => null);
+    const isUsable = await relay?.isOnConnection(remuda);
+    if (this.#joining !== attempt) return;
+    if (!relay || !isUsable) this.leave();
+    else if (!this.#room) {
+      this.#room = relay.joinLane(remuda, lane);
+      this.#room?.addEventListener("change", this.#show);
+      this.set(this.#own);
+    }
+    this.#isDecided = true;
+    this.#show();
+  }
+
+  set(own: Entry | null): void {
+    this.#own = own;
+    try {
+      this.#room?.set(own);
+      this.#isTooLarge = false;
+    } catch (thrown) {
+      if (RemudaError.from(thrown).code !== "client/invalid-argument") throw thrown;
+      this.#isTooLarge = true;
+      this.#room?.set(null);
+    }
+  }
+
+  /** Returns false for a state from the lane that must not count, because its client is in the relay. */
+  admits(entry: Entry): boolean {
+    if (!this.#speakers.has(entry.client)) return true;
+    this.#deferred.set(entry.client, entry);
+    return false;
+  }
+
+  /** Shows every peer again, after the awareness has forgotten them. */
+  refresh(): void {
+    for (const { state } of this.#speakers.values()) this.awareness.replace(state);
+  }
+
+  leave(): void {
+    this.#room?.removeEventListener("change", this.#show);
+    void this.#room?.leave();
+    this.#room = this.#joining = null;
+    this.#isDecided = false;
+    this.#speakers.clear();
+    this.#deferred.clear();
+  }
+
+  readonly #show = (): void => {
+    const claims = new Map<number, Peer<Entry>[]>();
+    for (const peer of this.#room?.peers ?? []) {
+      const { client, clock } = peer.state;
+      if (peer.author === null || client === this.awareness.client || ![client, clock].every(isCount)) continue;
+      const holderKey = this.#speakers.get(client)?.holderKey ?? peer.holderKey;
+      if (holderKey === peer.holderKey) claims.set(client, [...(claims.get(client) ?? []), peer]);
+    }
+    for (const client of this.#speakers.keys()) if (!claims.has(client)) this.#remove(client);
+    let hasNewcomer = false;
+    for (const [client, peers] of claims) {
+      // One document may have two providers for a moment. Two members who claim one client are both ignored.
+      const peer = peers.reduce((newest, other) => (other.state.clock > newest.state.clock ? other : newest));
+      const known = this.#speakers.get(client);
+      if (peer === known || peers.some(({ holderKey }) => holderKey !== peer.holderKey)) continue;
+      this.#speakers.set(client, peer);
+      hasNewcomer ||= !known;
+      if (known) this.awareness.hear(peer.state);
+      else this.awareness.replace(peer.state);
+    }
+    this.onChange(hasNewcomer);
+  };
+
+  #remove(client: number): void {
+    const deferred = this.#deferred.get(client);
+    this.#speakers.delete(client);
+    this.#deferred.delete(client);
+    this.awareness.remove(client);
+    if (deferred) this.awareness.hear(deferred);
+  }
+}
+
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
