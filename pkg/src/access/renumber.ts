@@ -8,6 +8,7 @@ import type { AnySpec } from "../cbqs/options.js";
 import { unpack } from "../cbqs/page.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { abortable } from "../common/abort.js";
+import { toU64 } from "../common/arguments.js";
 import { CarriedSubscription, type Former, generationOf } from "./carry-subscription.js";
 import { type Call, StoredItems } from "./stored-items.js";
 import { streamRows } from "./stream-rows.js";
@@ -95,7 +96,7 @@ export class Renumbering {
       await this.#subscriptions.get(key)?.reset();
     },
     prune: async (key, limits) => {
-      const given = limits.through === undefined ? undefined : BigInt(limits.through);
+      const given = limits.through === undefined ? undefined : toU64(limits.through, "through");
       const through = given === undefined ? undefined : this.#lowered(given);
       const count = await this.#call("prune", [key, { ...limits, through }]);
       if (count > 0n) await this.#subscriptions.get(key)?.pruned(through || 0n);

@@ -141,6 +141,48 @@ for (const streamClass of ["standard", "fast"]) {
   });
 }
 
+test("a reader continues in a second successor of one backup, and is told of a lost provider", async ({ programs }) => {
+  test.skip(!FULL, "It recovers three times.");
+  const team = await start(programs, {});
+  const reader = new Reader({ lanes: ["chat"] });
+  /** Writes the texts while the reader is away, and returns what it then reads. */
+  const exchange = async (texts: string) => {
+    const writer = await team.join("writer");
+    for (const text of texts) await send(writer, text);
+    const client = await team.device("reader");
+    const seen = await reader.read(client, texts.at(-1));
+    await Promise.all([client.close(), writer.close()]);
+    return seen;
+  };
+  await put(await team.join("writer"), "before the reader");
+  const first = await team.device("reader");
+  await reader.open(first);
+  await first.close();
+  expect(await exchange("ab")).toEqual([..."ab"]);
+  const backup = await backUpProvider(team.owner);
+  cpSync(team.owner.state, `${team.owner.state}.backup`, { recursive: true });
+  await team.recover();
+  await send(await team.join("writer"), "c");
+  const client = await team.device("reader");
+  for await (const item of client.live({ lanes: ["chat"], after: reader.after })) {
+    expect(item.messageId).toBe(idOf("c"));
+    break;
+  }
+  await client.close();
+
+  await team.restore(backup);
+  rmSync(team.owner.state, { recursive: true });
+  cpSync(`${team.owner.state}.backup`, team.owner.state, { recursive: true });
+  await team.recover();
+  expect(await exchange("d")).toEqual(["d"]);
+
+  await team.host.end();
+  rmSync(join(programs.folder, "data"), { recursive: true });
+  await team.host.start();
+  team.admin = (await recoverStream({ ...team.owner, lost: true, confirm: () => true })).stream;
+  expect(await exchange("e")).toEqual([[..."abd"].map(idOf), "e"]);
+});
+
 test("an append whose answer was lost is not repeated in the successor", async ({ programs }) => {
   test.skip(process.platform === "win32", "It pauses the provider with a signal.");
   const team = await start(programs, { class: "standard" });
