@@ -46,6 +46,8 @@ export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: 
     return openFields([{ path: `${route}.body`, shape: "opaque", start: 0, end: body.length }], body, 0);
   if (route in TYPES && body.length > 0) return openBinary(route, body);
   const root = { value: /^[[{]/.test(body.toString("latin1", 0, 1)) ? JSON.parse(String(body)) : null };
+  // A poll has the same answer over HTTP as on the connection.
+  const path = route === "presence-poll" ? "presence.body" : Array.isArray(root.value) ? `${route}.all` : route;
   const text = root.value?.claim;
   const claim = text && openBinary("claim", Buffer.from(text, "hex"));
   const encode = (key: Uint8Array) => {
@@ -53,7 +55,7 @@ export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: 
     return root.value === null ? body : Buffer.from(JSON.stringify(root.value));
   };
   return {
-    slots: [...jsonSlots(root, "value", Array.isArray(root.value) ? `${route}.all` : route), ...(claim?.slots ?? [])],
+    slots: [...jsonSlots(root, "value", path), ...(claim?.slots ?? [])],
     encode,
   };
 }

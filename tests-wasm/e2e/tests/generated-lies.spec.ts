@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { FULL } from "../../support/machine.mjs";
 import { KINDS, TYPES } from "../lies/answers.js";
 import { declaredFields } from "../lies/layout.js";
+import { presenceStory } from "../lies/presence-story.js";
 import { startProvider } from "../lies/provider.js";
 import { filesStory, queueStory } from "../lies/recovery-story.js";
 import { migrationStory } from "../lies/story.js";
@@ -21,6 +22,7 @@ const STORIES = {
   standard: ["standard", (team, lie) => migrationStory(team, false, lie)],
   files: ["fast", filesStory],
   queue: ["standard", queueStory],
+  presence: ["standard", presenceStory],
 } as const;
 
 async function runStory(programs, provider, name: string, lie) {
