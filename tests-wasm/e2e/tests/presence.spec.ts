@@ -84,10 +84,15 @@ test("a provider cannot read, move or invent the states of an encrypted stream",
     changed.push(...moved, { id: `${"2".repeat(64)}:${"2".repeat(16)}`, generation: 0, state: btoa('"invented"') });
     return Response.json({ ...answer, encrypted: false });
   };
-  presence(await team.join("alice"), { ...CHAT, state: "secret" });
-  await sees(presence(await team.join("bob"), CHAT), "secret");
+  const alice = presence(await team.join("alice"), { ...CHAT, state: "secret" });
+  const bob = presence(await team.join("bob"), CHAT);
+  await sees(bob, "secret");
   expect(network.count(/set/)).toBeGreaterThan(0);
   expect(network.seen.filter(({ body }) => body.includes(btoa('"secret"')))).toEqual([]);
+  network.seen = [];
+  for (let count = 0; count <= 1_000; count++) alice.set(`typed ${count}`);
+  await sees(bob, "typed 1000");
+  expect(network.count(/set/), "states of one turn share a request").toBeLessThan(10);
 });
 
 /** Opens a document as each user, who sets their name as their state. */

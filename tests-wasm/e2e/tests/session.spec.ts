@@ -140,11 +140,13 @@ for (const isOwn of FULL ? [false, true] : [false]) {
     const asked = await alice.evaluate(async (isOwn) => {
       const asked = [];
       const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
-      await (await team.connect("/access", { onDisputed })).close();
+      const remuda = await team.connect("/access", { onDisputed });
+      // A fast stream may repeat an append that is in flight when its client closes.
+      await (await remuda.append({ lane: "chat", payload: "last" })).durable;
+      await remuda.close();
       window.provider = new team.RemudaProvider(team.connect("/access", { onDisputed }), "page", new team.Y.Doc());
       await provider.whenSynced;
       await provider.whenDurable();
-      await (await provider.remuda.append({ lane: "chat", payload: "last" })).durable;
       return asked;
     }, isOwn);
     expect([reported, asked, (await text(alice)).includes("Unknown")]).toEqual([
