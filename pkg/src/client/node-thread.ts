@@ -11,6 +11,7 @@ import type { WorkerOptions } from "../cbqs/options.js";
 import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
+import { keepRequestsAbortable } from "../node/fetch.js";
 import type { ToThread } from "../node/spawn.js";
 import type { Location } from "../node/storage/sqlite.js";
 import { currentOrigin, Host } from "../runtime/host.js";
@@ -24,6 +25,7 @@ class BoundedWebSocket extends WebSocket {
   }
 }
 Object.assign(globalThis, { WebSocket: BoundedWebSocket });
+keepRequestsAbortable();
 
 const storage = workerData ? new ThreadStorage(workerData as Location) : null;
 

@@ -2,6 +2,7 @@
 /** Runs a topics service in the application's worker thread, with the globals that a browser's worker has. */
 import { parentPort } from "node:worker_threads";
 import { RemudaError } from "../../common/error.js";
+import { keepRequestsAbortable } from "../../node/fetch.js";
 import { installGlobally, SqliteFactory } from "../../node/storage/factory.js";
 import { ThreadLocks } from "../../node/storage/locks.js";
 import type { Location } from "../../node/storage/sqlite.js";
@@ -13,6 +14,7 @@ import type { ToThread } from "./threads.js";
 export function serveInThread(open: OpenService): void {
   const port = parentPort;
   if (!port) throw RemudaError.client("client/no-worker", "call this in a Worker of node:worker_threads");
+  keepRequestsAbortable();
   const locks = new ThreadLocks();
   const navigator = globalThis.navigator ?? {};
   // The application's own code in this thread may use the other members.
