@@ -18,6 +18,7 @@ const SHAPES = [
   { streamClass: "standard", size: "large", bytes: 50_000, perMegabyte: 20 },
   { streamClass: "fast", size: "large", bytes: 50_000, perMegabyte: 20 },
   { streamClass: "standard", size: "small", bytes: 150, perMegabyte: 1_000 },
+  { streamClass: "fast", size: "small", bytes: 150, perMegabyte: 3_000 },
 ] as const;
 
 for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
@@ -32,7 +33,9 @@ for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
       const writer = await programs.own((await createStream({ ...options, class: streamClass, config })).connect());
       const add = async () =>
         (await writer.append({ lane: "log", payload: randomBytes(bytes), ordered: false })).durable;
-      for (let done = 0; done < megabytes; done++) await Promise.all(Array.from({ length: perMegabyte }, add));
+      const count = Math.min(perMegabyte, 500);
+      for (let done = 0; done < megabytes * perMegabyte; done += count)
+        await Promise.all(Array.from({ length: count }, add));
       await writer.close();
       const startMs = performance.now();
       const args = ["--input-type=module", "-e", RECOVER, JSON.stringify(options)];
