@@ -1,6 +1,6 @@
 /**
  * The peak memory of a process that recovers a stream of 100 MB, and one of 1 GB. `REMUDA_MEGABYTES` sets the smaller size.
- * Small records are counted with the provider's overhead.
+ * Streams of small records have a twentieth of those sizes, counted with the provider's overhead. Each record takes a round trip.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -44,9 +44,10 @@ for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
       console.log(`${title}, ${megabytes} MB, peak memory = ${peak.toFixed(0)} MB`);
       return peak;
     }
-    const small = await measure(MEGABYTES);
+    const megabytes = size === "small" ? Math.ceil(MEGABYTES / 20) : MEGABYTES;
+    const small = await measure(megabytes);
     console.log(
-      `${title}, peak memory of ten times the size = ${((await measure(10 * MEGABYTES)) / small).toFixed(2)} x`,
+      `${title}, peak memory of ten times the size = ${((await measure(10 * megabytes)) / small).toFixed(2)} x`,
     );
   });
 }
