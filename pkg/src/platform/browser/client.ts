@@ -1,6 +1,6 @@
 /** The functions of `remuda` in browsers. */
 import { type ClientApi, clientApi } from "../../client/api.js";
-import { startWorker } from "../../start-worker.js";
+import { startWorker } from "../../spawn.js";
 
 export { holderKey } from "../../keys/holder-key.js";
 
