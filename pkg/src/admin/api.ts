@@ -23,7 +23,7 @@ export interface AdminApi {
    *
    * Throws:
    * - `admin/stream-exists` if the existing stream differs in `class` or `encrypted`.
-   * - `admin/stream-lost` if `state` shows that the stream was redirected and the provider lacks it.
+   * - `admin/stream-lost` if `state` knows the stream and the provider lacks it.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/refused` if the provider refuses to create it.
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.

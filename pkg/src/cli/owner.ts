@@ -49,6 +49,13 @@ export async function ownerOptions(values: OwnerValues, stream: string): Promise
   };
 }
 
+/** Prints `text` at a terminal. A script reads a pipe, and gets JSON without asking for it. */
+export function report({ json }: { json?: boolean | undefined }, result: unknown, text: string): number {
+  if (json || !process.stdout.isTTY) printJson(result);
+  else console.log(text);
+  return 0;
+}
+
 export function printJson(value: unknown): void {
   console.log(JSON.stringify(value, (_, item: unknown) => (typeof item === "bigint" ? String(item) : item), 2));
 }

@@ -4,7 +4,7 @@ import { createInterface } from "node:readline/promises";
 import type { CopyProgress, MigrationResult, OpenStreamOptions, RecoveryPlan } from "../admin.js";
 import { recoverStream } from "../admin.js";
 import { invalid } from "../common/arguments.js";
-import { printJson } from "./owner.js";
+import { report } from "./owner.js";
 
 const PROGRESS_MS = 5_000;
 const STEPS = {
@@ -15,6 +15,7 @@ const STEPS = {
 };
 
 interface Flags {
+  json?: boolean | undefined;
   yes?: boolean | undefined;
   lost?: boolean | undefined;
   "dry-run"?: boolean | undefined;
@@ -24,14 +25,14 @@ interface Flags {
 
 export async function recover(
   options: OpenStreamOptions,
-  { yes, lost = false, add = [], remove = [], "dry-run": isDryRun }: Flags,
+  { yes, lost = false, add = [], remove = [], "dry-run": isDryRun, json }: Flags,
 ): Promise<number> {
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
   const recovery = { ...options, lost, add, remove, onProgress: progressPrinter() };
   if (isDryRun) {
     const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true });
     console.error(describePlan(forecast));
-    printJson(forecast);
+    report({ json }, forecast, `A recovery would copy ${describeCounts(forecast)}.`);
     console.error(`${describeLosses(forecast)}This was a dry run. Nothing has changed.`);
     return 0;
   }
@@ -40,11 +41,18 @@ export async function recover(
     return yes || (await ask());
   };
   const { stream, lanes: _, ...result } = await recoverStream({ ...recovery, confirm });
-  printJson({ streamId: stream.streamId, ...result });
+  const { streamId } = stream;
+  report({ json }, { streamId, ...result }, `The new stream ${streamId} has ${describeCounts(result)}.`);
   console.error(
     `${describeLosses(result)}Recovered. Members bring their documents and unsent appends when they next connect. Make a backup now.`,
   );
   return 0;
+}
+
+function describeCounts(result: Omit<MigrationResult, "lanes">): string {
+  const { records, proven = 0, documents = 0, files = 0, groups } = result;
+  const queues = groups ? `, ${groups.waiting} waiting jobs, ${groups.deadLetters} dead letters` : "";
+  return `${records} records (${proven} proven), ${documents} documents${queues} and ${files} files`;
 }
 
 /** One line for each kind of data that cannot return. */

@@ -1,6 +1,14 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
-import type { ChainOptions, ConfigChanges, DocumentName, LocateOptions, StreamAdmin, StreamClass } from "../admin.js";
+import type {
+  ChainOptions,
+  ConfigChanges,
+  DocumentName,
+  LocateOptions,
+  StreamAdmin,
+  StreamClass,
+  StreamUsage,
+} from "../admin.js";
 import {
   backUpProvider,
   createStream,
@@ -14,12 +22,12 @@ import { invalid, isName, toU64 } from "../common/arguments.js";
 import { backUpOwner, verifyBackup } from "./backup.js";
 import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
-import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson } from "./owner.js";
+import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson, report } from "./owner.js";
 import { recover } from "./recover.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
-  Manages a stream. At a terminal, these actions confirm in a sentence. In a pipe or with --json, they print
-  its record and members as JSON, as show always does:
+  Manages a stream. At a terminal, each action confirms in a sentence. In a pipe or with --json, it prints JSON.
+  show always prints the stream's record and members as JSON.
 
   create NAME [--class fast|standard] [--encrypted] [--authors] [--set FIELD=NUMBER]...
   show NAME
@@ -30,9 +38,6 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         replaces a lost or outdated member list; later users need add-member, unless --admit-new is given
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
-
-  These print their result as JSON:
-
   usage [NAME]          the stored bytes of one stream, or of all
   backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
   backup-owner FOLDER   copies the key file and the state into a new, private folder there
@@ -89,7 +94,7 @@ interface Action {
 
 const ACTIONS: Record<string, Action> = {
   create: { counts: [1], options: ["class", "encrypted", "authors", "set"], run: create },
-  show: { counts: [1], run: async (values, name) => show(await open(values, name)) },
+  show: { counts: [1], run: show },
   configure: {
     counts: [1],
     options: ["set"],
@@ -100,12 +105,11 @@ const ACTIONS: Record<string, Action> = {
   },
   "add-member": {
     counts: [2],
-    run: (values, name, user) =>
-      change(values, name, (it) => it.addMember({ user }), `now admits ${JSON.stringify(user)}`),
+    run: (values, name, user) => change(values, name, (it) => it.addMember({ user }), `now admits ${quoted(user)}`),
   },
   "remove-member": {
     counts: [2],
-    run: (values, name, user) => change(values, name, (it) => remove(it, user), `now refuses ${JSON.stringify(user)}`),
+    run: (values, name, user) => change(values, name, (it) => remove(it, user), `now refuses ${quoted(user)}`),
   },
   "confirm-members": {
     counts: "one or more",
@@ -131,15 +135,22 @@ const ACTIONS: Record<string, Action> = {
   },
   usage: {
     counts: [0, 1],
-    run: async (values, name?: string) =>
-      print(await (name === undefined ? listStreams(providerOf(values)) : readUsage(await locate(values, name)))),
+    async run(values, name?: string) {
+      const usage = await (name === undefined
+        ? listStreams(providerOf(values))
+        : readUsage(await locate(values, name)));
+      return report(values, usage, [usage].flat().map(describeUsage).join("\n") || "The provider has no streams.");
+    },
   },
   backup: { counts: [0], run: backUp },
   "backup-owner": {
     counts: [1],
-    run: async ({ keys, state }, folder) => print(await backUpOwner(folder, keys, state)),
+    async run(values, folder) {
+      const backup = await backUpOwner(folder, values.keys, values.state);
+      return report(values, backup, `The keys and the state are copied to ${quoted(backup.folder)}.`);
+    },
   },
-  "verify-backup": { counts: [1], run: (_, folder) => verify(folder) },
+  "verify-backup": { counts: [1], run: verify },
   recover: {
     counts: [1],
     options: ["yes", "lost", "dry-run", "add", "remove"],
@@ -151,7 +162,7 @@ const ACTIONS: Record<string, Action> = {
     warning: "This deletes every record and document of the stream, and its name cannot be used again.",
     async run(values, name) {
       await deleteStream(await locate(values, name));
-      return print({ deleted: name });
+      return report(values, { deleted: name }, `The stream ${quoted(name)} is deleted.`);
     },
   },
   "delete-document": {
@@ -160,25 +171,38 @@ const ACTIONS: Record<string, Action> = {
     warning: "This deletes the document with its history, and its name cannot be used again.",
     async run(values, name, document) {
       const admin = await open(values, name);
-      return print(await admin.deleteDocument(documentOf(values, document), { now: values.now ?? false }));
+      const deleted = await admin.deleteDocument(documentOf(values, document), { now: values.now ?? false });
+      const goneAt = new Date(deleted.goneAtMs).toISOString();
+      return report(values, deleted, `The document ${quoted(document)} is deleted. It leaves the disk by ${goneAt}.`);
     },
   },
   "restore-document": { counts: [2], options: ["lane"], run: restore },
-  "copy-state": { counts: [1], run: async ({ state }, folder) => print({ copied: await copyState(folder, state) }) },
+  "copy-state": {
+    counts: [1],
+    async run(values, folder) {
+      const copied = await copyState(folder, values.state);
+      return report(values, { copied }, `The state is copied. Entries written: ${copied}.`);
+    },
+  },
   "new-admin-key": {
     counts: [0],
-    async run({ keys }) {
+    async run(values) {
+      const { keys } = values;
       await changeKeyFile(keys, withNewAdminKey);
       console.error(
         "Back up the key file and restart your servers with it. Then run `rotate-admin-key` on each stream.",
       );
-      return print({ keys });
+      return report(values, { keys }, `The file ${quoted(keys)} has a new admin key.`);
     },
   },
   "rotate-admin-key": {
     counts: [1],
     options: ["now"],
-    run: async (values, name) => print(await (await open(values, name)).rotateAdminKey({ now: values.now ?? false })),
+    async run(values, name) {
+      const rotation = await (await open(values, name)).rotateAdminKey({ now: values.now ?? false });
+      const outcome = rotation.isChanged ? "now has" : "already had";
+      return report(values, rotation, `The stream ${quoted(name)} ${outcome} the admin key ${rotation.adminKey}.`);
+    },
   },
 };
 
@@ -216,32 +240,32 @@ async function change(
   return confirm(values, name, admin, outcome);
 }
 
-/** A script reads a pipe, and gets JSON without asking for it. */
 async function confirm(values: Values, name: string, admin: StreamAdmin, outcome: string): Promise<number> {
-  if (values.json || !process.stdout.isTTY) return show(admin);
-  console.log(`The stream ${JSON.stringify(name)} ${outcome}.`);
-  return 0;
+  return report(values, await describe(admin), `The stream ${quoted(name)} ${outcome}.`);
 }
 
 async function remove(admin: StreamAdmin, user: string): Promise<void> {
   const isKnown = (await admin.members()).some((member) => member.user === user);
   await admin.removeMember(user);
-  if (!isKnown)
-    console.error(`${JSON.stringify(user)} is now refused, but was not a member. Check the name and --state.`);
+  if (!isKnown) console.error(`${quoted(user)} is now refused, but was not a member. Check the name and --state.`);
 }
 
 async function backUp(values: Values): Promise<number> {
   const backup = await backUpProvider(providerOf(values));
-  printJson(backup);
+  const skipped = backup.skipped.map((id) => `\nSkipped: ${quoted(id)}`).join("");
+  report(values, backup, `The provider wrote a backup to ${quoted(backup.folder)}.${skipped}`);
   if (backup.skipped.length === 0) return 0;
   console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
   return INCOMPLETE;
 }
 
-async function verify(folder: string): Promise<number> {
+async function verify(values: Values, folder: string): Promise<number> {
   const result = await verifyBackup(folder);
-  printJson(result);
-  const isWhole = result.damaged.length + result.missing.length + result.unlisted.length === 0;
+  const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
+    result[fault].map((file) => `\n${quoted(file)} is ${fault}.`),
+  );
+  report(values, result, `Files checked: ${result.files}.${faults.join("")}`);
+  const isWhole = faults.length === 0;
   console.error(isWhole ? "Every file is as it was written." : "The backup has changed. Restore another one.");
   return isWhole ? 0 : INCOMPLETE;
 }
@@ -252,7 +276,8 @@ async function restore(values: Values, name: string, document: string): Promise<
   });
   const { restoreDocument } = await import("../admin/restore-document.js");
   const result = await restoreDocument(await open(values, name), documentOf(values, document));
-  printJson(result);
+  const merged = `Snapshots merged: ${result.snapshots}. Records merged: ${result.records}.`;
+  report(values, result, `The document ${quoted(document)} is restored. ${merged}`);
   if (!result.hasGap) return 0;
   console.error("Part of the document may be lost. A member who has a copy adds that part by opening the document.");
   return INCOMPLETE;
@@ -275,13 +300,29 @@ function documentOf({ lane }: Values, document: string): DocumentName {
   return lane ? { lane: document } : document;
 }
 
-async function show(admin: StreamAdmin): Promise<number> {
-  return print({ context: admin.context, ...(await admin.read()).stream, members: await admin.members() });
+async function show(values: Values, name: string): Promise<number> {
+  printJson(await describe(await open(values, name)));
+  return 0;
 }
 
-function print(result: unknown): number {
-  printJson(result);
-  return 0;
+async function describe(admin: StreamAdmin): Promise<object> {
+  return { context: admin.context, ...(await admin.read()).stream, members: await admin.members() };
+}
+
+function describeUsage(usage: StreamUsage): string {
+  const { streamId, status, problem } = usage;
+  if (problem) return `The stream ${streamId} is ${status}: ${quoted(problem)}`;
+  const size = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+  return [
+    `The stream ${streamId} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
+    `  Of ${size(usage.limitBytes)} each, records use ${size(usage.recordBytes)}, snapshots ${size(usage.snapshotBytes)},`,
+    `  the archive ${size(usage.archiveBytes)}, files ${size(usage.fileBytes)} and bookkeeping ${size(usage.bookkeepingBytes)}.`,
+  ].join("\n");
+}
+
+/** Names may hold control characters. */
+function quoted(text: string): string {
+  return JSON.stringify(text);
 }
 
 function configOf({ set = [] }: Values): ConfigChanges {

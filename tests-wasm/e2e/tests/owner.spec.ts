@@ -225,4 +225,9 @@ test("a command confirms in a sentence at a terminal, unless it is asked for JSO
   const run = async (...args) => (await programs.run([...REMUDA, "stream", ...args], env)).stdout;
   expect(await run("add-member", "team", "bob")).toBe('The stream "team" now admits "bob".\n');
   expect(JSON.parse(await run("remove-member", "team", "bob", "--json")).members).toMatchObject([{ isRemoved: true }]);
+  expect(await run("usage", "team")).toMatch(/^The stream \w{64} is active, and takes [\d.]+ MiB on disk\.\n/);
+  const [, folder] = /^The keys and the state are copied to "(.+)"\.\n$/.exec(await run("backup-owner", "copies"));
+  expect(await run("verify-backup", folder)).toMatch(/^Files checked: \d+\.\n$/);
+  expect(await run("recover", "team", "--dry-run")).toMatch(/^A recovery would copy 0 records \(0 proven\)/);
+  expect(await run("delete", "team", "--yes")).toBe('The stream "team" is deleted.\n');
 });
