@@ -4,7 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions, KeyEvent } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
+import { notLoaded, RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
 import type { KeyOptions } from "../common/profile.js";
@@ -55,11 +55,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const urlId = await digest(url.href);
   const partition = `\n${urlId}`;
   const open = async (answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> => {
-    const authors =
-      answer.authors &&
-      (await import("./authors.js").catch((thrown: unknown) => {
-        throw RemudaError.client("client/no-worker", String(thrown), thrown);
-      }));
+    const authors = answer.authors && (await import("./authors.js").catch(notLoaded));
     const base = { ...streamOptions(url, answer, options), signer: holder.privateKey, keyName, ...more };
     const row = partitionPrefix(database, base.user as string) + partition;
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });

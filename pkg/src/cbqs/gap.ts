@@ -1,15 +1,27 @@
 /** Loaded at the first `acceptGap()`. It imports no code, because that would split the main bundle. */
 import type { RemudaError } from "../common/error.js";
 import type { Remuda, RemudaEvents } from "./remuda.js";
+import type { Subscription } from "./subscription.js";
 
 /** How often a floor is accepted that a subscription is told anew meanwhile. */
 const GAP_ATTEMPTS = 3;
+
+/** The body of `Subscription.acceptGap`. Each of `ends` ends the wait with its reason. */
+export async function acceptGap(client: Remuda, subscription: Subscription, key: string, ends: readonly (AbortSignal | undefined)[], errors: typeof RemudaError): Promise<void> {
+  try {
+    await passFloor(client, key, () => client.worker.call("acceptGap", [key]), ends.flatMap((one) => one ?? []), errors);
+  } catch (thrown) {
+    // A first subscription accepts its floor by itself.
+    const [first] = (thrown as RemudaError | null)?.code === "client/no-floor" ? await subscription.read(0, 1) : [];
+    if (first?.kind !== "gap" || first.after || first.assurance === "none") throw thrown;
+  }
+}
 
 /**
  * Has a subscription go on behind the floor that it failed at. Whether it is behind one is known once it has failed, or is live; whether it goes
  * on, once its gap is durable. `accept` asks for it; each of `ends` ends the wait with its reason.
  */
-export async function acceptGap(client: Remuda, key: string, accept: () => Promise<void>, ends: readonly AbortSignal[], errors: typeof RemudaError): Promise<void> {
+async function passFloor(client: Remuda, key: string, accept: () => Promise<void>, ends: readonly AbortSignal[], errors: typeof RemudaError): Promise<void> {
   const end = new AbortController();
   const when = <Name extends keyof RemudaEvents>(name: Name, is: (event: RemudaEvents[Name]) => boolean) =>
     new Promise<RemudaEvents[Name]>((resolve) => {

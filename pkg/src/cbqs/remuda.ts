@@ -1,6 +1,6 @@
 import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
-import { RemudaError } from "../common/error.js";
+import { notLoaded, RemudaError } from "../common/error.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { Holdings } from "./holdings.js";
@@ -209,12 +209,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       {
         spec: rest,
         worker: this.worker as Supervisor,
-        acceptGap: async (key, aborted) => {
-          const ends = [this.#ended.signal, ...(aborted ? [aborted] : [])];
-          const { acceptGap } = await import("./gap.js").catch((thrown: unknown) => {
-            throw RemudaError.client("client/no-worker", String(thrown), thrown);
-          });
-          return acceptGap(this, key, () => this.worker.call("acceptGap", [key]), ends, RemudaError);
+        acceptGap: async (subscription, key, aborted) => {
+          const ends = [this.#ended.signal, aborted];
+          return (await import("./gap.js").catch(notLoaded)).acceptGap(this, subscription, key, ends, RemudaError);
         },
       },
       after,

@@ -16,7 +16,7 @@ import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
 export interface SubscriptionOwner {
   spec: SubscriptionSpec;
   worker: Supervisor;
-  acceptGap(key: string, signal?: AbortSignal): Promise<void>;
+  acceptGap(subscription: Subscription, key: string, signal?: AbortSignal): Promise<void>;
 }
 
 /** How much a recording holds at most, unless said otherwise. */
@@ -149,13 +149,7 @@ export class Subscription implements AsyncIterable<Item> {
    * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
    */
   acceptGap({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
-    return this.#held(signal, (key) =>
-      this.#owner.acceptGap(key, signal).catch(async (thrown: RemudaError) => {
-        // A first subscription accepts its floor by itself.
-        const [first] = thrown.code === "client/no-floor" ? await this.read(0, 1) : [];
-        if (first?.kind !== "gap" || first.after || first.assurance === "none") throw thrown;
-      }),
-    );
+    return this.#held(signal, (key) => this.#owner.acceptGap(this, key, signal));
   }
 
   /**

@@ -59,3 +59,8 @@ export class RemudaError extends WorkerError {
     return new RemudaError({ ...failure, remedy: asRemedy(failure.remedy) });
   }
 }
+
+/** Types the failure of an `import()`. */
+export function notLoaded(thrown: unknown): never {
+  throw RemudaError.client("client/no-worker", String(thrown), thrown);
+}
