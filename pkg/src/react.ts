@@ -5,6 +5,8 @@ export { useDocument } from "./react/document.js";
 export type { DocumentState } from "./react/document.js";
 export { useItems } from "./react/items.js";
 export type { Items } from "./react/items.js";
+export { useMessages } from "./react/messages.js";
+export type { MessageList } from "./react/messages.js";
 export { usePresence } from "./react/presence.js";
 export type { PresenceView } from "./react/presence.js";
 export { useOutbox, useStatus } from "./react/status.js";

@@ -23,6 +23,7 @@ import type {
 import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
 import { Requests } from "./requests.js";
+import type { Messages, MessagesOptions } from "./messages.js";
 import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
@@ -217,6 +218,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       after,
       signal,
     );
+  }
+
+  /**
+   * Opens one lane as JSON messages, to append, iterate and page through. Iterating skips lane events and other records, and continues over gaps.
+   * Its code loads at the first call. Throws `client/invalid-argument`, or `client/no-worker` if that code does not load.
+   */
+  async messages<T = unknown>(lane: string, options?: MessagesOptions<T>): Promise<Messages<T>> {
+    return (await import("./messages.js").catch(notLoaded)).openMessages(this, RemudaError, lane, options);
   }
 
   /**

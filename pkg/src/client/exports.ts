@@ -13,6 +13,8 @@ export type { HolderKey } from "../keys/holder-key.js";
 export * as limits from "../cbqs/limits.js";
 export { LiveIterator } from "../cbqs/live.js";
 export type { LiveItem, WithdrawnRecord } from "../cbqs/live.js";
+export type { Message, Skipped } from "../cbqs/message.js";
+export type { Messages, MessagesOptions } from "../cbqs/messages.js";
 export type { HistoryOptions } from "../cbqs/pager.js";
 export { persistStorage } from "../runtime/page-life.js";
 export type { Persistence } from "../runtime/page-life.js";

@@ -1,0 +1,73 @@
+/** A message is a record whose payload is JSON in UTF-8. This module imports no code, because that would split the main bundle. */
+import type { RemudaError } from "../common/error.js";
+import type { Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
+
+/** A decoded record. */
+export interface Message<T, Source = RecordItem | StandardRecordItem> {
+  data: T;
+  /** The user who signed it. It is null on a stream without `authors`. On other streams `record.authorship` says why it is null. */
+  author: string | null;
+  /** By the writer's clock. */
+  createdAt: Date;
+  /** Has `messageId`, and the `item` number that `after` takes. */
+  record: Source;
+}
+
+/** An item that may stand for messages which the reader does not get. */
+export interface Skipped {
+  /**
+   * - `gap`: records expired before this client read them.
+   * - `sealed`: the record cannot be decrypted.
+   * - `author`: the record is forged, is a copy of another, or was appended after its author's removal.
+   * - `invalid`: the payload is not JSON, or `parse` threw.
+   */
+  reason: "gap" | "sealed" | "author" | "invalid";
+  item: Item;
+  /** With `invalid`, the error that was thrown. */
+  error?: unknown;
+}
+
+/** Checks a JSON value and gives it its type. It throws to refuse the value. */
+export type Parse<T> = (value: unknown) => T;
+
+/** The part of an item or of a delivery's record that decoding needs. */
+export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" | "authorship">;
+
+const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
+const decoder = new TextDecoder("utf-8", { fatal: true });
+
+export function decodeRecord<T, Source extends Decodable>(
+  record: Source,
+  parse: Parse<T> | undefined,
+): Message<T, Source> | Omit<Skipped, "item"> {
+  if (!record.payload) return { reason: "sealed" };
+  if (REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
+  try {
+    const value = JSON.parse(decoder.decode(record.payload));
+    const data = parse ? parse(value) : value;
+    return { data, author: record.author ?? null, createdAt: new Date(Number(record.createdAtMs)), record };
+  } catch (error) {
+    return { reason: "invalid", error };
+  }
+}
+
+/** Null for an item that hides no message, such as a lane event. */
+export function decodeItem<T>(item: Item, parse: Parse<T> | undefined): Message<T> | Skipped | null {
+  if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item };
+  if (item.kind === "transition" || item.record !== "application") return null;
+  const decoded = decodeRecord(item, parse);
+  return "reason" in decoded ? { ...decoded, item } : decoded;
+}
+
+/** Refuses data that readers with the same `parse` would skip. */
+export function encodeData<T>(data: T, parse: Parse<T> | undefined, errors: typeof RemudaError): string {
+  try {
+    const text: string | undefined = JSON.stringify(data);
+    if (text === undefined) throw new TypeError(`JSON has no ${typeof data}`);
+    parse?.(JSON.parse(text));
+    return text;
+  } catch (thrown) {
+    const expected = parse ? "JSON that `parse` accepts" : "a JSON value";
+    throw errors.client("client/invalid-argument", `\`data\` must be ${expected} (${thrown})`, thrown);
+  }
+}

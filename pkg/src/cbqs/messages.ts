@@ -1,0 +1,133 @@
+/** Loaded at the first `Remuda.messages()`. It imports no code of the main bundle, because that would split it. */
+import type { Abortable } from "../common/abort.js";
+import type { RemudaError } from "../common/error.js";
+import type { Decodable, Message, Parse, Skipped } from "./message.js";
+import { decodeItem, decodeRecord, encodeData } from "./message.js";
+import type { HistoryOptions } from "./pager.js";
+import type { Remuda, SubscribeOptions } from "./remuda.js";
+import type { Subscription } from "./subscription.js";
+import type { AppendTicket } from "./ticket.js";
+import type { AppendRecord, Item } from "./types.js";
+
+/** Options of `Remuda.messages`. Unlike in `subscribe`, `from` defaults to `"start"` on both classes, and `onGap` to `"accept"`. */
+export interface MessagesOptions<T> extends HistoryOptions, SubscribeOptions {
+  /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */
+  parse?: Parse<T>;
+  /** Called for each gap and each record that is no message, before the messages that follow it. */
+  onSkip?(skipped: Skipped): void;
+}
+
+/** The JSON messages of one lane. Iterating yields the stored messages, then new ones, and throws the failure that ends the subscription. */
+export interface Messages<T> extends AsyncIterable<Message<T>> {
+  /** The records behind the messages, for instance for `caughtUp` and `prune`. */
+  readonly subscription: Subscription;
+  /** Stores `data` in the outbox. Throws `client/invalid-argument` if it is not JSON or `parse` refuses it, and the errors of `Remuda.append`. */
+  append(data: T, options?: Omit<AppendRecord, "lane" | "payload"> & Abortable): Promise<AppendTicket>;
+  /**
+   * Resolves to `count` messages before the oldest so far, oldest first. The default is 50.
+   * Fewer mean that the provider retains no more, or that it cannot be reached and no more are stored.
+   */
+  loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
+  /** Decodes a record from another source, such as a work queue. Returns null if it is no message. */
+  decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
+}
+
+const KEY_POLL_MS = 50;
+const KEY_POLLS = 100;
+
+export function openMessages<T>(
+  remuda: Remuda,
+  errors: typeof RemudaError,
+  lane: string,
+  options?: MessagesOptions<T>,
+): Messages<T> {
+  const { parse, onSkip, from = "start", onGap = "accept", ...rest } = options ?? {};
+  for (const [name, value] of Object.entries({ parse, onSkip }))
+    if (value !== undefined && typeof value !== "function")
+      throw errors.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
+  const subscription = remuda.subscribe({ ...rest, lanes: [remuda.setup.lane(lane)], from, onGap });
+  const toMessages = (item: Item): Message<T>[] => {
+    const decoded = decodeItem(item, parse);
+    if (decoded && !("reason" in decoded)) return [decoded];
+    if (decoded) onSkip?.(decoded);
+    return [];
+  };
+  return {
+    subscription,
+    append: async (data, { signal, ...record } = {}) =>
+      remuda.append({ ...record, lane, payload: encodeData(data, parse, errors) }, signal && { signal }),
+    loadEarlier: pageBackwards(subscription, toMessages),
+    decode(record) {
+      const decoded = decodeRecord(record, parse);
+      return "reason" in decoded ? null : decoded;
+    },
+    [Symbol.asyncIterator]: () => iterate(subscription, keyWait(remuda, subscription), toMessages),
+  };
+}
+
+function iterate<T>(
+  subscription: Subscription,
+  unseal: (item: Item) => Promise<Item>,
+  toMessages: (item: Item) => Message<T>[],
+): AsyncIterableIterator<Message<T>> {
+  const items = subscription[Symbol.asyncIterator]();
+  async function* generate(): AsyncGenerator<Message<T>, undefined> {
+    for await (const item of items) yield* toMessages(await unseal(item));
+  }
+  const messages = generate();
+  const end = messages.return.bind(messages);
+  // A generator would take `return` only after its next message.
+  return Object.assign(messages, { return: () => items.return().then(() => end(undefined)) });
+}
+
+/** A record can overtake its key on the key stream. The first record of a newer generation waits up to five seconds for it. */
+function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Promise<Item> {
+  const { options } = remuda.setup;
+  let awaited = -1n;
+  const isSealed = (item: Item): boolean => "record" in item && item.sealed === "encryption/no-key";
+  return async (first) => {
+    if (!options.keyStream || !("record" in first) || !isSealed(first)) return first;
+    const generation = first.encryptionGeneration;
+    if (generation <= awaited || options.dataKeys?.some((key) => key.generation > generation)) return first;
+    let item: Item = first;
+    try {
+      for (let poll = 0; poll < KEY_POLLS && isSealed(item); poll++) {
+        await remuda.wait(KEY_POLL_MS);
+        item = (await subscription.read(first.item - 1n, 1)).find((it) => it.item === first.item) ?? item;
+      }
+    } catch (thrown) {
+      // Closing the client ends an iteration without an error.
+      if (!remuda.worker.isClosed) throw thrown;
+    }
+    if (isSealed(item)) awaited = generation;
+    return item;
+  };
+}
+
+/** Loads further pages in place of skipped records. */
+function pageBackwards<T>(
+  subscription: Subscription,
+  toMessages: (item: Item) => Message<T>[],
+): Messages<T>["loadEarlier"] {
+  /** The subscription gives each item once, so the messages of a call that failed wait for the next. */
+  const found: Message<T>[] = [];
+  let turn: Promise<unknown> = Promise.resolve();
+  const load = async (count: number, signal: AbortSignal | undefined): Promise<Message<T>[]> => {
+    try {
+      for (let isFull = true; isFull && (found.length === 0 || found.length < count); ) {
+        const missing = found.length > 0 ? count - found.length : count;
+        const items = await subscription.loadEarlier(missing, signal && { signal });
+        found.unshift(...items.flatMap(toMessages));
+        isFull = items.length >= missing;
+      }
+    } catch (thrown) {
+      if (found.length === 0 || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
+    }
+    return found.splice(-count);
+  };
+  return (count = 50, { signal } = {}) => {
+    const loaded = turn.then(() => load(count, signal));
+    turn = Promise.allSettled([loaded]);
+    return loaded;
+  };
+}

@@ -1,0 +1,54 @@
+import { useCallback, useMemo, useRef } from "react";
+import type { Message, Parse, Skipped } from "../cbqs/message.js";
+import { decodeItem, encodeData } from "../cbqs/message.js";
+import type { Messages } from "../cbqs/messages.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Item } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { type Items, type ItemsOptions, useItems } from "./items.js";
+
+/** The newest messages of a lane, and the state of their subscription. */
+export interface MessageList<T> extends Omit<Items, "items"> {
+  /** Oldest first. `record.item` is a stable key. */
+  messages: readonly Message<T>[];
+  /** The gaps among them, and the records that are no messages. */
+  skipped: readonly Skipped[];
+  /** Stores a message in the outbox. Throws `client/closed` while the client is null. */
+  append: Messages<T>["append"];
+}
+
+/**
+ * Lists the JSON messages of a lane while the component is mounted. Pass null while the client is not open yet.
+ * `from` defaults to `"start"`. `limit` and `loadEarlier` count skipped records too. Each record is parsed once.
+ */
+export function useMessages<T = unknown>(
+  remuda: Remuda | null,
+  lane: string,
+  { parse, from = "start", ...options }: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T> } = {},
+): MessageList<T> {
+  const { items, ...state } = useItems(remuda, { ...options, from, lanes: [lane] });
+  // An inline `parse` is a new function in each render.
+  const latest = useRef(parse);
+  latest.current = parse;
+  const decoded = useMemo(() => new WeakMap<Item, Message<T> | Skipped | null>(), []);
+  const lists = useMemo(() => {
+    const messages: Message<T>[] = [];
+    const skipped: Skipped[] = [];
+    for (const item of items) {
+      const entry = decoded.get(item) ?? decodeItem(item, latest.current);
+      decoded.set(item, entry);
+      if (entry && "reason" in entry) skipped.push(entry);
+      else if (entry) messages.push(entry);
+    }
+    return { messages, skipped };
+  }, [items, decoded]);
+  const append = useCallback<MessageList<T>["append"]>(
+    async (data, { signal, ...record } = {}) => {
+      if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");
+      const payload = encodeData(data, latest.current, RemudaError);
+      return remuda.append({ ...record, lane, payload }, signal && { signal });
+    },
+    [remuda, lane],
+  );
+  return { ...state, ...lists, append };
+}
