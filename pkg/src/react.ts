@@ -1,4 +1,5 @@
 /** Hooks over the objects of this package. `react` is a peer dependency. On a server each gives what is known before anything was opened. */
+export { useAccess } from "./react/access.js";
 export { useConnection } from "./react/connection.js";
 export type { Opened } from "./react/connection.js";
 export { useDocument } from "./react/document.js";

@@ -1,5 +1,7 @@
+import type { Access } from "./access.js";
 import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
+import { abortable } from "../common/abort.js";
 import { notLoaded, RemudaError } from "../common/error.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
@@ -161,6 +163,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** The state of connection, storage and subscriptions, as last reported. */
   get status(): Status {
     return this.#status;
+  }
+
+  /** The user and their current rights, in an object that emits `change`. Its code loads at the first call. Throws `client/no-worker` if that fails, or the reason of `signal`. */
+  access(options: { signal?: AbortSignal } = {}): Promise<Access> {
+    return abortable(options, async () => (await import("./access.js").catch(notLoaded)).openAccess(this));
   }
 
   /** @internal Whether the user was signed out, or turned out to be another. Views must then show nothing. */
@@ -438,6 +445,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         return;
       case "grant":
         this.setup.options.grant = event.grant;
+        this.dispatchEvent(new CustomEvent(event.type));
         return;
       case "forgotten":
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));

@@ -1,4 +1,5 @@
 /** What every entry of the client exports, beside what depends on what it brings along. */
+export type { Access, Rights } from "../cbqs/access.js";
 export type { AuthorCertificate, AuthorFields, AuthorsAnswer, Authorship } from "../cbqs/author-types.js";
 export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
 export { DeadLetter } from "../cbqs/dead-letter.js";

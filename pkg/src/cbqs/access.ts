@@ -1,0 +1,73 @@
+/** Loaded at the first `Remuda.access()`. It imports no code, because that would split the main bundle. */
+import type { TypedEventTarget } from "../common/typed-event-target.js";
+import type { Remuda } from "./remuda.js";
+
+/** In the order of their bits in a grant. */
+const VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"] as const;
+
+/** A client's user, and the rights of the grant that it uses. The provider enforces them. */
+export interface Rights {
+  /** The `user` option of `connect`, or else the user that the access endpoint named. */
+  readonly user: string;
+  /** `admin` with `GROUP_ADMIN`, otherwise `editor` with `APPEND`, otherwise `viewer`. Null while the client is halted, as after a removal. */
+  readonly role: "viewer" | "editor" | "admin" | null;
+  readonly verbs: readonly (typeof VERBS)[number][];
+  /** The ids of the lanes that the verbs apply to. `Remuda.lane` gives the id of a name. */
+  readonly lanes: readonly string[] | "all";
+  readonly closeLanes: boolean;
+}
+
+/** The current rights. It emits `change` after they have changed, in every tab. A renewal with the same rights emits nothing. */
+export interface Access extends Rights, TypedEventTarget<{ change: CustomEvent<Rights> }> {}
+
+/** Offsets in `StreamGrantV1`. */
+const NONCE_AT = 81;
+const MEMBER_KEY_AT = 146;
+const MEMBER_KEY_BYTES = 33;
+const [ANY_LANE, ONE_LANE] = [1, 2];
+/** Starts a nonce whose next byte holds Remuda's flags. Bit 0 forbids closing lanes. */
+const NONCE_PREFIX = "72656d75646101";
+
+const opened = new WeakMap<Remuda, Access>();
+
+export function openAccess(remuda: Remuda): Access {
+  const known = opened.get(remuda);
+  if (known) return known;
+  const { setup } = remuda;
+  const inForce = (): Uint8Array | null => (remuda.status.halted ? null : setup.options.grant);
+  let grant = inForce();
+  let rights = rightsOf(setup.user, grant);
+  const access = Object.assign(new EventTarget(), rights) as Access;
+  const update = (): void => {
+    if (grant === inForce()) return;
+    grant = inForce();
+    const next = rightsOf(setup.user, grant);
+    if (JSON.stringify(next) === JSON.stringify(rights)) return;
+    rights = next;
+    Object.assign(access, rights).dispatchEvent(new CustomEvent("change", { detail: rights }));
+  };
+  for (const type of ["grant", "status"]) remuda.addEventListener(type, update);
+  opened.set(remuda, access);
+  return access;
+}
+
+/** The worker has decoded the grant already, so it is canonical. */
+function rightsOf(user: string, given: Uint8Array | null): Rights {
+  if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false };
+  const grant = new Uint8Array(given);
+  const view = new DataView(grant.buffer);
+  const hex = (at: number, length: number): string =>
+    Array.from(grant.subarray(at, at + length), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const verbsAt = MEMBER_KEY_AT + 1 + (grant[MEMBER_KEY_AT] ? MEMBER_KEY_BYTES : 0);
+  const verbs = VERBS.filter((_, bit) => view.getUint16(verbsAt) & (1 << bit));
+  const scope = grant[verbsAt + 2];
+  const [length, lanesAt] = scope === ONE_LANE ? [1, verbsAt + 3] : [view.getUint32(verbsAt + 3), verbsAt + 7];
+  const forbidsClosing = hex(NONCE_AT, 7) === NONCE_PREFIX && view.getUint8(NONCE_AT + 7) & 1;
+  return {
+    user,
+    role: verbs.includes("GROUP_ADMIN") ? "admin" : verbs.includes("APPEND") ? "editor" : "viewer",
+    verbs,
+    lanes: scope === ANY_LANE ? "all" : Array.from({ length }, (_, index) => hex(lanesAt + 32 * index, 32)),
+    closeLanes: verbs.includes("LANE_ADMIN") && !forbidsClosing,
+  };
+}

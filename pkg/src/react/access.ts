@@ -1,0 +1,20 @@
+import { useEffect, useState } from "react";
+import { openAccess, type Rights } from "../cbqs/access.js";
+import type { Remuda } from "../cbqs/remuda.js";
+
+/** The client's user and rights, which it follows through changes. Null until the client is open. */
+export function useAccess(remuda: Remuda | null): Rights | null {
+  const [shown, setShown] = useState<{ remuda: Remuda; rights: Rights } | null>(null);
+  useEffect(() => {
+    if (!remuda) return;
+    const access = openAccess(remuda);
+    const show = (): void => {
+      const { user, role, verbs, lanes, closeLanes } = access;
+      setShown({ remuda, rights: { user, role, verbs, lanes, closeLanes } });
+    };
+    access.addEventListener("change", show);
+    show();
+    return () => access.removeEventListener("change", show);
+  }, [remuda]);
+  return shown && shown.remuda === remuda ? shown.rights : null;
+}
