@@ -22,6 +22,7 @@ const use = lazily(async () => {
 export const {
   createStream,
   openStream,
+  streamSet,
   recoverStream,
   readStream,
   readUsage,

@@ -14,6 +14,7 @@ import type { Platform } from "./platform.js";
 import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./recover.js";
 import { forecastRecovery, recoverStream } from "./recover.js";
 import type { StreamAdmin } from "./stream.js";
+import { type StreamSet, type StreamSetOptions, streamSet } from "./stream-set.js";
 import type * as T from "./types.js";
 
 export interface AdminApi {
@@ -39,6 +40,11 @@ export interface AdminApi {
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
   openStream(options: OpenStreamOptions & Abortable): Promise<StreamAdmin>;
+  /**
+   * Manages any number of streams by name, and creates each on demand. Pass `(request) => streams.get(name)` as the
+   * `stream` of `accessHandler`. Throws `client/invalid-argument` without `keys` or `state`.
+   */
+  streamSet(options: StreamSetOptions): StreamSet;
   /**
    * Moves a team to a successor stream with new keys, after a restore or the loss of its provider. It copies every
    * document and retained record, redirects clients, and closes the old stream. After any failure, call it again.
@@ -150,6 +156,7 @@ export function adminApi(platform: Platform): AdminApi {
       abortable({ ...options }, () =>
         options?.dryRun === true ? forecastRecovery(platform, options) : recoverStream(platform, { ...options }),
       )) as AdminApi["recoverStream"],
+    streamSet: (options) => streamSet(platform, options),
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
     readUsage: (options) => abortable({ ...options }, async () => readUsage(await locateStream(platform, options))),

@@ -24,6 +24,7 @@ export { postgresStore } from "./postgres-store.js";
 export type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast, RecoveryPlan } from "./recover.js";
 export type { Member, MigrationResult, StateStore } from "./state.js";
 export { StreamAdmin } from "./stream.js";
+export type { StreamSet, StreamSetOptions } from "./stream-set.js";
 export type { TopicsTokenOptions } from "./topics-token.js";
 export { issueTopicsToken } from "./topics-token.js";
 export type * from "./types.js";

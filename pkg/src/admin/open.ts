@@ -177,10 +177,16 @@ function wantsAuthors({ authors = false }: Pick<OwnerOptions, "authors">): boole
   return authors;
 }
 
-/** The error for a stream that has existed. Remuda's provider tells a deleted stream from a lost one. */
-async function whyMissing({ chain, streamId }: Owner): Promise<RemudaError> {
-  const isDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
-  return !chain.isIndependent && (await chain.operate("GET", `/streams/${streamId}`).then(() => false, isDeleted))
+/** Remuda's provider tells a deleted stream from a lost one. */
+export async function isDeleted({ chain, streamId }: Owner): Promise<boolean> {
+  const saysDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
+  return !chain.isIndependent && chain.operate("GET", `/streams/${streamId}`).then(() => false, saysDeleted);
+}
+
+/** The error for a stream that has existed. */
+async function whyMissing(owner: Owner): Promise<RemudaError> {
+  const { streamId } = owner;
+  return (await isDeleted(owner))
     ? adminError("admin/refused", `The stream ${streamId} was deleted. Use another name or owner nonce.`)
     : adminError("admin/stream-lost", streamId);
 }

@@ -35,6 +35,8 @@ export class StreamAdmin {
   readonly streamId: string;
   /** @internal */
   readonly state: StateFile;
+  /** @internal Throws for a user whom a stream set has removed. */
+  guard: ((user: string) => Promise<void>) | undefined;
   readonly #access: Access;
   #successor: StreamAdmin | undefined;
   readonly #successorId = sharedRead(async () => (await this.state.load()).successor);
@@ -72,7 +74,13 @@ export class StreamAdmin {
    * Throws `admin/state-stale` if the state may lack a removal, and `admin/rolled-back` if the provider lacks one.
    */
   access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
-    return abortable(request, async () => (await this.#latest()).#access.answer(request));
+    return abortable(request, async () => {
+      await this.guard?.(checkUser(request.user));
+      const answer = await (await this.#latest()).#access.answer(request);
+      // The answer has stored the member, so a later removal finds them.
+      await this.guard?.(request.user);
+      return answer;
+    });
   }
 
   /** Every user who was ever admitted or removed. */
