@@ -1,6 +1,7 @@
 import { connect } from "remuda";
 import { getFileBlob, putFile } from "remuda/files";
 import { presence } from "remuda/presence";
+import { parse } from "./message.js";
 
 const $ = (/** @type {string} */ query) => /** @type {HTMLInputElement} */ (document.querySelector(query));
 const report = (/** @type {Error} */ { message }) => $("[role=alert]").replaceChildren(message);
@@ -11,23 +12,16 @@ for (const link of document.querySelectorAll("a")) link.hash = location.hash;
 const connecting = connect("/access", { token: location.hash.slice(1) });
 connecting.catch(report);
 const remuda = await connecting;
+const messages = await remuda.messages(lane, { from: { last: 20 }, parse });
 
-/** @type {(item: import("remuda").Item) => HTMLElement[]} */
-function render(item) {
-  if (!("record" in item) || !item.payload) return [];
+/** @type {(message: import("remuda").Message<import("./message.js").Chat>) => HTMLElement} */
+function render({ author, record, data: { text, file } }) {
   const [line, name] = [document.createElement("p"), document.createElement("b")];
-  name.textContent = `${item.author ?? `(${item.authorship})`}: `;
-  try {
-    const { text, file } = JSON.parse(new TextDecoder().decode(item.payload));
-    line.append(name, `${text} `);
-    if (file)
-      line.append(
-        Object.assign(document.createElement("button"), { textContent: file.name, onclick: () => save(file) }),
-      );
-  } catch {
-    line.replaceChildren(name, "This message cannot be read.");
-  }
-  return [line];
+  name.textContent = `${author ?? `(${record.authorship})`}: `;
+  line.append(name, `${text} `);
+  if (file)
+    line.append(Object.assign(document.createElement("button"), { textContent: file.name, onclick: () => save(file) }));
+  return line;
 }
 
 /** @type {(file: import("remuda/files").FileReference) => Promise<void>} */
@@ -48,17 +42,16 @@ $("form").onsubmit = async (event) => {
   const [text, chosen] = [$("[name=text]").value, $("[name=file]").files?.[0]];
   if (!text && !chosen) return;
   const file = chosen && (await putFile(remuda, chosen, { lane }));
-  const ticket = await remuda.append({ lane, payload: JSON.stringify({ text, file }) });
+  const ticket = await messages.append({ text, file });
   document.forms[0]?.reset();
   typing.set(null);
   await ticket.durable;
 };
 
-const messages = remuda.subscribe({ lanes: [lane], from: { last: 20 }, onGap: "accept" });
-$("#earlier").onclick = async () => $("[role=log]").prepend(...(await messages.loadEarlier(20)).flatMap(render));
+$("#earlier").onclick = async () => $("[role=log]").prepend(...(await messages.loadEarlier(20)).map(render));
 async function follow() {
-  for await (const item of messages) {
-    $("[role=log]").append(...render(item));
+  for await (const message of messages) {
+    $("[role=log]").append(render(message));
     $("[role=log]").lastElementChild?.scrollIntoView();
   }
 }

@@ -13,7 +13,7 @@ import { backupStory } from "./backup-story.mjs";
 import { follow } from "./guide-runner.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
-const NODE_GUIDES = ["roles", "tenants", "files", "groups", "bot", "monitoring", "testing"];
+const NODE_GUIDES = ["messages", "roles", "tenants", "files", "groups", "bot", "monitoring", "testing"];
 
 /** @type {(tarball: string, name: string) => string} */
 const readPage = (tarball, name) =>

@@ -10,7 +10,7 @@ import { SCREENS } from "../support/test.js";
 const example = (path: string) => join(ROOT, "examples/chat", path);
 
 test("the chat example has under 150 lines", () => {
-  const files = ["index.html", "main.js", "server.js", "bot.js"];
+  const files = ["index.html", "main.js", "message.js", "server.js", "bot.js"];
   expect(files.flatMap((file) => readFileSync(example(file), "utf8").match(/^.*\S.*$/gm)).length).toBeLessThan(150);
 });
 
