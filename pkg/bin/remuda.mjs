@@ -6,6 +6,7 @@ import { addressAdvice } from "../dist/cli/address.js";
 
 const FAILED = 3;
 const COMMANDS = {
+  init: ["../dist/cli/init.js", "write a small application with sign-in and roles"],
   dev: ["../dist/cli/dev.js", "start a provider for development"],
   host: ["../dist/cli/host.js", "start a provider for real data"],
   keygen: ["../dist/cli/keygen.js", "write the secrets of a stream owner"],

@@ -13,6 +13,7 @@ import { ENGINES } from "../support/machine.mjs";
 import { bundledServer, standaloneServer } from "./bundled-server.mjs";
 import { deploy } from "./deploy.mjs";
 import { nodeGuides, pageGuide } from "./guides.mjs";
+import { init } from "./init.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
@@ -32,6 +33,7 @@ const projects = {
   platform: () => platform(tarball, platformTarball),
   deploy: () => deploy(tarball, platformTarball),
   guides: () => nodeGuides(tarball, platformTarball),
+  init: () => init(tarball, platformTarball),
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),
   tiptap: () => pageGuide("tiptap", tarball),
   react: () => pageGuide("react", tarball),

@@ -1,0 +1,76 @@
+/// <reference types="node" />
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { jsonObject } from "../common/http.js";
+import { packagePath } from "../node/files.js";
+
+const DEFAULT_FOLDER = "remuda-app";
+
+export const USAGE = `remuda init [FOLDER]
+  Writes a small Vite application with sign-in, roles and a test. It never overwrites a file.
+
+  FOLDER                default ${DEFAULT_FOLDER}`;
+
+export async function run(args: string[]): Promise<number> {
+  const { positionals } = parseArgs({ args, allowPositionals: true });
+  if (positionals.length > 1) throw new TypeError(`usage: ${USAGE}`);
+  const folder = positionals[0] || DEFAULT_FOLDER;
+  const files = filesFor(folder);
+  const taken = [...files.keys()].filter((name) => isTaken(folder, name));
+  if (taken.length > 0)
+    throw new Error(`Nothing was written, because ${folder} has no room for ${taken.join(", ")}. Name a new folder.`);
+  for (const [name, text] of files) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text, { flag: "wx" });
+  }
+  const quoted = /^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder);
+  console.log(`Wrote ${folder}. Start it with:\n\n  cd ${quoted}\n  npm install\n  npm run dev`);
+  return 0;
+}
+
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
+/** Whether the file exists, or a file stands where one of its folders should be. A dangling link exists too. */
+function isTaken(folder: string, name: string): boolean {
+  const path = join(folder, name);
+  return isFile(folder) || isFile(dirname(path)) || lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+function filesFor(folder: string): Map<string, string> {
+  const template = packagePath("template");
+  const names = readdirSync(template, { recursive: true, encoding: "utf8" }).filter((name) =>
+    isFile(join(template, name)),
+  );
+  const files = new Map(names.sort().map((name) => [name, readFileSync(join(template, name), "utf8")]));
+  const manifest = {
+    private: true,
+    type: "module",
+    scripts: { dev: "node dev.js", build: "vite build", test: "node --test test.js" },
+    dependencies: { "@hono/node-server": "^2.1.0", hono: "^4.13.0", ...ownPackages(folder) },
+    devDependencies: { vite: "^8.3.0" },
+  };
+  files.set("package.json", `${JSON.stringify(manifest, null, 2)}\n`);
+  // npm leaves a .gitignore out of a tarball.
+  files.set(".gitignore", "node_modules\ndist\n.remuda*\n");
+  return files;
+}
+
+/**
+ * Remuda and its platform package, from the source that the surrounding project has them from. Otherwise the
+ * application links to this installation. It never names a registry version by itself, because a stranger could own that.
+ */
+function ownPackages(folder: string): Record<string, string> {
+  const toFile = (path: string): string => `file:${relative(folder, path).replaceAll("\\", "/")}`;
+  for (let project = process.cwd(); project !== dirname(project); project = dirname(project)) {
+    const path = join(project, "package.json");
+    const manifest = isFile(path) ? jsonObject(readFileSync(path)) : null;
+    const all = { ...(manifest?.devDependencies as object), ...(manifest?.dependencies as object) };
+    const own = Object.entries<string>(all).filter(([name]) => /^remuda(-provider-.+)?$/.test(name));
+    if (!own.some(([name]) => name === "remuda")) continue;
+    const rebase = (source: string): string =>
+      source.startsWith("file:") ? toFile(resolve(project, source.slice("file:".length))) : source;
+    return Object.fromEntries(own.map(([name, source]) => [name, rebase(source)]));
+  }
+  return { remuda: toFile(packagePath(".")) };
+}

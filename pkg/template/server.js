@@ -1,0 +1,44 @@
+import { Hono } from "hono";
+import { accessHandler, streamSet } from "remuda/admin";
+
+/** @typedef {"viewer" | "editor" | "admin"} Role */
+
+/** @param {import("remuda/admin").StreamSetOptions} owner The provider's URL, the owner's keys and the state. */
+export function createApp(owner) {
+  const streams = streamSet({ ...owner, class: "standard", encrypted: true, authors: true });
+  /** Replace these with your database. @type {Map<string, Role>} */
+  const roles = new Map(Object.entries(/** @type {const} */ ({ alice: "admin", bob: "editor", carol: "viewer" })));
+  /** Users by token. @type {Map<string, string>} */
+  const sessions = new Map();
+
+  /** @param {Request} request */
+  function authorize(request) {
+    const user = sessions.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? "");
+    const role = user && roles.get(user);
+    return role ? { user, role } : null;
+  }
+
+  // Each name is a stream with its own keys and members. For several teams, choose it by the request or the user.
+  const access = accessHandler({ authorize, stream: () => streams.get("team") });
+
+  return new Hono()
+    .basePath("/api")
+    .all("/access", (c) => access(c.req.raw))
+    .post("/sign-in/:user", (c) => {
+      // Replace this with your own sign-in. It asks for no password.
+      const user = c.req.param("user");
+      if (!roles.has(user)) return c.text("There is no such user.", 401);
+      const token = crypto.randomUUID();
+      sessions.set(token, user);
+      return c.json({ user, token });
+    })
+    .put("/roles/:user/:role", async (c) => {
+      const { user, role } = c.req.param();
+      if (authorize(c.req.raw)?.role !== "admin") return c.text("Only an admin changes roles.", 403);
+      if (!roles.has(user) || (role !== "viewer" && role !== "editor")) return c.text("No such user or role.", 400);
+      roles.set(user, role);
+      // Every open page then fetches its new rights.
+      await (await streams.get("team")).revokeGrants();
+      return c.body(null, 204);
+    });
+}

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { connect } from "remuda";
+import { startProvider } from "remuda/testing/node";
+import { createApp } from "./server.js";
+
+test("a viewer reads, and writes only after an admin has changed the role", async (t) => {
+  const provider = await startProvider();
+  /** @type {import("remuda").Remuda[]} */
+  const clients = [];
+  t.after(() => Promise.all(clients.map((client) => client.close())).then(() => provider.close()));
+  const app = createApp(provider.owner);
+  const url = await provider.serveAccess((request) => app.request("/api/access", request));
+
+  /** @param {string} user */
+  async function signIn(user) {
+    const { token } = await (await app.request(`/api/sign-in/${user}`, { method: "POST" })).json();
+    const remuda = await connect(url, { token });
+    clients.push(remuda);
+    return {
+      access: await remuda.access(),
+      chat: await remuda.messages("chat", { parse: String }),
+      put: (/** @type {string} */ path) =>
+        app.request(path, { method: "PUT", headers: { authorization: `Bearer ${token}` } }),
+    };
+  }
+  const [alice, carol] = [await signIn("alice"), await signIn("carol")];
+  await assert.rejects(connect(url, { token: "stranger" }), { code: "client/access-denied" });
+
+  await alice.chat.append("Hello");
+  const { value } = await carol.chat[Symbol.asyncIterator]().next();
+  assert.deepEqual([value.author, value.data], ["alice", "Hello"]);
+  await assert.rejects((await carol.chat.append("Hi")).durable, { code: "provider/verb-denied" });
+  assert.equal((await carol.put("/api/roles/carol/editor")).status, 403);
+
+  await Promise.all([once(carol.access, "change"), alice.put("/api/roles/carol/editor")]);
+  assert.equal(carol.access.role, "editor");
+  await (await carol.chat.append("Hi")).durable;
+});
