@@ -20,7 +20,7 @@ export function graphic(name: string, attributes: Record<string, string | number
   return made;
 }
 
-let root: ParentNode = document;
+let root: ParentNode = globalThis.document;
 
 /** Replaces the page with a message. Work that is still running draws into the detached elements, which nobody sees. */
 export function closePage(message: string): void {
