@@ -58,7 +58,7 @@ test("the last 100,000 message ids of each outbox are remembered", () => {
     rmSync(folder, { recursive: true });
   });
   const [own, other] = ["own", "other"].map((user) => ({ user, stream: "stream" }));
-  const row = (entry: bigint) => ({ entry, message: entry.toString(16).padStart(128, "0"), record: null });
+  const row = (entry: bigint) => ({ entry, message: entry.toString(16).padStart(128, "0"), record: { durable: true } });
   sent.add(other, [row(1n)]);
   sent.add(own, [row(1n), row(2n), row(100_001n)]);
   expect([1n, 2n].map((entry) => sent.find(own, row(entry).message))).toEqual([undefined, row(2n)]);
