@@ -40,8 +40,9 @@ export class Liar {
 
   constructor(
     private readonly provider: string,
-    private readonly key: Uint8Array,
     lie: Lie | null,
+    /** The provider's secret key, for a lie about a signed field. */
+    private readonly key?: Uint8Array,
   ) {
     this.#lie = lie;
     new WebSocketServer({ server: this.#server }).on("connection", (near, { url }) => this.#tunnel(near, url));

@@ -22,7 +22,7 @@ const PATIENCE_MS = 4_000;
 export const textOf = ({ payload }) => new TextDecoder().decode(payload);
 
 export async function startTeam(programs: Programs, provider: Provider, kind: "fast" | "standard", lie: Lie | null) {
-  const liar = await new Liar(provider.url, provider.key, lie).listen();
+  const liar = await new Liar(provider.url, lie, provider.key).listen();
   programs.cleanups.push(() => liar.close());
   const state = mkdtempSync(join(programs.folder, "state"));
   const owner = { node: liar.url, token: TOKEN, keys: generateOwnerKeys(), state };
