@@ -12,6 +12,7 @@ import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
 import { type End, readToEnd } from "./read-records.js";
 import { whenOpen } from "./session.js";
+import type { StreamClass } from "./types.js";
 
 type Readable = AnyRecord & { payload: Uint8Array };
 type Records = AsyncGenerator<Readable, void>;
@@ -34,6 +35,7 @@ export interface RecordCopy {
   /** Null in a dry run, like `end`. */
   target: Remuda | null;
   end: End | null;
+  deliveryClass: StreamClass;
   lanes: LaneCopy[];
   /** Whether records that no key decrypts are counted and left behind. Otherwise they end the copy. */
   skipsUnreadable: boolean;
@@ -54,7 +56,7 @@ export interface RecordCounts {
  * Nothing else may write to either stream.
  */
 export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise<RecordCounts> {
-  const { target, places, progress } = copy;
+  const { target, deliveryClass, places, progress } = copy;
   const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
   const counts = { records: 0, unreadable: 0, hasGap: false };
   if (!target) {
@@ -62,11 +64,12 @@ export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise
     return counts;
   }
   let originals = originalsOf(copy, lanes);
-  for await (const [, { payload }] of pairs(originals, target, lanes)) progress.add("copy", 1, payload.length);
+  for await (const [, { payload }] of pairs(originals, target, lanes, deliveryClass))
+    progress.add("copy", 1, payload.length);
   await sendAll(originals, target, lanes, progress);
 
   originals = originalsOf(copy, lanes, counts);
-  for await (const [original, copied] of pairs(originals, target, lanes)) {
+  for await (const [original, copied] of pairs(originals, target, lanes, deliveryClass)) {
     places.add(original, copied);
     progress.add("verify", 1, copied.payload.length);
   }
@@ -105,10 +108,11 @@ async function* pairs(
   originals: Records,
   target: Remuda,
   lanes: Map<string, string>,
+  deliveryClass: StreamClass,
 ): AsyncGenerator<[original: Readable, copy: Readable]> {
   const copied = new Set(lanes.values());
   let count = 0;
-  for await (const item of readToEnd(target, await withinRate(target, () => markEnd(target)))) {
+  for await (const item of readToEnd(target, await withinRate(target, () => markEnd(target, deliveryClass)))) {
     if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
     const { value: original } = await originals.next();
     count += 1;

@@ -73,11 +73,21 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const lanes = (await copyLanes(source, target)).map((lane) =>
     lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane,
   );
-  const end = target && (await withinRate(source, () => markEnd(source)));
+  const end = target && (await withinRate(source, () => markEnd(source, deliveryClass)));
   const places = new PlaceRecorder();
   // A recovery has no `copy` option that could read them instead.
   const skipsUnreadable = purpose === "recovery" || deliveryClass === "fast";
-  const copy = { source, target, end, lanes, skipsUnreadable, isStrict: authors?.isStrict === true, places, progress };
+  const copy = {
+    source,
+    target,
+    deliveryClass,
+    end,
+    lanes,
+    skipsUnreadable,
+    isStrict: authors?.isStrict === true,
+    places,
+    progress,
+  };
   const copyStandard = async (): Promise<Omit<MigrationResult, "lanes">> => {
     const counts = await copyRecords(copy, lanes);
     return { ...counts, proven: counts.records, ...(await copyGroups(from, to, { lanes, runs: places.runs })) };

@@ -7,10 +7,11 @@ import { placeKey } from "../common/place.js";
 import { DEFAULT_LANE } from "./copy-lanes.js";
 import { adminError } from "./error.js";
 import { randomHex } from "./keys.js";
-import type { StreamRecord } from "./types.js";
+import type { StreamClass, StreamRecord } from "./types.js";
 
 /** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */
-export async function markEnd(remuda: Remuda): Promise<{ place: PlaceKey; receipt: string }> {
+export async function markEnd(remuda: Remuda, streamClass: StreamClass): Promise<{ place: PlaceKey; receipt: string }> {
+  if (streamClass === "fast") return provenEnd(remuda);
   const { lane, place, receipt, isCreation } = await remuda.createLane();
   if (!isCreation) throw adminError("admin/unreachable", `it answered for the new lane ${lane} with another receipt`);
   return { place, receipt };
@@ -19,7 +20,7 @@ export async function markEnd(remuda: Remuda): Promise<{ place: PlaceKey; receip
 /** The place of a removal. If the provider refuses the new lane, it rests on the provider's word. */
 export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
   try {
-    return stream.deliveryClass === "fast" ? await provenEnd(remuda) : (await markEnd(remuda)).place;
+    return (await markEnd(remuda, stream.deliveryClass)).place;
   } catch (thrown) {
     // A full stream must not prevent a removal.
     if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
@@ -28,9 +29,9 @@ export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<Pl
 }
 
 /** The receipt of a fast record is not part of the stream's history, so only a checkpoint proves its place. */
-async function provenEnd(remuda: Remuda): Promise<PlaceKey> {
-  const laneNonce = randomHex(32);
-  const [lane, events] = [await remuda.laneId(laneNonce), remuda.subscribe({ lanes: [DEFAULT_LANE] })];
+async function provenEnd(remuda: Remuda): Promise<{ place: PlaceKey; receipt: string }> {
+  const [laneNonce, stop, spec] = [randomHex(32), new AbortController(), { lanes: [DEFAULT_LANE] }];
+  const [lane, events] = [await remuda.laneId(laneNonce), remuda.subscribe({ ...spec, signal: stop.signal })];
   const find = async (): Promise<PlaceKey> => {
     for await (const item of events) {
       if (item.kind !== "record" || item.record !== "lane-created" || !item.payload) continue;
@@ -38,8 +39,11 @@ async function provenEnd(remuda: Remuda): Promise<PlaceKey> {
     }
     throw RemudaError.client("client/closed");
   };
-  const [place] = await Promise.all([find(), events.caughtUp().then(() => remuda.createLane({ laneNonce }))]);
-  return place;
+  const creation = events.caughtUp().then(() => remuda.createLane({ laneNonce }));
+  const [place, { receipt }] = await Promise.all([find(), creation]).finally(() => stop.abort());
+  // The next call must start at the head again, and not download the records in between.
+  await remuda.subscribe(spec).remove();
+  return { place, receipt };
 }
 
 async function claimedEnd(remuda: Remuda, { deliveryClass, config }: StreamRecord): Promise<PlaceKey> {
