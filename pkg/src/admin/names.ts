@@ -1,6 +1,7 @@
 /** The streams that have had one name. The record outlasts their provider, and leads from the name to a successor. */
 import { bytesToHex } from "../common/hex.js";
 import { toNumbers } from "./config.js";
+import { adminError } from "./error.js";
 import { checkOwnerKeys, type OwnerKeys } from "./keys.js";
 import type { Platform } from "./platform.js";
 import { openState, type StateFile, type StateStore } from "./state.js";
@@ -31,6 +32,8 @@ export interface NameState {
 }
 
 const MAX_NODES = 8;
+
+const countSuccessors = (streams: NamedStream[] = []): number => streams.filter((it) => it.isSuccessor).length;
 
 export class NameRecord {
   private constructor(private readonly file: StateFile) {}
@@ -81,9 +84,15 @@ export class NameRecord {
     return (await this.file.load()).recovery;
   }
 
-  /** Returns the recovery that was started first. */
-  begin(recovery: StartedRecovery): Promise<StartedRecovery> {
+  async successorCount(): Promise<number> {
+    return countSuccessors(await this.streams());
+  }
+
+  /** Returns the recovery that was started first. Throws if one has finished since `successorCount` gave `successors`. */
+  begin(recovery: StartedRecovery, successors: number): Promise<StartedRecovery> {
     return this.file.change((state) => {
+      if (countSuccessors(state.streams) !== successors)
+        throw adminError("admin/not-confirmed", "another recovery of this stream has finished meanwhile");
       state.recovery ??= recovery;
       return state.recovery;
     });

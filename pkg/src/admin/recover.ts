@@ -6,7 +6,7 @@ import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
 import { adminError } from "./error.js";
 import { isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
-import { type NamedStream, NameRecord } from "./names.js";
+import { type NamedStream, NameRecord, type StartedRecovery } from "./names.js";
 import {
   type CreateStreamOptions,
   createByNonce,
@@ -83,6 +83,7 @@ async function prepare(platform: Platform, options: RecoverOptions | DryRunOptio
   const started = await names.recovery();
   // Opening finds a successor that the state has forgotten.
   if (!started) await openStream(platform, options).catch(skipLost);
+  const successors = await names.successorCount();
   const named = await findOwner(platform, options);
   const isLost = options.lost === true || started?.isLost === true;
   const source = started?.source ?? (await findSource(named, names, isLost));
@@ -92,7 +93,10 @@ async function prepare(platform: Platform, options: RecoverOptions | DryRunOptio
 
   const draft = await file.load();
   const plan = planFor(draft, record, add, remove);
-  return { add, remove, names, named, isLost, source, owner, file, record, draft, plan };
+  // An aborted or concurrent run may finish meanwhile. Its successor must then not be replaced by an empty one.
+  const begin = async (): Promise<StartedRecovery> =>
+    started ?? names.begin({ source, isLost, successorNonce: successorNonce(source.streamId) }, successors);
+  return { add, remove, names, named, isLost, source, owner, file, record, draft, plan, begin };
 }
 
 export async function forecastRecovery(platform: Platform, options: DryRunOptions): Promise<RecoveryForecast> {
@@ -110,14 +114,14 @@ export async function forecastRecovery(platform: Platform, options: DryRunOption
 }
 
 export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
-  const { add, remove, names, named, isLost, source, owner, file, record, draft, plan } = await prepare(
+  const { add, remove, names, named, isLost, source, owner, file, record, draft, plan, begin } = await prepare(
     platform,
     options,
   );
   if ((await options.confirm(plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
 
-  const recovery = await names.begin({ source, isLost, successorNonce: successorNonce(source.streamId) });
+  const recovery = await begin();
   const authors = Boolean(draft.authors ?? options.authors);
   const config = (isLost && draft.config) || source.config;
   const kind = { class: source.class, encrypted: source.encrypted, config, authors };
@@ -135,6 +139,8 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
 
   let result = (await file.load()).migration?.result;
   if (!result) {
+    // Only the owner can say that there is nothing to copy.
+    if (!isOpen && !isLost) throw adminError("admin/stream-lost", "it is closed");
     const copied = isOpen
       ? await copyStream(await manage(owner, record), to, "recovery", options)
       : { result: NOTHING, places: ALL_LOST };

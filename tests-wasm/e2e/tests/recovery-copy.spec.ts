@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "remuda";
 import { createStream, listStreams, migrateStream, recoverStream } from "remuda/admin";
+import { folderStore } from "../../../pkg/dist/admin/folder-store.js";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
 
@@ -87,6 +88,29 @@ test("groups keep their settings, jobs, attempts and dead letters through two re
   }
   expect(ran).toEqual({ ...Object.fromEntries(waiting.map((job) => [job, 1])), rejected: 1, retried: 2, held: 2 });
   expect([await after.readGroup(JOBS), failures]).toMatchObject([{ waiting: 0, leased: 0, dead: 1 }, []]);
+});
+
+test("a recovery that another overtakes leaves the other's copy in place", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "standard" });
+  await put(await team.join("alice"), "kept");
+  const confirm = async () => (await recover(team)).records === 1;
+  expect(await refusal(recover(team, { confirm }))).toContain("another recovery of this stream has finished");
+
+  // The other run finishes just after this one has read that a recovery is under way.
+  const stop = new AbortController();
+  await refusal(recover(team, { signal: stop.signal, onProgress: () => stop.abort() }));
+  const store = folderStore(team.owner.state);
+  let other: Promise<unknown>;
+  const get = async (key: string) => {
+    const value = await store.get(key);
+    if (value?.includes("successorNonce")) other ??= recover(team);
+    await other;
+    return value;
+  };
+  expect((await recover(team, { state: { ...store, get } })).records).toBe(1);
+  expect(await other).toMatchObject({ records: 1 });
+  const { texts } = follow(await team.join("reader"));
+  await expect.poll(() => texts).toEqual(["kept"]);
 });
 
 for (const streamClass of ["standard", "fast"]) {
