@@ -16,7 +16,7 @@ const CODES = {
   ],
   "admin/migration-mismatch": [
     "surface",
-    "The new stream's records differ from the old stream's, which stays open. Migrate to an empty stream.",
+    "The new stream's records differ from the old stream's, which stays open. Migrate to an empty stream, or run the recovery again.",
   ],
   "admin/no-document": ["fix-request", "The stream has no such document. Check its name, which is case-sensitive."],
   "admin/no-stream": ["fix-request", "The provider has no such stream. Check the name, keys and URL, or create it."],

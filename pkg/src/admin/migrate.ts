@@ -4,6 +4,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { enableAuthors } from "./authors.js";
+import { withCopyLease } from "./copy-lease.js";
 import { UNKNOWN_PLACES } from "./copy-places.js";
 import { type Copied, type CopyOptions, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { requireCurrent } from "./generation.js";
@@ -32,12 +33,16 @@ type Migration = NonNullable<StreamState["migration"]>;
 
 /**
  * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
- * Progress is saved in the state of `from`. After any failure, call it again.
+ * Progress is saved in the state of `from`. After any failure, call it again. A second call waits for the first.
  */
 export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
-  const { from, to, redirect } = options;
   await checkOptions(options);
-  if (options.dryRun) return countStream(from, "migration", options);
+  if (options.dryRun) return countStream(options.from, "migration", options);
+  return withCopyLease(options.from.state, options, (signal) => runSteps({ ...options, signal }));
+}
+
+async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
+  const { from, to, redirect } = options;
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.

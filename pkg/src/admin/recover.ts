@@ -1,6 +1,7 @@
 /** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { withCopyLease } from "./copy-lease.js";
 import { ALL_LOST } from "./copy-places.js";
 import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
 import { adminError } from "./error.js";
@@ -114,14 +115,20 @@ export async function forecastRecovery(platform: Platform, options: DryRunOption
 }
 
 export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
-  const { add, remove, names, named, isLost, source, owner, file, record, draft, plan, begin } = await prepare(
-    platform,
-    options,
-  );
-  if ((await options.confirm(plan)) !== true) throw adminError("admin/not-confirmed");
+  const prepared = await prepare(platform, options);
+  if ((await options.confirm(prepared.plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
+  const recovery = await prepared.begin();
+  return withCopyLease(prepared.file, options, (signal) => runSteps(prepared, recovery, { ...options, signal }));
+}
 
-  const recovery = await begin();
+async function runSteps(
+  { add, remove, names, named, isLost, source, owner, file, draft, plan }: Awaited<ReturnType<typeof prepare>>,
+  recovery: StartedRecovery,
+  options: RecoverOptions,
+): Promise<Recovery> {
+  // An earlier call may have closed the stream meanwhile.
+  const record = isLost ? null : (await owner.read()).stream;
   const authors = Boolean(draft.authors ?? options.authors);
   const config = (isLost && draft.config) || source.config;
   const kind = { class: source.class, encrypted: source.encrypted, config, authors };
@@ -141,8 +148,16 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   if (!result) {
     // Only the owner can say that there is nothing to copy.
     if (!isOpen && !isLost) throw adminError("admin/stream-lost", "it is closed");
+    const abandon = async (thrown: unknown): Promise<never> => {
+      // No copy into this successor can succeed any more, so the next call must create another.
+      if (RemudaError.from(thrown).code === "admin/migration-mismatch") {
+        await names.finish();
+        await to.closeStream();
+      }
+      throw thrown;
+    };
     const copied = isOpen
-      ? await copyStream(await manage(owner, record), to, "recovery", options)
+      ? await copyStream(await manage(owner, record), to, "recovery", options).catch(abandon)
       : { result: NOTHING, places: ALL_LOST };
     result = await file.change((state) => {
       state.migration = { target: to.streamId, step: "redirect", ...copied };

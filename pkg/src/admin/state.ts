@@ -57,6 +57,8 @@ export interface StreamState extends NameState {
     result?: MigrationResult;
     places?: Places;
   };
+  /** Held by the call that is migrating or recovering the stream. */
+  copyLease?: { holder: string; renewals: number };
   /** The stream that a recovery has put in this one's place. */
   successor?: string;
   /** Present if this stream has replaced another. */

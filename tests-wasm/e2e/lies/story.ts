@@ -44,9 +44,8 @@ export async function migrationStory(team: Team, isFast: boolean, lie: Lie | nul
     if ((await page.whenProven()) === "proven") proofs.push([expected, [...page.doc.getMap().keys()]]);
   };
   if (carol) await Promise.all([attempt(chat()), isFast && attempt(document())]);
-  const migrate = (signal?: AbortSignal) =>
-    migrateStream({ from: admin, to: target, redirect: () => (team.served = target), signal });
-  await attempt(migrate(team.signal));
+  const migrate = () => migrateStream({ from: admin, to: target, redirect: () => (team.served = target) });
+  await attempt(migrate());
 
   await team.repent(async () => {
     if (team.served !== target) await admin.removeMember("bob");

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "remuda";
-import { createStream, listStreams, migrateStream, recoverStream } from "remuda/admin";
+import { createStream, listStreams, migrateStream, openStream, recoverStream } from "remuda/admin";
 import { folderStore } from "../../../pkg/dist/admin/folder-store.js";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
@@ -32,6 +32,13 @@ async function recover(team, options = {}) {
   expect({ ...result, lanes: {}, stream: undefined }).toEqual(forecast);
   team.admin = result.stream;
   return result;
+}
+
+/** Aborts a recovery during its copy, and waits until it has stopped. */
+async function abortRecovery(team) {
+  const stop = new AbortController();
+  await refusal(recover(team, { signal: stop.signal, onProgress: () => stop.abort() }));
+  await expect(async () => expect(String((await stored(team))[0])).not.toContain("copyLease")).toPass();
 }
 
 test("groups keep their settings, jobs, attempts and dead letters through two recoveries", async ({ programs }) => {
@@ -90,6 +97,41 @@ test("groups keep their settings, jobs, attempts and dead letters through two re
   expect([await after.readGroup(JOBS), failures]).toMatchObject([{ waiting: 0, leased: 0, dead: 1 }, []]);
 });
 
+test("two migrations at once copy each record once", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "fast" });
+  const alice = await team.join("alice");
+  for (const text of ["a", "b", "c"]) await put(alice, text);
+  const to = await createStream({ ...team.owner, name: "next", class: "fast", encrypted: true });
+  const obstacles = [];
+  const migrate = async () =>
+    migrateStream({
+      from: await openStream(team.owner),
+      to,
+      redirect: () => (team.admin = to),
+      onProgress: ({ obstacle }) => obstacles.push(obstacle),
+    });
+  expect(await Promise.all([migrate(), migrate()])).toMatchObject([{ records: 3 }, { records: 3 }]);
+  expect(obstacles).toContain("admin/migrating: Another call is copying the stream.");
+  const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
+  await expect.poll(() => texts).toEqual(["a", "b", "c"]);
+});
+
+test("a recovery whose successor got a stray record starts again with another", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "standard" });
+  await put(await team.join("alice"), "kept");
+  await abortRecovery(team);
+  const { streamId } = (await listStreams(team.owner)).find((it) => it.streamId !== team.admin.streamId);
+  await using stray = await (await openStream({ ...team.owner, name: undefined, streamId })).connect();
+  await put(stray, "stray");
+  const again = () => recoverStream({ ...team.owner, confirm: () => true });
+  expect(await refusal(again())).toContain("admin/migration-mismatch");
+  const [first, second] = await Promise.all([again(), again()]);
+  expect([first.records, second.records, second.stream.streamId]).toEqual([1, 1, first.stream.streamId]);
+  team.admin = first.stream;
+  const { texts } = follow(await team.join("reader"));
+  await expect.poll(() => texts).toEqual(["kept"]);
+});
+
 test("a recovery that another overtakes leaves the other's copy in place", async ({ programs }) => {
   const team = await startHosted(programs, { class: "standard" });
   await put(await team.join("alice"), "kept");
@@ -97,8 +139,7 @@ test("a recovery that another overtakes leaves the other's copy in place", async
   expect(await refusal(recover(team, { confirm }))).toContain("another recovery of this stream has finished");
 
   // The other run finishes just after this one has read that a recovery is under way.
-  const stop = new AbortController();
-  await refusal(recover(team, { signal: stop.signal, onProgress: () => stop.abort() }));
+  await abortRecovery(team);
   const store = folderStore(team.owner.state);
   let other: Promise<unknown>;
   const get = async (key: string) => {
