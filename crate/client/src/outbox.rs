@@ -141,8 +141,8 @@ pub(crate) struct Outbox {
     checkpoint: Option<CheckpointEnd>,
     /// Long-poll carries one request at a time, so a window there would only delay other requests.
     pub(crate) is_long_poll: bool,
-    /// Lanes whose appends wait for a subscription to open.
-    pub(crate) held_lanes: BTreeSet<Bytes32>,
+    /// Lanes whose appends wait for a subscription to open, sorted.
+    pub(crate) held_lanes: Vec<Bytes32>,
 }
 
 impl Outbox {
@@ -169,7 +169,7 @@ impl Outbox {
             last_batch_ms: 0,
             checkpoint: None,
             is_long_poll: false,
-            held_lanes: BTreeSet::new(),
+            held_lanes: Vec::new(),
         }
     }
 
@@ -324,7 +324,7 @@ impl Outbox {
         }
         if writer == Writer::Settle {
             self.is_settling = false;
-            self.forgotten.append(&mut self.forgetting);
+            self.forgotten.extend(core::mem::take(&mut self.forgetting));
             self.write_not_before_ms = now_ms.saturating_add(delay_ms(self.write_attempts));
             self.write_attempts = self.write_attempts.saturating_add(1);
         }
@@ -402,7 +402,7 @@ impl Outbox {
                 || entry.is_in_flight
                 || is_void
                 || entry.is_stale
-                || self.held_lanes.contains(&lane_id)
+                || self.held_lanes.binary_search(&lane_id).is_ok()
             {
                 return None;
             }

@@ -81,7 +81,7 @@ pub struct Deaths {
 
 impl From<&StoredDeaths> for Deaths {
     fn from(stored: &StoredDeaths) -> Self {
-        let by_record = stored.letters.iter().map(|death| (death.sequence, *death)).collect();
+        let by_record = inserted(stored.letters.iter().map(|death| (death.sequence, *death)));
         let (has_forgotten, queue_sequence) = match stored.extent {
             Extent::Complete => (false, 0),
             Extent::Partial => (true, 0),
@@ -208,14 +208,21 @@ impl DeadLetters {
     /// The same, as what moves a position: `deaths` are all that there are now.
     #[must_use]
     pub fn among(mut self, deaths: &Deaths) -> Self {
-        self.known = deaths.by_record.values().map(|death| death.cycle).collect();
+        self.known = inserted(deaths.by_record.values().map(|death| death.cycle));
         self
     }
 }
 
+/// Builds a tree by insertion. Its `collect` would add a sort and a bulk builder to the client for each item type.
+fn inserted<T, Tree: Default + Extend<T>>(items: impl Iterator<Item = T>) -> Tree {
+    let mut tree = Tree::default();
+    tree.extend(items);
+    tree
+}
+
 impl Evidence for DeadLetters {
     fn place(&self, boundary: &Boundary) -> Result<Option<Place>, Refusal> {
-        let told: BTreeSet<_> = boundary.told_letters().iter().copied().collect();
+        let told: BTreeSet<_> = inserted(boundary.told_letters().iter().copied());
         let cycles = self.letters.iter().map(|(death, ..)| death.cycle);
         let new: Vec<_> = cycles.filter(|cycle| !told.contains(cycle)).collect();
         if new.is_empty() {

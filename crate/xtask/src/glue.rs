@@ -39,12 +39,31 @@ const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,
 /// The lines that free an object which the package did not free.
 const CLEAN_UP: [&str; 3] = ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)"];
 
-/// Replacements after which a bundler drops parts of the glue that the package never needs.
-const UNUSED: [(&str, &str); 3] = [
+/// Replacements that shorten the glue, or after which a bundler drops parts that the package never needs.
+const UNUSED: [(&str, &str); 16] = [
     // Only the messages of libraries format a `JsValue`.
     ("= debugString(arg1);", "= String(arg1);"),
     ("if (!('encodeInto' in cachedTextEncoder))", "if (false)"),
     ("console.warn('using deprecated parameters", "void ('"),
+    // Every supported engine has it. The small modules, which are built without it, have neither constant.
+    ("CLOSURE_DTORS = (typeof FinalizationRegistry === 'undefined')", "CLOSURE_DTORS = false"),
+    ("ClientFinalization = (typeof FinalizationRegistry === 'undefined')", "ClientFinalization = false"),
+    ("__wbg_ptr", "_p"),
+    ("__destroy_into_raw", "_d"),
+    // No request sends a referrer or uses the cache, so the later values of both enums are unused.
+    (
+        r#", "no-referrer-when-downgrade", "origin", "origin-when-cross-origin", "unsafe-url", "same-origin", "strict-origin", "strict-origin-when-cross-origin"]"#,
+        "]",
+    ),
+    (r#", "reload", "no-cache", "force-cache", "only-if-cached"]"#, "]"),
+    // Imports that catch share one wrapper, and the others become methods.
+    (": function() { return handleError(function (", ": catching(function ("),
+    ("}, arguments); },", "}),"),
+    ("}, arguments) ?? 0n; },", "}, 0n),"),
+    ("function handleError(f, args) {", "const catching = (f, fallback) => (...args) => {"),
+    ("wasm.__wbindgen_exn_store(idx);", "wasm.__wbindgen_exn_store(idx); return fallback;"),
+    ("return f.apply(this, args);", "return f(...args);"),
+    (": function(", "("),
 ];
 
 impl Host {

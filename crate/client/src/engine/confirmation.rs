@@ -3,7 +3,6 @@
 //! Only a checkpoint proves a fast append durable, and only a subscription receives checkpoints. The engine therefore
 //! opens internal subscriptions. They verify like any other, but store nothing and appear in no status.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_position::{Boundary, PositionKey};
@@ -52,7 +51,7 @@ impl Engine {
         }
         self.outbox.held_lanes = lanes.keys().copied().filter(|lane| self.could_miss(lane)).collect();
         let is_lost = |lane: &Bytes32| !verifies(&self.subscriptions, lane) && !self.needs_subscription(lane);
-        let lost: BTreeSet<_> = lanes.into_keys().filter(is_lost).collect();
+        let lost: Vec<_> = lanes.into_keys().filter(is_lost).collect();
         for update in self.outbox.take_unconfirmed(&lost) {
             self.tell(Event::Unconfirmed(update));
         }

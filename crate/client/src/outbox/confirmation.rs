@@ -1,6 +1,6 @@
 //! What the engine's internal subscriptions need to know of the outbox.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::OutboxState;
@@ -64,10 +64,12 @@ impl Outbox {
         lanes
     }
 
-    /// The acknowledged appends to `lanes`, each only once. They stay provisional, since a later subscription may prove them.
-    pub(crate) fn take_unconfirmed(&mut self, lanes: &BTreeSet<Bytes32>) -> Vec<AppendUpdate> {
+    /// The acknowledged appends to the sorted `lanes`, each only once. They stay provisional, since a later subscription may prove them.
+    pub(crate) fn take_unconfirmed(&mut self, lanes: &[Bytes32]) -> Vec<AppendUpdate> {
         let mut updates = Vec::new();
-        for (number, entry) in self.entries.iter_mut().filter(|(_, entry)| lanes.contains(&entry.request.lane_id)) {
+        for (number, entry) in
+            self.entries.iter_mut().filter(|(_, entry)| lanes.binary_search(&entry.request.lane_id).is_ok())
+        {
             let is_provisional = entry.is_saved() && matches!(entry.state, OutboxState::Provisional(_));
             if is_provisional && !core::mem::replace(&mut entry.is_unconfirmed, true) {
                 updates.push(AppendUpdate {
