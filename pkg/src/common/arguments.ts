@@ -48,7 +48,9 @@ export function toBytes(value: unknown, name: string, expected = "a Uint8Array")
 
 /** Bytes, or a string as UTF-8. */
 export function toPayload(value: unknown, name: string): Uint8Array {
-  return typeof value === "string" ? new TextEncoder().encode(value) : toBytes(value, name, "a string or a Uint8Array");
+  if (typeof value === "string") return new TextEncoder().encode(value);
+  // A copy, because the caller may reuse its buffer before a batch of calls is posted.
+  return new Uint8Array(toBytes(value, name, "a string or a Uint8Array"));
 }
 
 /** The generated glue traps on any other type. */

@@ -53,8 +53,7 @@ export class Packer {
   }
 
   #add(payload: Uint8Array | string): Promise<AppendTicket> {
-    // The caller may reuse its buffer, and `slice` of a Node Buffer is no copy.
-    const part = new Uint8Array(toPayload(payload, "payload"));
+    const part = toPayload(payload, "payload");
     const bytes = LENGTH_BYTES + part.length;
     if (this.#open && this.#open.bytes + bytes > this.#options.maxBytes) this.#open.store();
     this.#open ??= this.#begin();

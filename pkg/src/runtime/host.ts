@@ -1,12 +1,21 @@
 /** The worker's side of the runtime. It opens one service, routes the page's calls to it, and joins its leader election. */
 import { isTrap } from "../common/common-error.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
+import { batching } from "./batching.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
 import { hold, lockName, userLocks } from "./locks.js";
 import type { Call } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
-import type { FromWorker, OpenService, Service, ServiceContext, ServiceOptions, ToWorker } from "./service.js";
+import type {
+  FromWorker,
+  OpenService,
+  Service,
+  ServiceContext,
+  ServiceOptions,
+  ToWorker,
+  WorkerMessage,
+} from "./service.js";
 import { EVICTED } from "./service.js";
 
 /** How long the network gets to close. */
@@ -21,7 +30,7 @@ export class Host implements ServiceContext {
   isLeader = false;
   readonly #open: OpenService;
   readonly #origin: Origin;
-  readonly #post: (message: FromWorker) => void;
+  readonly #post: (message: WorkerMessage, topic?: string) => void;
   readonly #page: Caller;
   /** Rejects the leader methods in progress. */
   readonly #interrupts = new Set<(error: unknown) => void>();
@@ -37,24 +46,30 @@ export class Host implements ServiceContext {
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
     this.#open = open;
     this.#origin = origin;
-    this.#post = (message) => this.#isBroken || post(message);
+    this.#post = batching<WorkerMessage>((message) => this.#isBroken || post(message));
     this.#page = new Caller(this.#post);
   }
 
   receive(message: ToWorker): void {
+    if (Array.isArray(message)) return void message.map((call) => this.receive(call));
     if (this.#isBroken) return;
     if (message.type === "call" && message.name === "open") {
       // The page repeats this call when it learns that the worker listens.
       if (this.#hasOpenCall) return;
       this.#hasOpenCall = true;
     }
-    if (message.type === "call") void respond(message, () => this.#run(message), this.#post);
+    if (message.type === "call")
+      void respond(
+        message,
+        () => this.#run(message),
+        (reply) => this.#post(reply, message.name),
+      );
     else if (message.type === "online") this.#service?.online(message.isChanged);
     else this.#page.receive(message);
   }
 
   emit(event: object): void {
-    this.#post({ type: "event", event });
+    this.#post({ type: "event", event }, (event as { type?: string }).type);
   }
 
   broadcast(message: object, to?: string): void {

@@ -48,7 +48,7 @@ export class Caller {
     const call: Call = { type: "call", id: this.#ids++, name, args };
     return new Promise((resolve, reject) => {
       this.#pending.set(call.id, { call, resolve, reject });
-      this.#trySend(call);
+      this.trySend(call);
     });
   }
 
@@ -70,13 +70,15 @@ export class Caller {
 
   /** Sends every unanswered call again, in order. */
   resend(): void {
-    for (const { call } of [...this.#pending.values()]) this.#trySend(call);
+    for (const { call } of [...this.#pending.values()]) this.trySend(call);
   }
 
-  #trySend(call: Call): void {
+  /** Rejects a call if `send` throws for it. A batch that cannot be sent is sent call by call. */
+  trySend(call: Call | Call[], send = this.#send): void {
     try {
-      this.#send(call);
+      send(call as Call);
     } catch (thrown) {
+      if (Array.isArray(call)) return void call.map((one) => this.trySend(one, send));
       const details = `the arguments of ${call.name} must be plain data: ${thrown}`;
       this.reject(WorkerError.client("client/invalid-argument", details, thrown), (other) => other === call);
     }

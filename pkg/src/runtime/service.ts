@@ -74,9 +74,12 @@ export interface ServiceContext {
 
 export type OpenService = (options: never, context: ServiceContext) => Promise<Service>;
 
-export type ToWorker = Call | Reply | { type: "online"; isChanged: boolean };
+/** An array is a batch (`batching.ts`). */
+export type ToWorker = Call | Call[] | Reply | { type: "online"; isChanged: boolean };
 
-export type FromWorker =
+export type FromWorker = WorkerMessage | WorkerMessage[];
+
+export type WorkerMessage =
   | Call
   | Reply
   /** The worker listens from now on. It has missed any message that came during an `await` before that. */

@@ -2,11 +2,12 @@
 import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { batching } from "./batching.js";
 import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
 import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
-import type { FromWorker, Role, ServiceOptions, ToWorker } from "./service.js";
+import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
 import { Session } from "./session.js";
 
 /** The part of `Worker` that is used. */
@@ -84,11 +85,13 @@ export class Supervisor<Table extends Methods = Methods> {
   readonly #end = new AbortController();
   readonly #calls = new Caller((call) => {
     // Other calls wait until a worker is open.
-    if (this.#isOpen || call.name === "open") this.#worker?.postMessage(call);
+    if (this.#isOpen || call.name === "open") this.#post?.(call, call.name);
   });
   readonly #spawned = new WeakSet<WorkerLike>();
   readonly #losses = new WeakMap<Call, number>();
   #worker: WorkerLike | null = null;
+  /** Posts a call to the current worker. */
+  #post: ((call: Call, topic: string) => void) | undefined;
   #idempotent: string[] = [];
   #isOpen = false;
   #isSuspended = false;
@@ -200,6 +203,7 @@ export class Supervisor<Table extends Methods = Methods> {
       throw RemudaError.client("client/invalid-argument", "`worker` must return a new Worker on every call");
     this.#spawned.add(worker);
     this.#worker = worker;
+    this.#post = batching<Call>((calls) => this.#calls.trySend(calls, (data) => worker.postMessage(data)));
     this.halted = null;
     const isSilent = "no answer in 30 s; the script must call `serveTopics` or `serveMls`, or be `remuda/worker`";
     const giveUp = (): void => this.#broke(RemudaError.client("client/no-worker", isSilent));
@@ -207,7 +211,7 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#timer = deadline;
     worker.onmessage = ({ data }) => {
       clearTimeout(deadline);
-      if (this.#worker === worker) this.#receive(worker, data);
+      for (const message of [data].flat()) if (this.#worker === worker) this.#receive(worker, message);
     };
     worker.onerror = (event) => {
       event.preventDefault?.();
@@ -221,7 +225,7 @@ export class Supervisor<Table extends Methods = Methods> {
     if (loss) setTimeout(() => this.#facade.failure(loss));
   }
 
-  #receive(worker: WorkerLike, message: FromWorker): void {
+  #receive(worker: WorkerLike, message: WorkerMessage): void {
     switch (message.type) {
       case "script":
         this.#files.script ??= message.script;

@@ -31,7 +31,8 @@ export function serveInThread(open: OpenService): void {
 
   let files: SqliteFactory | null = null;
   port.on("message", (message: ToThread) => {
-    if (message.type === "start") files = message.location && installFiles(message.location);
+    if (Array.isArray(message)) host.receive(message);
+    else if (message.type === "start") files = message.location && installFiles(message.location);
     else if (message.type === "stop") void stop(host, files);
     else host.receive(message);
   });
