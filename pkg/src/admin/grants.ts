@@ -98,7 +98,7 @@ export function issueGrant(
         lanes === "all"
           ? lanes
           : [
-              ...lanes.map((lane) => (isName(lane) ? laneOf(digest(lane)) : toId(lane, "lanes"))),
+              ...lanes.map((lane) => (isName(lane) ? laneOf(digest(lane)) : toId(lane, "lanes", true))),
               ...nonces.map((nonce) => laneOf(nonce && derivedNonce(predecessors, nonce))),
             ],
       groupScope: isName(group) ? digest(group) : (group ?? "all"),

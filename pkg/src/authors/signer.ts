@@ -50,7 +50,7 @@ export class Signer {
   }
 
   async #laneId(lane: string): Promise<string> {
-    if (!isName(lane)) return toId(lane, "lane");
+    if (!isName(lane)) return toId(lane, "lane", true);
     const id = this.#lanes.get(lane) ?? (await this.remuda.lane(lane));
     this.#lanes.set(lane, id);
     return id;

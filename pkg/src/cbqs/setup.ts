@@ -90,7 +90,7 @@ export class Setup {
 
   /** Returns a lane's id or name unchanged, or throws. */
   lane(lane: string): string {
-    if (!(this.options.laneNames && isName(lane))) toId(lane, "lane");
+    if (!(this.options.laneNames && isName(lane))) toId(lane, "lane", this.options.laneNames);
     return lane;
   }
 

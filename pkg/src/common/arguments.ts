@@ -12,9 +12,10 @@ export function toHex(value: string): string {
   return String(value).toLowerCase().replace(/^0x/, "");
 }
 
-export function toId(value: string, name: string): string {
+export function toId(value: string, name: string, acceptsName = false): string {
   const id = toHex(value);
-  if (!/^[0-9a-f]{64}$/.test(id)) throw invalid(name, "64 hex digits", value);
+  if (!/^[0-9a-f]{64}$/.test(id))
+    throw invalid(name, `${acceptsName ? "a name of 1 to 256 characters, or " : ""}64 hex digits`, value);
   return id;
 }
 

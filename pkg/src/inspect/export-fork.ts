@@ -29,6 +29,6 @@ export async function exportFork(
   const [[head, a], [headOfB, b]] = [await read(0), await read(1)];
   const evidence = await api.portableEvidence({ head, a, b, headOfB }, options);
   if (!evidence)
-    throw invalid(`items ${items.join(" and ")} do not contradict each other under the key that their files name`);
+    throw invalid(`items ${items.join(" and ")} do not contradict each other on their own, so keep their whole files`);
   return evidence;
 }
