@@ -62,12 +62,17 @@ impl Archive {
         Ok(Authority { context, stream_id, keys: &self.keys() }.authenticate_held(object)?)
     }
 
-    /// Checks that each batch has exactly the lane's records under a signed checkpoint. It cannot tell whether a
-    /// batch between them was left out.
+    /// Checks that each batch has exactly the lane's records under a signed checkpoint. With `after`, it also checks that
+    /// they follow that checkpoint without a hole. Otherwise it cannot tell whether a batch was left out.
     ///
     /// # Errors
     /// Those of a subscription with scoped proofs.
-    pub fn verify_batches(&self, lane: Bytes32, batches: &[LaneBatch]) -> Result<(), Refusal> {
+    pub fn verify_batches(
+        &self,
+        lane: Bytes32,
+        batches: &[LaneBatch],
+        after: Option<&CheckpointReceipt>,
+    ) -> Result<(), Refusal> {
         let config = FastSubscriptionConfig {
             context: self.grant.context.clone(),
             stream_id: self.grant.stream_id,
@@ -75,9 +80,17 @@ impl Archive {
             subscription_id: Bytes32::ZERO,
             verification: Verification::ScopedProofs(LaneScope::Exact(lane)),
         };
-        let (mut verifier, keys) = (FastSubscription::new(config, FastState::default()), self.keys());
+        let state = after.map_or_else(FastState::default, |receipt| FastState {
+            broker_epoch: Some(receipt.broker_epoch),
+            next_sequence: Some(receipt.last_sequence.saturating_add(1)),
+            tail: Some(receipt.digest()),
+            ..FastState::default()
+        });
+        let (mut verifier, keys) = (FastSubscription::new(config, state), self.keys());
         for batch in batches {
-            verifier.forget();
+            if after.is_none() {
+                verifier.forget();
+            }
             batch.records.iter().try_for_each(|record| verifier.handle_delivery(record, ()))?;
             verifier.handle_checkpoint(batch.checkpoint.clone(), &keys)?;
         }

@@ -1,4 +1,6 @@
-import { RemudaError } from "../common/error.js";
+import type { RemudaError } from "../common/error.js";
+import type { Supervisor } from "../runtime/supervisor.js";
+import type { StreamMethods } from "./methods.js";
 import type { Checkpoint } from "./store/types.js";
 
 /** Where a record is: by lineage and sequence in a fast stream, by sequence in a standard one. */
@@ -75,17 +77,37 @@ export function documentItem(worker: object, { brokerEpoch, sequence, receipt }:
   return item;
 }
 
-export function documentReceipt(worker: object, item: bigint): Uint8Array | undefined {
+function documentReceipt(worker: object, item: bigint): Uint8Array | undefined {
   return documentReceipts.get(worker)?.get(item);
 }
 
 const SIGNATURE_BYTES = 64;
 
-/** Signs a draft. The signature is the last field of a manifest (CIP-39 §15). */
-export async function signDraft(draft: SnapshotDraft, parts: readonly SnapshotPart[], signer: SnapshotSigner): Promise<SnapshotGeneration> {
+/** See `Subscription.publishSnapshots`. `held` runs a call while the subscription is open. */
+export async function publishSnapshots(
+  worker: Supervisor<StreamMethods>,
+  held: (ask: (key: string) => Promise<SnapshotDraft>) => Promise<SnapshotDraft>,
+  errors: typeof RemudaError,
+  lastItem: bigint,
+  parts: readonly SnapshotPart[],
+  signer: SnapshotSigner,
+  signal: AbortSignal | undefined,
+): Promise<SnapshotGeneration> {
+  const receipt = documentReceipt(worker, lastItem);
+  const draft = receipt
+    ? worker.call("draftSnapshotsAt", [receipt, [...parts]], signal)
+    : held((key) => worker.call("draftSnapshots", [key, lastItem, [...parts]], signal));
+  return signDraft(await draft, parts, signer, errors);
+}
+
+/**
+ * Signs a draft. The signature is the last field of a manifest (CIP-39 §15).
+ * This module loads on demand. Importing `errors` would split the client's script in two.
+ */
+export async function signDraft(draft: SnapshotDraft, parts: readonly SnapshotPart[], signer: SnapshotSigner, errors: typeof RemudaError): Promise<SnapshotGeneration> {
   const sign = async ({ bytes: manifest, digest }: SnapshotDraft["manifests"][number], part: SnapshotPart): Promise<Snapshot> => {
     const signature = await signer.sign(new Uint8Array(digest));
-    if (signature.length !== SIGNATURE_BYTES) throw RemudaError.client("client/invalid-argument", "`sign` must return 64 bytes");
+    if (signature.length !== SIGNATURE_BYTES) throw errors.client("client/invalid-argument", "`sign` must return 64 bytes");
     const signed = manifest.slice();
     signed.set(signature, signed.length - SIGNATURE_BYTES);
     return { ...part, manifest: signed, applicationKey: signer.publicKey };

@@ -3,12 +3,11 @@ import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
-import { RemudaError } from "../common/error.js";
+import { notLoaded, RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import { ItemIterator } from "../runtime/items.js";
 import { unpack } from "./page.js";
 import type { Pager } from "./pager.js";
-import { documentReceipt, signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
 
@@ -127,15 +126,13 @@ export class Subscription implements AsyncIterable<Item> {
    *   fails.
    * - `client/invalid-argument`, `client/closed`, or the reason of `signal`.
    */
-  publishSnapshots(
+  async publishSnapshots(
     lastItem: bigint,
     parts: readonly SnapshotPart[],
     signer: SnapshotSigner,
     { signal }: { signal?: AbortSignal } = {},
   ): Promise<SnapshotGeneration> {
-    const receipt = documentReceipt(this.#worker, lastItem);
-    if (receipt) return this.#worker.call("draftSnapshotsAt", [receipt, [...parts]], signal).then((draft) => signDraft(draft, parts, signer));
-    return this.#held(signal, async (key) => signDraft(await this.#worker.call("draftSnapshots", [key, toU64(lastItem, "lastItem"), [...parts]], signal), parts, signer));
+    return (await import("./snapshots.js").catch(notLoaded)).publishSnapshots(this.#worker, (ask) => this.#held(signal, ask), RemudaError, toU64(lastItem, "lastItem"), parts, signer, signal);
   }
 
   /**

@@ -466,6 +466,8 @@ export interface ConnectOptions {
   undo?: (() => Promise<unknown>)[];
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
+  /** @internal The worker starts once the result has resolved. */
+  delay?(): unknown;
   /** `CbqsSigningContextV1` in hex: which chain this is about. */
   context: string;
   streamId: string;

@@ -93,7 +93,8 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
       if (!isNode) requireBrowser();
       // Both downloads overlap with the access request. The real start meets any failure again, and reports it.
       // The caller's own turn comes first, because it may still call `init`.
-      Promise.resolve()
+      const delayed = Promise.resolve().then((options as Partial<ConnectOptions>).delay);
+      delayed
         .then(() => {
           if (!isNode && !options.worker) prepareWorker();
           return shared.load();
@@ -101,7 +102,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         .catch(() => undefined);
       page.usesMemory ||= options.storage === "memory";
       if (isNode) return connectThrough(api, target, options);
-      return duringSession(options, (signal) => connectThrough(api, target, { ...options, signal })).finally(discardWorker);
+      return duringSession(options, (signal) => connectThrough(api, target, { ...options, signal })).finally(() => void delayed.then(discardWorker));
     },
     signOut: (user = "default", { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
@@ -113,9 +114,10 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
   };
   const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => {
     let onCreated: (remuda: Remuda) => void;
-    // `remuda/yjs` reads the stored documents of this client before it has opened.
+    // `remuda/yjs` reads the stored documents of this client before it has opened, and sets `delay` to show them first.
     const created = new Promise<Remuda>((resolve) => (onCreated = resolve));
-    return Object.assign(restartable(() => api.connect(target, { ...options, onCreated } as AccessOptions)), { created });
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, delay: () => connection.delay } as AccessOptions)), { created });
+    return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };
 }
@@ -138,6 +140,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
   options.onCreated?.(remuda);
   try {
+    if (options.delay) await options.delay();
     await abortable(options, () => remuda.open());
   } catch (thrown) {
     void remuda.close();

@@ -36,7 +36,7 @@ export interface Row {
 type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };
 
 let lastTime = 0;
-const cachedKeys = new WeakMap<Table, { generation: number; key: CryptoKey }>();
+const cachedKeys = new WeakMap<Table, { generation: number; key: Promise<CryptoKey> }>();
 
 /** Ids are unique across tabs and sort roughly by time. */
 export function rowId(): string {
@@ -92,6 +92,11 @@ export class RowStore {
     });
   }
 
+  /** Edits are read first, because another tab may turn an edit into state between the two reads. */
+  readDocument(lane: string): Promise<[edits: Row[], states: Row[]]> {
+    return Promise.all([this.read(lane, "edit"), this.read(lane, "state")]);
+  }
+
   async write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {
     const rowKey = ({ kind, id }: Row): RowKey => [this.owner, kind, lane, id];
     const key = (added.length > 0 || this.remuda?.setup.undo) && (await this.#key());
@@ -118,7 +123,9 @@ export class RowStore {
 
   /** The lane that `nameLane` stored for a room's nonce. */
   async laneOf(nonce: string): Promise<string | undefined> {
-    return (await this.table.keys([this.owner, "name", nonce]))[0]?.[3] as string | undefined;
+    // The lane's rows are read next, and need the key.
+    const [[name]] = await Promise.all([this.table.keys([this.owner, "name", nonce]), this.#key()]);
+    return name?.[3];
   }
 
   async nameLane(nonce: string, lane: string): Promise<void> {
@@ -130,8 +137,12 @@ export class RowStore {
     if (!this.isEncrypted) return null;
     const { generation } = this.table;
     let cached = cachedKeys.get(this.table);
-    if (cached?.generation !== generation) cached = { generation, key: await transferKey(this.remuda?.setup.profile) };
-    cachedKeys.set(this.table, cached);
+    if (cached?.generation !== generation) {
+      cached = { generation, key: transferKey(this.remuda?.setup.profile) };
+      cachedKeys.set(this.table, cached);
+      // The caller gets the error, and the next one tries again.
+      cached.key.catch(() => cachedKeys.delete(this.table));
+    }
     return cached.key;
   }
 }

@@ -11,7 +11,7 @@ export type Change = [RowKey, unknown];
 export interface Table {
   /** Changes when the stored rows may have been deleted from outside. */
   readonly generation: number;
-  keys(prefix: RowKey): Promise<RowKey[]>;
+  keys(prefix: RowKey, count?: number): Promise<RowKey[]>;
   values<T>(prefix: RowKey): Promise<T[]>;
   /** Atomic and strictly durable. */
   write(changes: Change[]): Promise<void>;
@@ -38,8 +38,8 @@ function newTable(database: Database, profile: Profile): Table {
     get generation(): number {
       return database.generation;
     },
-    keys: async (prefix) =>
-      (await transact(database, "readonly", (store) => store.getAllKeys(range(prefix)))).result as RowKey[],
+    keys: async (prefix, count) =>
+      (await transact(database, "readonly", (store) => store.getAllKeys(range(prefix), count))).result as RowKey[],
     values: async (prefix) => (await transact(database, "readonly", (store) => store.getAll(range(prefix)))).result,
     write(changes) {
       if (!next) {

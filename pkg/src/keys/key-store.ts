@@ -17,13 +17,18 @@ export interface KeyStore {
   close(): void;
 }
 
+/** A page retains its connections, because its start makes about twenty requests in a row. */
+const retained: Record<string, Database> = {};
+
 /**
  * The store of that name. It connects at its first use.
  *
  * @throws {RemudaError} `client/key-store` from each method, when IndexedDB refuses or does not answer.
  */
 export async function openKeyStore(databaseName: string, profile: Profile = globalThis): Promise<KeyStore> {
-  const database = new Database(databaseName, "keys", profile);
+  const isPage = "document" in profile;
+  const database = retained[databaseName] ?? new Database(databaseName, "keys", profile);
+  if (isPage) retained[databaseName] = database;
   const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> =>
     database.transact("readonly", operation).then(({ result }) => result, refuse);
   const write = (operation: (store: IDBObjectStore) => unknown): Promise<void> =>
@@ -46,7 +51,7 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
       }),
     put: (name, value) => write((store) => store.put(value, name)),
     delete: (names) => write((store) => store.delete(names)),
-    close: () => database.close(),
+    close: () => isPage || database.close(),
   };
 }
 

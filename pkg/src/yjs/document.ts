@@ -5,6 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row, RowStore } from "../documents/row-store.js";
+import type { EarlyBundle } from "./bundle.js";
 import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
 import { History } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
@@ -55,6 +56,8 @@ export class Document {
   failure: RemudaError | null = null;
   /** The last broker epoch that the observer was told of. */
   epoch: number | null = null;
+  /** The request that was made before the worker was ready. */
+  early: EarlyBundle | null = null;
   readonly #outbox: OutboxCopy = new OutboxCopy(this);
   readonly #compaction = new Alarm(this.signal, () => {
     this.replica.compact(0.8);
@@ -97,10 +100,10 @@ export class Document {
   }
 
   /** Shows stored rows that `load` will take. */
-  readonly preview = (updates: Uint8Array[], ids: string[]): void => {
+  preview(updates: Uint8Array[], ids: string[]): void {
     this.#previewed = ids;
     this.#show(updates);
-  };
+  }
 
   async load(hub: Hub, lane: string, store: RowStore): Promise<void> {
     this.hub = hub;

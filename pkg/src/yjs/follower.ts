@@ -1,8 +1,17 @@
-import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
+import type {
+  Batch,
+  Checkpoint,
+  FollowedEvent,
+  Heads,
+  HeadsQuery,
+  Permissions,
+  PlaceKey,
+} from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER, placeKey } from "../common/place.js";
+import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import type { Replica } from "./replica.js";
@@ -12,8 +21,6 @@ import { Tail } from "./tail.js";
 
 /** A checkpoint carries a proof for each subscribed lane. Above this many, the whole stream is usually smaller. */
 const MANY_LANES = 32;
-/** How many records of the stream are replayed to catch up. A longer stretch is read from the lane index. */
-const REPLAY_RECORDS = 256;
 /** How long a closed document's lane stays subscribed. */
 const LINGER_MS = 2_000;
 
@@ -42,6 +49,8 @@ export class Follower {
   #heads: Heads | null = null;
   /** The code that ended the last subscription. */
   #refusal = "";
+  /** Whether the provider has failed to answer the route `open` in this connection. Earlier releases lack it. */
+  #lacksBundles = false;
   /** A provider is restored between connections, so a second mismatch in one connection is a false proof. */
   readonly #rolledBack = new WeakSet<Document>();
   /** The replicas whose last batch was compared with the provider's in this connection. */
@@ -64,8 +73,9 @@ export class Follower {
     try {
       await abortable({ signal: this.signal }, () => this.#reconcile());
     } catch (thrown) {
-      if (this.signal.aborted) return;
-      for (const { history } of this.documents) if (!history.synced) history.fail(RemudaError.from(thrown));
+      const error = RemudaError.from(thrown);
+      if (this.signal.aborted || (!this.hub.isOpen && error.code === "client/no-session")) return;
+      for (const { history } of this.documents) if (!history.synced) history.fail(error);
     }
     this.#evaluate();
   });
@@ -89,6 +99,8 @@ export class Follower {
   }
 
   onStatus(): void {
+    // Nothing can be verified before the client's first chain read. A status follows that read.
+    if (!this.hub.isOpen) this.wake();
     const subscription = this.#subscription;
     const status = this.hub.remuda.status.subscriptions.find(({ key }) => key === subscription?.id);
     if (!status && subscription?.isLive !== undefined) {
@@ -120,19 +132,23 @@ export class Follower {
   }
 
   #isStale({ history, replica }: Document): boolean {
-    if (history.problem) return history.retryAtMs <= performance.now();
+    // A key may still be on its way while the first session opens, so a retry would only hasten the report.
+    if (history.problem) return this.hub.isOpen && history.retryAtMs <= performance.now();
     return history.target === null || history.acceptsGap || replica.place < (this.#subscription?.place ?? "");
   }
 
   #evaluate(): void {
     const subscription = this.#subscription;
-    const isLive = subscription?.isLive && (subscription.isAnchored || subscription.isConfirmed);
+    // A subscription from a checkpoint misses nothing, so a document need not wait for the first session.
+    const isFollowing = subscription?.isAnchored
+      ? subscription.isLive || !this.hub.isOpen
+      : subscription?.isLive && subscription.isConfirmed;
     for (const document of this.#followed()) {
-      if (isLive) document.history.evaluate();
+      if (isFollowing) document.history.evaluate();
       document.changed();
     }
     for (const { history } of this.documents)
-      if (history.problem) this.#alarm.within(Math.max(0, history.retryAtMs - performance.now()));
+      if (history.problem && this.hub.isOpen) this.#alarm.within(Math.max(0, history.retryAtMs - performance.now()));
   }
 
   async #reconcile(): Promise<void> {
@@ -148,7 +164,12 @@ export class Follower {
     const isWide = !granted && this.documents.size > MANY_LANES;
     this.#tail.update(isWide, granted);
     await this.#confirm();
-    await this.#catchUp([...this.documents].filter((document) => this.#isStale(document)));
+    const stale = [...this.documents].filter((document) => this.#isStale(document));
+    const early = stale.filter(({ early }) => early);
+    await Promise.all([
+      ...early.map(async (document) => this.#catchUp([document], await this.#takeEarly(document))),
+      this.#catchUp(stale.filter((document) => !early.includes(document))),
+    ]);
     signal.throwIfAborted();
     await this.#subscribe(isWide);
   }
@@ -174,7 +195,28 @@ export class Follower {
     if (!subscription.isConfirmed && !subscription.isAnchored) this.#restart();
   }
 
-  async #catchUp(stale: Document[]): Promise<void> {
+  #takeEarly(document: Document): Promise<Bundle | null> | undefined {
+    const { early, replica } = document;
+    document.early = null;
+    return early?.(this.hub.remuda, replica);
+  }
+
+  /** Asks for the heads of `query`, and for the content of `wanted`. */
+  async #bundle(query: HeadsQuery, wanted: Document[]): Promise<Bundle | null> {
+    if (wanted.length === 0 || this.#lacksBundles) return null;
+    const open = wanted.map(({ lane, replica }) => ({ lane, after: replica.place }));
+    const named = new Set(open.map(({ lane }) => lane));
+    const others = (lanes: string[] = []): string[] => lanes.filter((lane) => !named.has(lane));
+    const bundle = await getBundle(
+      (body) => this.hub.remuda.worker.call("getBundle", [body], this.signal),
+      { ...query, lanes: others(query.lanes), documents: others(query.documents) },
+      open,
+    );
+    this.#lacksBundles = !bundle;
+    return bundle;
+  }
+
+  async #catchUp(stale: Document[], early?: Bundle | null): Promise<void> {
     if (stale.length === 0) return;
     const { hub, signal } = this;
     const known = new Map(
@@ -186,7 +228,10 @@ export class Follower {
       replay: REPLAY_RECORDS,
       epoch: Math.min(...stale.map(({ epoch }) => epoch ?? Infinity)),
     };
-    const heads = await hub.remuda.worker.call("heads", [query], signal).catch((thrown: unknown) => {
+    // A retry decides from the heads whether it downloads anything again.
+    const wanted = stale.filter(({ history, options }) => !history.problem && !options.snapshots);
+    const bundle = early ?? (await this.#bundle(query, wanted));
+    const heads = await hub.remuda.worker.call("heads", [query, bundle?.heads], signal).catch((thrown: unknown) => {
       signal.throwIfAborted();
       // Edits still flow without the store, but nothing shows that the document is complete.
       for (const { history } of stale.filter((document) => this.documents.has(document))) {
@@ -210,7 +255,7 @@ export class Follower {
         document.history.target = NEVER;
         return document.history.fail(RemudaError.from(thrown));
       }
-      await document.history.catchUp(hub, heads, signal);
+      await document.history.catchUp(hub, heads, signal, bundle?.contents[wanted.indexOf(document)]);
       if (!document.isAttached) document.history.reset();
     });
   }

@@ -7,6 +7,7 @@ import { later } from "../common/place.js";
 import { unpack } from "../documents/content.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
+import type { Contents } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { GAP_ACCEPTED } from "./replica.js";
@@ -59,7 +60,7 @@ export class History {
     this.document.changed();
   }
 
-  /** Decides `synced`, while a subscription is live. */
+  /** Decides `synced`, while a subscription follows the document. */
   evaluate(): void {
     const { replica, view } = this.document;
     if (this.target === null || this.problem) return;
@@ -82,7 +83,7 @@ export class History {
   }
 
   /** Fetches what the subscription will not replay. `signal` is aborted when the connection ends. */
-  async catchUp(hub: Hub, heads: Heads, signal: AbortSignal): Promise<void> {
+  async catchUp(hub: Hub, heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
     const { replica, lane, publisher } = this.document;
     const target = heads.checkpoint?.place ?? "";
     let problem: RemudaError | null = null;
@@ -91,7 +92,7 @@ export class History {
       if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
       replica.last = later(replica.last, head.last);
       publisher.noteIndex(head);
-      await this.#fetch(hub, heads, head);
+      await this.#fetch(hub, heads, head, contents?.after === replica.place ? contents : undefined);
     } catch (thrown) {
       problem = RemudaError.from(thrown);
     }
@@ -103,15 +104,17 @@ export class History {
     else this.document.changed();
   }
 
-  async #fetch(hub: Hub, { checkpoint, replayFrom }: Heads, head: LaneHead): Promise<void> {
+  async #fetch(hub: Hub, { checkpoint, replayFrom }: Heads, head: LaneHead, contents?: Contents): Promise<void> {
     const { replica, lane, options } = this.document;
     const { acceptsGap } = this;
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
     const needsMore = this.problem || (!canReplay() && head.last > replica.place);
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
-    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub) : null;
-    if (canReplay()) return;
+    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub, contents?.snapshot) : null;
+    // The bundled page starts after the bundled snapshot.
+    let page = unusable ? undefined : contents?.page;
+    if (canReplay()) return page && this.#replay(hub, page);
     if (replica.place < (checkpoint?.place ?? "")) replica.unproven ??= { after: replica.end };
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
@@ -121,7 +124,8 @@ export class History {
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {
-      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after]);
+      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after, page]);
+      page = undefined;
       const end = batches.at(-1)?.end.place ?? expired;
       if (end <= after || (!problem && isMissing(expired)))
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
@@ -141,11 +145,23 @@ export class History {
     this.document.publisher.replace();
   }
 
+  /** Takes a page that has every batch of the stream after the replica's end. */
+  async #replay({ remuda }: Hub, page: Uint8Array): Promise<void> {
+    const { replica, lane } = this.document;
+    const { end, rollbacks } = replica;
+    if (!end) return;
+    // The subscription replays the same batches if this fails, and tells a rollback from a false proof.
+    const [answer] = await Promise.allSettled([remuda.worker.call("history", [lane, end.place, page, end.receipt])]);
+    if (answer.status === "rejected" || replica.rollbacks !== rollbacks) return;
+    const unreadable = this.#take(answer.value.batches, true);
+    if (unreadable) throw unreadable;
+  }
+
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
-  async #hydrate(hub: Hub): Promise<RemudaError | null> {
+  async #hydrate(hub: Hub, bundled?: Uint8Array): Promise<RemudaError | null> {
     const { replica, lane, publisher } = this.document;
     try {
-      const file = await publisher.withStore(hub, (store) => store.get(lane));
+      const file = bundled ?? (await publisher.withStore(hub, (store) => store.get(lane)));
       if (!file) return null;
       const { end, generation, content } = await hub.remuda.worker.call("openSnapshot", [lane, file]);
       const updates = replica.hydrate(content, end);

@@ -30,8 +30,11 @@ export class Hub {
   generation = 0;
   prover: Prover | null = null;
   #followers: Follower[] = [];
+  /** Lasts while a session is open, and already while the first one opens. */
   #connection: AbortController | null = null;
   #state = "";
+  /** Whether no session has opened or failed yet. */
+  #isFirst = true;
   #reencryptedFor = 0;
 
   static of(remuda: Remuda): Hub {
@@ -55,7 +58,7 @@ export class Hub {
   }
 
   get isOpen(): boolean {
-    return this.#connection !== null;
+    return this.#state === "open";
   }
 
   get isOffline(): boolean {
@@ -94,7 +97,7 @@ export class Hub {
   /** After a key rotation every snapshot is encrypted again, because a later member gets only the new key. */
   noteGeneration(generation: number): void {
     this.generation = Math.max(this.generation, generation);
-    if (this.generation <= this.#reencryptedFor || !this.canAppend || this.provided.size === 0) return;
+    if (this.generation <= this.#reencryptedFor || !this.canAppend || this.provided.size === 0 || !this.isOpen) return;
     this.#reencryptedFor = this.generation;
     this.#reencrypt().catch((thrown: unknown) => this.isOpen && this.report(thrown));
   }
@@ -124,9 +127,13 @@ export class Hub {
       this.#followers.push(follower);
     }
     follower.documents.add(document);
-    document.history.retryAtMs = 0;
-    document.sender.retry();
+    this.#retry(document);
     follower.wake();
+  }
+
+  #retry({ history, sender }: Document): void {
+    history.retryAtMs = 0;
+    sender.retry();
   }
 
   #onStatus(): void {
@@ -137,18 +144,31 @@ export class Hub {
       return;
     }
     this.#state = connection;
+    this.#isFirst &&= connection === "idle" || connection === "connecting";
+    for (const document of [...this.provided, ...this.documents]) {
+      if (this.isOffline) document.early = null;
+      document.changed();
+    }
+    if (this.#connection && this.isOpen && !ended) {
+      // The first session has opened. The documents continue with what they have read over HTTP.
+      for (const document of this.documents) this.#retry(document);
+      this.noteGeneration(this.generation);
+      this.wake();
+    } else this.#reconnect(this.isOpen || (this.#isFirst && connection === "connecting"), ended);
+    if (this.#connection && this.isOpen) void this.#sendStoredEdits(this.#connection.signal);
+  }
+
+  #reconnect(isConnected: boolean, ended: RemudaError | null): void {
     this.#connection?.abort();
-    this.#connection = connection === "open" ? new AbortController() : null;
+    this.#connection = isConnected ? new AbortController() : null;
     this.#followers = [];
     this.prover = this.#connection && new Prover(this, this.#connection.signal);
     this.#reencryptedFor = 0;
-    for (const document of this.provided) document.changed();
     for (const document of this.documents) {
       if (ended) this.detach(document, ended);
       document.history.reset();
       this.#follow(document);
     }
-    if (this.#connection) void this.#sendStoredEdits(this.#connection.signal);
   }
 
   /** Tries until the storage can be read, or the connection ends. */

@@ -24,11 +24,7 @@ export class Journal {
 
   /** Passes the stored rows to `take`, which must make them the owner's. */
   async load(take: (states: Row[], edits: Row[]) => void): Promise<void> {
-    // Edits are read first, because another tab may turn an edit into state between the two reads.
-    const [found, foundStates] = await Promise.all([
-      this.store.read(this.lane, "edit"),
-      this.store.read(this.lane, "state"),
-    ]);
+    const [found, foundStates] = await this.store.readDocument(this.lane);
     const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
     const edits = found.filter(({ id }) => !own.has(id));
     const states = foundStates.filter(({ id }) => !own.has(id));

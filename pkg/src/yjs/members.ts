@@ -80,7 +80,7 @@ export class Members {
       this.#shared.forget();
     }
     const lane = this.document.awarenessLane;
-    if (target === null || !lane) return;
+    if (target === null || !lane || !this.hub.isOpen) return;
     if (!this.#hasGreeted) {
       this.#hasGreeted = true;
       this.#shared.advance();

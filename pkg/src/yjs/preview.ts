@@ -1,10 +1,25 @@
-/** Shows a document's stored copy as soon as `connect(url)` knows the user, while the worker and its WebAssembly still load. */
+/** Shows a document's stored copy and asks for the rest as soon as `connect(url)` knows the user, while the worker still starts. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { RowStore } from "../documents/row-store.js";
+import { documentTable } from "../documents/table.js";
+import { askEarly } from "./bundle.js";
+import type { Document } from "./document.js";
 import { laneNonce } from "./lanes.js";
 import { Replica } from "./replica.js";
 import type { Room } from "./types.js";
+
+/** The longest time that the worker's start waits for a stored document. */
+const DELAY_MS = 100;
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** The members of a promise of `connect(url)`. */
+interface EarlyConnection {
+  created?: Promise<Remuda>;
+  /** The worker starts once this has resolved. */
+  delay?: Promise<unknown>;
+}
 
 export class Preview {
   /** Undefined unless the connection is a promise of `connect(url)` itself. */
@@ -15,27 +30,40 @@ export class Preview {
   #isConnected = false;
 
   constructor(
-    connection: object,
+    private readonly connection: object & EarlyConnection,
     private readonly room: Room,
   ) {
-    this.#created = (connection as { created?: Promise<Remuda> }).created;
+    this.#created = connection.created;
     void Promise.allSettled([connection]).then(([{ status }]) => {
       this.#isConnected = status === "fulfilled";
     });
   }
 
-  /** `show` gets the updates, and the ids of their rows. It is not called after `end`. */
-  async run(show: (updates: Uint8Array[], ids: string[]) => void): Promise<void> {
+  /** It does nothing after `end`. `isConnecting` says whether the provider may use the network. */
+  run(document: Document, isConnecting: () => boolean, usesDisk: boolean): void {
+    // The load reads the same rows, and reports the same failure.
+    const shown = Promise.allSettled([this.#show(document, isConnecting)]);
+    if (!this.#created || !usesDisk) return;
+    // Starting the worker and compiling its module would compete for the processor. A first visit starts them at once.
+    const drawn = documentTable.keys([], 1).then(([row]) => row && shown.then(() => sleep(0)));
+    this.connection.delay ??= Promise.race([Promise.allSettled([drawn]), sleep(DELAY_MS)]);
+  }
+
+  async #show(document: Document, isConnecting: () => boolean): Promise<void> {
     const [client, nonce] = await Promise.all([this.#created, laneNonce(this.room, "document")]);
     if (!client || this.#isConnected) return;
     const store = RowStore.of(client);
     const lane = nonce ? await store.laneOf(nonce) : (this.room as { document: string }).document;
-    if (!lane) return;
-    const [edits, states] = await Promise.all([store.read(lane, "edit"), store.read(lane, "state")]);
-    if (this.#isOver || edits.length + states.length === 0) return;
+    const [edits, states] = lane ? await store.readDocument(lane) : [[], []];
+    if (this.#isOver) return;
+    const stored = new Replica();
+    const updates = stored.restore(states);
+    if (isConnecting() && !document.options.snapshots)
+      document.early = askEarly(client, { ...(nonce ? { nonce } : { lane: `${lane}` }), after: stored.place }, stored);
+    if (edits.length + states.length === 0) return;
     this.#shownOwner = store.owner;
-    show(
-      [...new Replica().restore(states), ...edits.map(({ bytes }) => bytes)],
+    document.preview(
+      [...updates, ...edits.map(({ bytes }) => bytes)],
       states.map(({ id }) => id),
     );
   }

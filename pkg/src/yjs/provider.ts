@@ -88,8 +88,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#safetyNet =
       globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
     this.#preview = new Preview(remuda, room);
-    // The load reads the same rows, and reports the same failure.
-    this.#held.signal.addEventListener("abort", () => void Promise.allSettled([this.#preview.run(document.preview)]));
+    const preview = (): void => this.#preview.run(document, () => this.shouldConnect, this.#safetyNet !== null);
+    this.#held.signal.addEventListener("abort", preview);
     const { signal } = this.#end;
     const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
     this.#startup = new Startup(remuda, { signal, load, changed: () => this.#started() });
@@ -451,6 +451,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   #leave(): void {
     this.shouldConnect = false;
+    this.#document.early = null;
     this.#members?.close();
     this.#members = null;
     this.#update();
@@ -479,7 +480,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (this.isDestroyed || !this.#held.signal.aborted || this.#startup.error) return null;
     if (!this.#startup.isLoaded) return [this.remuda ? "load" : "connect"];
     if (!this.shouldConnect || (hub?.isOpen && (history.error ?? sender.error))) return null;
-    if (!history.synced) return ["sync", replica.place];
+    if (!history.synced || !hub?.isOpen) return ["sync", replica.place];
     const [oldest] = edits.own;
     return oldest ? ["save", [oldest.number, sender.partsSent]] : null;
   }
@@ -496,8 +497,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     }
     this.#stall.watch(this.#waitsFor());
     this.#hasSynced ||= this.synced;
-    this.wsconnected = this.shouldConnect && Boolean(hub?.isOpen);
-    this.wsconnecting = this.shouldConnect && !hub?.isOpen && !hub?.isOffline;
+    // A document can be synced over HTTP while the first session opens. As in y-websocket, it is connected by then.
+    this.wsconnected = this.shouldConnect && (hub?.isOpen || history.synced);
+    this.wsconnecting = this.shouldConnect && !this.wsconnected && !hub?.isOffline;
     this.#members?.update();
     this.#events.update({
       startup: this.#startup.error === this.#closedWith ? null : this.#startup.error,

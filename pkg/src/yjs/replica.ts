@@ -92,10 +92,15 @@ export class Replica {
 
   /** Takes verified entries. `end` is given if they make the content complete through it. */
   add(entries: Entry[], end: Checkpoint | null): { updates: Uint8Array[]; malformed: number } {
-    const [{ doc }, added, authors] = [this, new Attribution(), new Map<Uint8Array, string | null>()];
+    const [added, authors] = [new Attribution(), new Map<Uint8Array, string | null>()];
     const updates = this.#join(entries, authors);
-    const claim = (update: Uint8Array): void => added.claim(doc, update, authors.get(update) ?? null);
-    const malformed = applyAll(doc, updates, null, authors.size > 0 ? claim : undefined).length;
+    const claim = (update: Uint8Array): void => added.claim(this.#doc, update, authors.get(update) ?? null);
+    // The batches after a snapshot wait with it, unless their authors must be matched with the content.
+    const waits = this.#deferred.length > 0 && authors.size === 0;
+    if (waits) this.#deferred = [...this.#deferred, ...updates];
+    const { length: malformed } = waits
+      ? updates.filter((update) => !isUpdate(update))
+      : applyAll(this.doc, updates, null, authors.size > 0 ? claim : undefined);
     for (const [payload, , signed] of entries)
       if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
     this.attribution.merge(added.table());

@@ -57,7 +57,8 @@ export class Sender {
 
   readonly wake = serialized(async () => {
     const { hub, history, edits } = this.document;
-    if (!hub || !history.isCurrent || this.#isWaiting || this.#inFlight >= WINDOW || edits.all.length === 0) return;
+    if (!hub?.isOpen || !history.isCurrent || this.#isWaiting || this.#inFlight >= WINDOW || edits.all.length === 0)
+      return;
     try {
       if (!(await this.#sendPart(hub))) return;
       this.retry();

@@ -44,6 +44,7 @@ export interface Slot {
 export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: Uint8Array): Buffer } {
   if (OPAQUE_ROUTES.includes(route))
     return openFields([{ path: `${route}.body`, shape: "opaque", start: 0, end: body.length }], body, 0);
+  if (route === "open") return openBundle(body);
   if (route in TYPES && body.length > 0) return openBinary(route, body);
   const root = { value: /^[[{]/.test(body.toString("latin1", 0, 1)) ? JSON.parse(String(body)) : null };
   // A poll has the same answer over HTTP as on the connection.
@@ -58,6 +59,25 @@ export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: 
     slots: [...jsonSlots(root, "value", path), ...(claim?.slots ?? [])],
     encode,
   };
+}
+
+/** A bundle has the answers of other routes, each after its length. Their lies apply, and so does leaving one out. */
+function openBundle(body: Buffer) {
+  const [parts, slots] = [[], []];
+  for (let start = 4; start <= body.length; ) {
+    const value = body.subarray(start, start + body.readUInt32BE(start - 4));
+    const route = parts.length === 0 ? "heads" : parts.length % 2 ? "get" : "history";
+    const part = open(route, value);
+    const falsify = (kind: Kind, known: Buffer[]) => {
+      part.encode = () => (kind === "other" && known.findLast(({ length }) => length)) || Buffer.alloc(0);
+    };
+    slots.push({ path: `open.${route}`, shape: "sized", value, falsify }, ...part.slots);
+    parts.push(part);
+    start += value.length + 4;
+  }
+  const encode = (key: Uint8Array) =>
+    Buffer.concat(parts.map((part) => part.encode(key)).flatMap((bytes) => [integer(bytes.length, 4), bytes]));
+  return { slots, encode };
 }
 
 function openBinary(route: string, body: Buffer) {

@@ -53,7 +53,12 @@ test("every route refuses a caller without the right credential, and nothing cha
   expect(await ask("POST", `/instructions?sender=${"1".repeat(40)}`, operator, close)).toBe(403);
   expect(await ask("POST", instructions, operator, Buffer.alloc(33_000))).toBe(413);
   expect(await ask("POST", instructions, operator, close.subarray(1))).toBe(400);
-  for (const route of ["heads", "due", ...["get", "put", "history"].map((action) => `${"0".repeat(64)}/${action}`)]) {
+  for (const route of [
+    "heads",
+    "open",
+    "due",
+    ...["get", "put", "history"].map((action) => `${"0".repeat(64)}/${action}`),
+  ]) {
     expect(await ask("POST", `/snapshots/${streamId}/${route}`, operator, "{}"), route).toBe(401);
   }
   for (const path of [

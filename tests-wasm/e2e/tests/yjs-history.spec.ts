@@ -41,7 +41,7 @@ test("documents of a quiet stream sync over long-poll when the provider's index 
   // Each verified subscription then has to wait behind the tail's poll, which is given up for it.
   const reader = await join({ ...READ_ONLY, scheme: "http" });
   let delayed = 0;
-  await reader.page.context().route("**/heads", (route) => setTimeout(() => route.continue(), ++delayed && 300));
+  await reader.page.context().route("**/open", (route) => setTimeout(() => route.continue(), ++delayed && 300));
   const states = await reader.page.evaluateHandle(async () => {
     const [remuda, seen] = [await team.connection(), new Set()];
     remuda.addEventListener("status", ({ detail }) => seen.add(detail.connection));
@@ -163,8 +163,8 @@ test("documents share one subscription, and one outside the grant fails alone", 
   const guest = await join({ grant: JSON.stringify({ lanes }) });
   await guest.run(() => team.open("0").whenLoaded);
   expect([await guest.sync("1"), await guest.sync("2")]).toEqual(["1", "2"]);
-  const seen = await guest.run(async () => [team.errors, (await team.connection()).status.subscriptions]);
-  expect(seen).toMatchObject([["provider/lane-scope-denied"], [{ lanes: lanes.sort() }]]);
+  const seen = () => guest.run(async () => [team.errors, (await team.connection()).status.subscriptions]);
+  await expect.poll(seen).toMatchObject([["provider/lane-scope-denied"], [{ lanes: lanes.sort() }]]);
 });
 
 test("edits that a restored backup lacks are reported and appended again", async ({ startTeam }) => {

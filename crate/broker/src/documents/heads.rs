@@ -21,11 +21,11 @@ const MAX_TRANSITIONS: u64 = 16;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Query {
-    lanes: Vec<String>,
+pub(super) struct Query {
+    pub(super) lanes: Vec<String>,
     /// The lanes whose records are to outlive retention until a snapshot covers them. Ignored without APPEND.
     #[serde(default)]
-    documents: Vec<String>,
+    pub(super) documents: Vec<String>,
     /// How many records of the stream the caller is willing to replay.
     #[serde(default)]
     replay: u64,
@@ -41,19 +41,19 @@ pub struct Heads {
     generation: u64,
     checkpoint: Option<String>,
     transitions: Vec<String>,
-    replay_from: String,
-    lanes: Vec<LaneHead>,
+    pub(super) replay_from: String,
+    pub(super) lanes: Vec<LaneHead>,
     /// A `HeadClaim` about these lanes.
     claim: Option<String>,
 }
 
 /// Places are hexadecimal, so they compare as text. An absent one is empty.
 #[derive(Serialize)]
-struct LaneHead {
+pub(super) struct LaneHead {
     lane: String,
-    last: String,
+    pub(super) last: String,
     expired: String,
-    snapshot: String,
+    pub(super) snapshot: String,
     generation: u64,
 }
 
@@ -67,8 +67,16 @@ pub fn read(
     body: &[u8],
     sign: impl FnOnce(&[Bytes32]) -> anyhow::Result<Option<HeadClaim>>,
 ) -> Result<Heads, Denied> {
+    answer(broker, caller, &serde_json::from_slice(body).map_err(Denied::malformed)?, sign)
+}
+
+pub(super) fn answer(
+    broker: &Broker,
+    caller: &AdmittedGrant,
+    query: &Query,
+    sign: impl FnOnce(&[Bytes32]) -> anyhow::Result<Option<HeadClaim>>,
+) -> Result<Heads, Denied> {
     let grant = &caller.grant;
-    let query: Query = serde_json::from_slice(body).map_err(Denied::malformed)?;
     let granted = |lanes: &[String]| -> Result<Vec<_>, Denied> {
         lanes.iter().map(|lane| parse_lane(lane).and_then(|lane| require_lane(grant, &lane).map(|()| lane))).collect()
     };

@@ -49,7 +49,7 @@ pub fn page(broker: &Broker, lane: Bytes32, after: Option<Place>) -> anyhow::Res
                 lane_batch(&*retained.context("a batch expired while it was read")?, &lane)?
             }
         };
-        bytes += batch.records.iter().map(|record| RecordDelivery::MIN_BYTES + record.payload.len()).sum::<usize>();
+        bytes += record_bytes(&batch);
         batches.push(batch);
         if bytes >= PAGE_BYTES || batches.len() == MAX_PAGE_BATCHES {
             break;
@@ -58,6 +58,29 @@ pub fn page(broker: &Broker, lane: Bytes32, after: Option<Place>) -> anyhow::Res
     // This is read last, so it includes any batch that was deleted during the scan.
     let expired = LaneState::read(store, lane)?.expired.map(|place| record_id(place.epoch, place.sequence));
     Ok(HistoryPage { version: VersionOne, expired, batches: List::new(batches)? })
+}
+
+/// The stream's next batches in the epoch of `after`, also those without a record of the lane.
+/// Each checkpoint names the one before it, so a reader can prove that none is left out.
+pub(super) fn replay(broker: &Broker, lane: Bytes32, after: Place) -> anyhow::Result<HistoryPage> {
+    let (mut batches, mut bytes, mut next) = (Vec::new(), 0, after.sequence.saturating_add(1));
+    let is_deleted = DELETED.get(&*broker.env.store, lane)?.is_some();
+    while !is_deleted && bytes < PAGE_BYTES && batches.len() < MAX_PAGE_BATCHES {
+        let Some(batch) = broker.batch_covering(after.epoch, next)? else { break };
+        // After a restore, the reader's place may lie inside a batch.
+        if batch.receipt.first_sequence != next {
+            break;
+        }
+        next = batch.receipt.last_sequence + 1;
+        let batch = lane_batch(&batch, &lane)?;
+        bytes += record_bytes(&batch);
+        batches.push(batch);
+    }
+    Ok(HistoryPage { version: VersionOne, expired: None, batches: List::new(batches)? })
+}
+
+fn record_bytes(batch: &LaneBatch) -> usize {
+    batch.records.iter().map(|record| RecordDelivery::MIN_BYTES + record.payload.len()).sum()
 }
 
 /// Whether the archive is over half full. It then drops records that their own author's snapshot covers.

@@ -3,13 +3,14 @@
 //! The provider cannot tell a good snapshot from an empty one. It therefore keeps the snapshots and records that a
 //! snapshot replaces for a period, and no member's upload deletes another member's data.
 
+pub mod bundle;
 pub mod files;
 pub mod heads;
 pub mod history;
 pub(crate) mod retention;
 pub(crate) mod versions;
 
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Canonical};
 
 pub use crate::lane_index::Place;
 
@@ -63,6 +64,16 @@ pub fn parse_lane(text: &str) -> Result<Bytes32, Denied> {
     Ok(lane)
 }
 
+/// Parses 32 hexadecimal digits. No digits mean no place.
+///
+/// # Errors
+/// For any other text.
+pub fn parse_place(text: &[u8]) -> Result<Option<Place>, Denied> {
+    let parse = || Place::from_bytes(&hex::decode(text).ok()?).ok();
+    let wrong = || Denied::malformed("a place is empty or 32 hexadecimal digits");
+    (!text.is_empty()).then(|| parse().ok_or_else(wrong)).transpose()
+}
+
 /// Checks a grant's lane scope.
 ///
 /// # Errors
@@ -74,5 +85,5 @@ pub fn require_lane(grant: &remuda_wire::grant::StreamGrant, lane: &Bytes32) -> 
 
 /// Places are hexadecimal, so they compare as text. An absent one is empty.
 fn text(place: Option<Place>) -> String {
-    place.map(|place| hex::encode(remuda_wire::Canonical::to_bytes(&place))).unwrap_or_default()
+    place.map(|place| hex::encode(place.to_bytes())).unwrap_or_default()
 }

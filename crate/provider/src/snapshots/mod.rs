@@ -7,6 +7,7 @@
 //! POST /snapshots/STREAM/groups/jobs    owner     JSON: a page of a group's unfinished jobs and dead letters
 //! POST /snapshots/STREAM/groups/import  owner     JSON in: a group of the preceding stream, with a page of its jobs
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
+//! POST /snapshots/STREAM/open           CONSUME   JSON in; the heads out, and with REPLAY the documents' contents
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
 //! POST /snapshots/STREAM/LANE/versions  REPLAY    JSON: the stored snapshots
@@ -24,7 +25,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use remuda_broker::claim;
-use remuda_broker::documents::{files as snapshots, heads, history, parse_lane, Place};
+use remuda_broker::documents::{bundle, files as snapshots, heads, history, parse_lane, parse_place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
@@ -130,13 +131,14 @@ async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: Str
     caller.require(Verb::Consume, None)?;
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let Caller { admitted, digest, .. } = caller;
-    blocking(exchange, move |exchange| match action.as_str() {
-        "heads" => {
-            let sign = |lanes: &[_]| claim::sign(exchange, digest, lanes);
-            Ok(Json(heads::read(&exchange.broker, &admitted, &body, sign)?).into_response())
+    blocking(exchange, move |exchange| {
+        let sign = |lanes: &[_]| claim::sign(exchange, digest, lanes);
+        match action.as_str() {
+            "heads" => Ok(Json(heads::read(&exchange.broker, &admitted, &body, sign)?).into_response()),
+            "open" => Ok(bundle::read(&exchange.broker, &admitted, &body, sign)?.into_response()),
+            "due" => Ok(Json(heads::due(&exchange.broker, &admitted.grant)?).into_response()),
+            _ => Err(Denied::no_route()),
         }
-        "due" => Ok(Json(heads::due(&exchange.broker, &admitted.grant)?).into_response()),
-        _ => Err(Denied::no_route()),
     })
     .await
 }
@@ -173,10 +175,4 @@ fn parse_number(text: &[u8]) -> Result<Option<u64>, Denied> {
     (!text.is_empty())
         .then(|| parse().ok_or_else(|| Denied::malformed("a version is empty or a decimal number")))
         .transpose()
-}
-
-fn parse_place(text: &[u8]) -> Result<Option<Place>, Denied> {
-    let parse = || Place::from_bytes(&hex::decode(text).ok()?).ok();
-    let wrong = || Denied::malformed("a place is empty or 32 hexadecimal digits");
-    (!text.is_empty()).then(|| parse().ok_or_else(wrong)).transpose()
 }

@@ -114,13 +114,18 @@ impl Client {
     }
 
     /// Verifies and decrypts a page of a lane's history: `{ expired, batches }`.
+    /// Unless `after` is empty, it is the receipt of a verified checkpoint, which the page must follow without a hole.
     ///
     /// # Errors
     /// Throws a `decode/…`, `protocol/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyHistory)]
-    pub async fn verify_history(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+    pub async fn verify_history(&self, lane: String, bytes: Uint8Array, after: Uint8Array) -> Result<JsValue, JsValue> {
         let page: HistoryPage = object(&bytes.to_vec())?;
-        self.archive(None).await?.verify_batches(digest(&lane, "lane")?, &page.batches).map_err(refused)?;
+        let after = (after.length() > 0).then(|| object(&after.to_vec())).transpose()?;
+        self.archive(None)
+            .await?
+            .verify_batches(digest(&lane, "lane")?, &page.batches, after.as_ref())
+            .map_err(refused)?;
         let batches: Array = self.with_keyring(|keys| {
             page.batches.iter().map(|it| batch(&it.checkpoint.receipt, &mut it.records.iter(), keys).build()).collect()
         });

@@ -35,7 +35,8 @@ impl Observer {
 
     fn observe(&self, client: &Client, engine: &Engine, event: &Event) {
         match event {
-            Event::StatusChanged => {
+            // A page that waits to verify a document learns from this status that the stream's keys are known.
+            Event::StatusChanged | Event::ChainRead => {
                 let status = to_js::status(engine, client.store.health());
                 self.tell(&Builder::new().with("type", "status").with_value("status", &status).build());
             }

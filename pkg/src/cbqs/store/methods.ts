@@ -16,8 +16,8 @@ type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & {
 export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">) {
   const permissions = (): Promise<Permissions> => client.permissions();
   const access: StoreAccess = { ...given, grant: async () => (await permissions()).grant };
-  const query = async <T extends Index>(route: string, body: object): Promise<T> => {
-    const text = new TextDecoder().decode(await request(access, route, JSON.stringify(body)));
+  const query = async <T extends Index>(route: string, body: object, answer?: Uint8Array): Promise<T> => {
+    const text = new TextDecoder().decode(answer ?? (await request(access, route, JSON.stringify(body))));
     try {
       return JSON.parse(text);
     } catch (thrown) {
@@ -27,8 +27,10 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
   return {
     ...bind(client, "readChain", "draftSnapshotsAt"),
     permissions,
-    async heads(asked: HeadsQuery): Promise<Heads> {
-      const { checkpoint, transitions, claim, ...rest } = await query<EncodedHeads>("heads", asked);
+    /** Nothing of it is verified. `heads`, `openSnapshot` and `history` take its parts. */
+    getBundle: (asked: string): Promise<Uint8Array> => request(access, "open", asked),
+    async heads(asked: HeadsQuery, answer?: Uint8Array): Promise<Heads> {
+      const { checkpoint, transitions, claim, ...rest } = await query<EncodedHeads>("heads", asked, answer);
       if (claim) client.recordClaim(`${claim}`);
       return {
         ...rest,
@@ -37,8 +39,14 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       };
     },
     dueLanes: (): Promise<Index> => query("due", {}),
-    history: async (lane: string, after: PlaceKey): Promise<{ expired: PlaceKey; batches: Batch[] }> =>
-      client.verifyHistory(lane, await request(access, `${lane}/history`, after)),
+    /** With `receipt`, the batches must follow that checkpoint without a hole. */
+    history: async (
+      lane: string,
+      after: PlaceKey,
+      page?: Uint8Array,
+      receipt: Uint8Array = new Uint8Array(),
+    ): Promise<{ expired: PlaceKey; batches: Batch[] }> =>
+      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after)), receipt),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {
       const file = await request(access, `${lane}/get`, "");
       return file.length > 0 ? file : null;
