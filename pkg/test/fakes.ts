@@ -385,6 +385,7 @@ export class Tab {
   }
 
   #took(message: FromWorker): void {
+    if (Array.isArray(message)) return message.forEach((one) => this.#took(one));
     this.posted.push(message);
     this.onPost?.(message);
     if (message.type === "result" || message.type === "error") this.#calls.receive(message);
