@@ -384,11 +384,11 @@ export class Tab {
     return this.posted.flatMap((message) => (message.type === "event" && message.event.type === type ? [message.event] : []));
   }
 
-  #took(message: FromWorker): void {
-    if (Array.isArray(message)) return message.forEach((one) => this.#took(one));
-    this.posted.push(message);
-    this.onPost?.(message);
-    if (message.type === "result" || message.type === "error") this.#calls.receive(message);
+  #took(batch: FromWorker): void {
+    const messages = [batch].flat();
+    this.posted.push(...messages);
+    this.onPost?.(batch);
+    for (const message of messages) if (message.type === "result" || message.type === "error") this.#calls.receive(message);
   }
 }
 
