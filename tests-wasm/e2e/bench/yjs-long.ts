@@ -1,0 +1,98 @@
+/**
+ * Opens a long document with `remuda/yjs`, and with y-websocket and y-indexeddb.
+ * `REMUDA_TRACE` names a `.json.gz` in the format of josephg/editing-traces. Without it a trace is generated.
+ */
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { gunzipSync } from "node:zlib";
+import { median } from "../support/measuring.js";
+import { test } from "../support/programs.js";
+import { randomness } from "../support/random.js";
+import { compareYjs, type Figures, type Join } from "../support/yjs-peers.js";
+
+declare const compare: typeof import("../pages/compare.js").compare;
+type Patch = [at: number, deleted: number, inserted: string];
+
+const UPDATES = 50_000;
+const ROUNDS = 5;
+
+function trace(): Patch[] {
+  if (process.env.REMUDA_TRACE) {
+    const { txns } = JSON.parse(gunzipSync(readFileSync(process.env.REMUDA_TRACE)).toString());
+    return txns.flatMap(({ patches }: { patches: Patch[] }) => patches).slice(0, UPDATES);
+  }
+  const random = randomness(1);
+  let [cursor, length] = [0, 0];
+  return Array.from({ length: UPDATES }, (): Patch => {
+    if (random() < 0.02) cursor = Math.floor(random() * length);
+    const deletes = cursor > 0 && random() < 0.06;
+    length += deletes ? -1 : 1;
+    return deletes ? [--cursor, 1, ""] : [cursor++, 0, "etaoin shr".charAt(random() * 10)];
+  });
+}
+
+/** Sends one message for each update, as typing at a person's pace would. Returns the text. */
+async function replay(json: string): Promise<string> {
+  const doc = compare.isRemuda ? new team.Y.Doc() : compare.open("long", false).doc;
+  const sending: Promise<unknown>[] = [];
+  await team.until(() => compare.opened.every(({ synced }) => synced));
+  if (compare.isRemuda) {
+    const remuda = await team.connection();
+    const { document: lane } = await team.lanesOf(remuda, "long");
+    await team.until(() => remuda.status.connection === "open");
+    doc.on("update", (update) => sending.push(remuda.send({ lane, payload: Uint8Array.from([0, ...update]) })));
+  }
+  const text = doc.getText();
+  for (const [at, deleted, inserted] of JSON.parse(json) as Patch[]) {
+    doc.transact(() => {
+      text.delete(at, deleted);
+      text.insert(at, inserted);
+    });
+    if (sending.length >= 128) await sending.shift();
+  }
+  await Promise.all(sending);
+  return text.toJSON();
+}
+
+async function timeOpening([expected, isOnline, isStored]: readonly [string, boolean, boolean?]): Promise<number> {
+  const startMs = performance.now();
+  const provider = compare.opened[0] ?? compare.open("long", isStored);
+  const text = provider.doc.getText();
+  await team.until(() => text.length === expected.length && (provider.synced || !isOnline) && `${text}` === expected);
+  return performance.now() - startMs;
+}
+
+async function longDocument(join: Join): Promise<Figures> {
+  const [reader, writer] = [await join(), await join()];
+  // Remuda's reader stores every update as it comes. y-indexeddb compacts to one row either way, so it starts afterwards.
+  await reader.run(async () => {
+    compare.open("long", false).doc.getMap("about").set("created", true);
+    await team.provider?.whenDurable();
+  });
+  const text = await writer.run(replay, JSON.stringify(trace()));
+  await reader.run(timeOpening, [text, true] as const);
+  if (!(await reader.run(() => compare.isRemuda))) await reader.page.reload();
+  await reader.run(timeOpening, [text, true] as const);
+  await writer.page.close();
+  await sleep(3_000);
+  const stored = await reader.run(async () => (await team.stored()).length);
+  await reader.offline();
+  await reader.page.reload();
+  const [reopening, joining]: number[][] = [[], []];
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const member of [await reader.newTab(), await join()]) {
+      await sleep(500);
+      (member.line.isCut ? reopening : joining).push(
+        await member.run(timeOpening, [text, !member.line.isCut] as const),
+      );
+      await member.page.close();
+    }
+  }
+  return {
+    "new client alone, 50,000 updates": [median(joining), "ms"],
+    "offline reopen, 50,000 updates": [median(reopening), "ms"],
+    "stored values, 50,000 updates": [stored / 1e3, "kB"],
+  };
+}
+
+test("a long document", ({ programs }, info) => compareYjs(programs, info, longDocument));

@@ -1,0 +1,41 @@
+/**
+ * Runs a benchmark with `remuda/yjs` and then with y-websocket and y-indexeddb, each member with a profile on the disk.
+ * Remuda uses `connect(url)` on an encrypted stream of `remuda-provider`.
+ */
+import { join } from "node:path";
+import { chromium, type TestInfo } from "@playwright/test";
+import { build } from "vite";
+import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
+import { PAGES } from "./pages.js";
+import { freePort, type Programs } from "./programs.js";
+import { ROOT } from "./root.js";
+import type { Teammate } from "./team.js";
+import { startVisitors } from "./visitors.js";
+
+export type Join = () => Promise<Teammate>;
+export type Figures = Record<string, [value: number, unit: string]>;
+
+export async function compareYjs(
+  programs: Programs,
+  info: TestInfo,
+  scenario: (join: Join) => Promise<Figures>,
+): Promise<void> {
+  const rollupOptions = { input: { compare: "compare.html" } };
+  await build({ configFile: join(PAGES, "../vite.config.ts"), build: { rollupOptions, emptyOutDir: false } });
+  const context = await programs.own(chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS));
+  const { visit } = await startVisitors(programs, context);
+  const env = { HOST: "127.0.0.1", PORT: String(await freePort()) };
+  await programs.start(
+    [process.execPath, join(ROOT, "node_modules/@y/websocket-server/src/server.js")],
+    /running/,
+    env,
+  );
+  const measure = (kind: string, server?: string): Promise<Figures> =>
+    scenario(() => visit({ page: "compare.html", parameters: { kind }, server }));
+  const [ours, theirs] = [await measure("remuda"), await measure("y-websocket", `http://${env.HOST}:${env.PORT}`)];
+  for (const [name, [value, unit]] of Object.entries(ours)) {
+    console.log(`bench: Yjs, ${name} = ${value.toFixed(1)} ${unit}`);
+    console.log(`bench: Yjs, ${name}, y-websocket = ${theirs[name][0].toFixed(1)} ${unit}`);
+    console.log(`bench: Yjs, ${name}, ratio = ${(value / theirs[name][0]).toFixed(2)} x`);
+  }
+}
