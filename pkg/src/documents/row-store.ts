@@ -66,7 +66,7 @@ export class RowStore {
     const table: Table = {
       generation: 0,
       keys: async (prefix) => under(prefix).map(([key]) => key),
-      values: async <T>(prefix: RowKey) => under(prefix).map(([, value]) => value as T),
+      values: async <T>(...prefixes: RowKey[]) => prefixes.flatMap(under).map(([, value]) => value as T),
       async write(changes) {
         for (const [key, value] of changes) value ? rows.set(`${key}`, [key, value]) : rows.delete(`${key}`);
       },
@@ -79,9 +79,10 @@ export class RowStore {
     return Boolean(this.remuda?.hasLostUser);
   }
 
-  async read(lane: string, kind: Row["kind"]): Promise<Row[]> {
+  async read(lane: string, ...kinds: Row["kind"][]): Promise<Row[]> {
+    const prefixes = kinds.map((kind) => [this.owner, kind, lane]);
     // The key is fetched even without rows, so that the first edit need not wait for it.
-    const [rows, key] = await Promise.all([this.table.values<StoredRow>([this.owner, kind, lane]), this.#key()]);
+    const [rows, key] = await Promise.all([this.table.values<StoredRow>(...prefixes), this.#key()]);
     const open = async ({ bytes, ...row }: StoredRow): Promise<Row> => ({
       ...row,
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
@@ -92,9 +93,10 @@ export class RowStore {
     });
   }
 
-  /** Edits are read first, because another tab may turn an edit into state between the two reads. */
-  readDocument(lane: string): Promise<[edits: Row[], states: Row[]]> {
-    return Promise.all([this.read(lane, "edit"), this.read(lane, "state")]);
+  /** One transaction reads both kinds, because another tab may turn an edit into state. */
+  async readDocument(lane: string): Promise<[edits: Row[], states: Row[]]> {
+    const rows = await this.read(lane, "edit", "state");
+    return [rows.filter(({ kind }) => kind === "edit"), rows.filter(({ kind }) => kind === "state")];
   }
 
   async write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {

@@ -1,5 +1,6 @@
 /** The rows of Yjs documents. The page writes them, so an edit is stored without waiting for a worker. */
 import { Database } from "../common/database.js";
+import { RemudaError } from "../common/error.js";
 import type { Profile } from "../common/profile.js";
 import { DOCUMENTS, documents, transact } from "./database.js";
 
@@ -12,7 +13,8 @@ export interface Table {
   /** Changes when the stored rows may have been deleted from outside. */
   readonly generation: number;
   keys(prefix: RowKey, count?: number): Promise<RowKey[]>;
-  values<T>(prefix: RowKey): Promise<T[]>;
+  /** The values under each prefix in turn, read in one transaction. */
+  values<T>(...prefixes: RowKey[]): Promise<T[]>;
   /** Atomic and strictly durable. */
   write(changes: Change[]): Promise<void>;
 }
@@ -40,7 +42,17 @@ function newTable(database: Database, profile: Profile): Table {
     },
     keys: async (prefix, count) =>
       (await transact(database, "readonly", (store) => store.getAllKeys(range(prefix), count))).result as RowKey[],
-    values: async (prefix) => (await transact(database, "readonly", (store) => store.getAll(range(prefix)))).result,
+    async values<T>(...prefixes: RowKey[]): Promise<T[]> {
+      let requests: IDBRequest<T[]>[] = [];
+      await transact(database, "readonly", (store) => {
+        requests = prefixes.map((prefix) => store.getAll(range(prefix)));
+        // Requests end in order, so the last one is the one to wait for.
+        return requests.at(-1);
+      });
+      const failed = requests.find(({ error }) => error);
+      if (failed) throw RemudaError.client("client/document-store", String(failed.error), failed.error);
+      return requests.flatMap(({ result }) => result);
+    },
     write(changes) {
       if (!next) {
         const all: Change[] = [];

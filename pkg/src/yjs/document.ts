@@ -11,7 +11,7 @@ import { History } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
 import type { Hub } from "./hub.js";
 import { Journal } from "./journal.js";
-import { importItems, OutboxCopy } from "./outbox.js";
+import { importItems, OutboxCopy, outboxOf } from "./outbox.js";
 import { Publisher } from "./publisher.js";
 import { Replica, updateEntry } from "./replica.js";
 import { Alarm } from "./scheduling.js";
@@ -144,12 +144,13 @@ export class Document {
     const typed = this.#typed.splice(0);
     if (typed.length === 0) return;
     const update = (typed.length >= MANY_UPDATES && this.#unverified()) || merge(typed);
+    // Both are deferred. The record then leaves before the status and the storage take their turns.
+    this.sender.wake();
     this.changed();
     // Another provider of the same document may bring what the stream already has.
     if (this.isLoaded && contains(this.replica.doc, update)) return;
     const { row } = this.edits.add(this.#marked(update), "own");
     this.hasEdited = true;
-    this.sender.wake();
     this.journal?.append([...this.edits.storeDependencies(), row]);
     this.observer?.edited(row);
     this.edits.compact(() => this.#unverified());
@@ -272,8 +273,9 @@ export class Document {
   }
 
   async #import({ remuda }: Hub): Promise<void> {
-    const hasItems = await importItems(remuda, this, Boolean(await this.options.base));
-    this.#awaitsKey = !(await this.#outbox.adopt(remuda)) || !hasItems;
+    const hasBase = Boolean(await this.options.base);
+    const [hasItems, entries] = await Promise.all([importItems(remuda, this, hasBase), outboxOf(remuda)]);
+    this.#awaitsKey = !this.#outbox.adopt(entries) || !hasItems;
   }
 
   /** Everything unverified as one compact update; null if that would repeat a large one, or claim another member's. */

@@ -59,10 +59,8 @@ export class OutboxCopy {
   }
 
   /** Takes over the updates that an earlier page left in the outbox. Returns false if some wait for their key. */
-  async adopt(remuda: Remuda): Promise<boolean> {
-    const reading = readings.get(remuda) ?? readOutbox(remuda).finally(() => readings.delete(remuda));
-    readings.set(remuda, reading);
-    const entries = (await reading).filter(({ lane }) => lane === this.document.lane);
+  adopt(outbox: OutboxEntry[]): boolean {
+    const entries = outbox.filter(({ lane }) => lane === this.document.lane);
     const joiner = new Joiner();
     for (const part of this.document.replica.joiner.unfinished()) joiner.take(...part);
     const partsOf = ({ entry, payload }: OutboxEntry): unknown => (payload && decode(payload)?.numbers[0]) ?? entry;
@@ -100,6 +98,13 @@ export class OutboxCopy {
       if (!/outbox-full|no-key|closed/.test(RemudaError.from(thrown).code)) this.document.report(thrown);
     }
   });
+}
+
+/** The entries that are not durable yet. */
+export function outboxOf(remuda: Remuda): Promise<OutboxEntry[]> {
+  const reading = readings.get(remuda) ?? readOutbox(remuda).finally(() => readings.delete(remuda));
+  readings.set(remuda, reading);
+  return reading;
 }
 
 async function readOutbox(remuda: Remuda): Promise<OutboxEntry[]> {

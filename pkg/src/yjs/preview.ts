@@ -1,7 +1,7 @@
 /** Shows a document's stored copy and asks for the rest as soon as `connect(url)` knows the user, while the worker still starts. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { RowStore } from "../documents/row-store.js";
+import { type Row, RowStore } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { askEarly } from "./bundle.js";
 import type { Document } from "./document.js";
@@ -13,6 +13,19 @@ import type { Room } from "./types.js";
 const DELAY_MS = 100;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** The rows of the first owner in this browser's database; undefined if it is empty. */
+async function firstOwner(): Promise<RowStore | undefined> {
+  const [[owner] = []] = await documentTable.keys([], 1);
+  return owner === undefined ? undefined : new RowStore(documentTable, owner, true);
+}
+
+interface Stored {
+  /** Undefined if no lane is stored for the room's name. */
+  lane: string | undefined;
+  edits: Row[];
+  states: Row[];
+}
 
 /** The members of a promise of `connect(url)`. */
 interface EarlyConnection {
@@ -41,20 +54,34 @@ export class Preview {
 
   /** It does nothing after `end`. `isConnecting` says whether the provider may use the network. */
   run(document: Document, isConnecting: () => boolean, usesDisk: boolean): void {
+    if (!this.#created) return;
+    // Most browsers hold the rows of one user and stream. They are read while the access request names the user.
+    const likely = usesDisk ? firstOwner() : Promise.resolve(undefined);
     // The load reads the same rows, and reports the same failure.
-    const shown = Promise.allSettled([this.#show(document, isConnecting)]);
-    if (!this.#created || !usesDisk) return;
+    const shown = Promise.allSettled([this.#show(document, isConnecting, likely)]);
+    if (!usesDisk) return;
     // Starting the worker and compiling its module would compete for the processor. A first visit starts them at once.
-    const drawn = documentTable.keys([], 1).then(([row]) => row && shown.then(() => sleep(0)));
+    const drawn = likely.then((store) => store && shown.then(() => sleep(0)));
     this.connection.delay ??= Promise.race([Promise.allSettled([drawn]), sleep(DELAY_MS)]);
   }
 
-  async #show(document: Document, isConnecting: () => boolean): Promise<void> {
-    const [client, nonce] = await Promise.all([this.#created, laneNonce(this.room, "document")]);
-    if (!client || this.#isConnected) return;
-    const store = RowStore.of(client);
+  async #read(store: RowStore, nonce: string | undefined): Promise<Stored> {
     const lane = nonce ? await store.laneOf(nonce) : (this.room as { document: string }).document;
     const [edits, states] = lane ? await store.readDocument(lane) : [[], []];
+    return { lane, edits, states };
+  }
+
+  async #show(document: Document, isConnecting: () => boolean, likely: Promise<RowStore | undefined>): Promise<void> {
+    const [guess, nonce] = await Promise.all([likely, laneNonce(this.room, "document")]);
+    if (this.#isConnected) return;
+    const guessed = guess && this.#read(guess, nonce);
+    // Another owner's rows are dropped, with any failure to read them.
+    void Promise.allSettled([guessed]);
+    const client = await this.#created;
+    if (!client || this.#isConnected) return;
+    const store = RowStore.of(client);
+    const isGuessed = guess?.table === store.table && guess.owner === store.owner;
+    const { lane, edits, states } = await ((isGuessed && guessed) || this.#read(store, nonce));
     if (this.#isOver) return;
     const stored = new Replica();
     const updates = stored.restore(states);

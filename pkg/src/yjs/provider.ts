@@ -14,6 +14,7 @@ import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
+import { onLocalUpdate } from "./local-updates.js";
 import { Members } from "./members.js";
 import { onceObserved } from "./observed.js";
 import { Preview } from "./preview.js";
@@ -96,7 +97,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const isQueued = (): boolean => document.sender.isWaitingForTurn;
     this.#stall = new Stall({ signal, remuda: () => this.remuda, isQueued, changed: () => document.changed() });
     if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
-    doc.on("update", this.#edited);
+    onLocalUpdate(doc, this, signal, (update) => document.type(update));
     doc.on("destroy", this.#destroyed);
     claim(doc);
     const open = (subdocument: Y.Doc): RemudaProvider => this.#openSubdocument(remuda, subdocument);
@@ -355,7 +356,6 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#held.abort();
     this.#end.abort();
     this.#leave();
-    this.doc.off("update", this.#edited);
     this.doc.off("destroy", this.#destroyed);
     document.view = document.observer = null;
     super.destroy();
@@ -527,10 +527,6 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       }
     }
   }
-
-  readonly #edited = (update: Uint8Array, origin: unknown): void => {
-    if (origin !== this) this.#document.type(update);
-  };
 
   readonly #destroyed = (): void => this.destroy();
 }
