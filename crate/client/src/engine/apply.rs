@@ -29,8 +29,8 @@ use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
 use crate::work::{Begun, Told, Waiting, Work};
 
-/// Records of a standard stream in one commit.
-pub(super) const MAX_SEGMENT_RECORDS: usize = 1_024;
+/// Records of a standard stream in one commit. Verification pauses during each commit, so a catch-up needs few.
+pub(super) const MAX_SEGMENT_RECORDS: usize = 4_096;
 /// Re-entries without progress before a failure is for good.
 pub(super) const MAX_RE_ENTRIES: u32 = 4;
 
