@@ -61,6 +61,14 @@ export class PlaceRecorder {
     if (original.kind === "record" && this.runs.length > 2 * MAX_RUNS) this.#trim();
   }
 
+  /** Takes a copy whose original has expired since. An empty run moves readers and groups at earlier places past it. */
+  skip(copy: AnyRecord): void {
+    const [toEpoch, to] = numbers(copy);
+    const [epoch = 0, sequence = 0, , , count = 0] = this.runs.at(-1) ?? [];
+    if (count === 0) this.runs.pop();
+    this.runs.push([epoch, sequence + count, toEpoch, to + 1, 0]);
+  }
+
   /** Only a restored provider may lack records that a client has. */
   finish(isRecovery: boolean): Places {
     this.#trim();

@@ -15,7 +15,8 @@ import { whenOpen } from "./session.js";
 import type { StreamClass } from "./types.js";
 
 type Readable = AnyRecord & { payload: Uint8Array };
-type Records = AsyncGenerator<Readable, void>;
+/** Null stands for records that have expired. */
+type Records = AsyncGenerator<Readable | null, void>;
 
 const RETRY_MS = 250;
 
@@ -41,6 +42,10 @@ export interface RecordCopy {
   skipsUnreadable: boolean;
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
+  /** Whether the target's records are known to be copies. Their originals may then expire before they are compared. */
+  hasBegun: boolean;
+  /** Stores that fact for a later run. */
+  begin(): Promise<void>;
   places: PlaceRecorder;
   progress: Progress;
 }
@@ -56,26 +61,52 @@ export interface RecordCounts {
  * Nothing else may write to either stream.
  */
 export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise<RecordCounts> {
-  const { target, deliveryClass, places, progress } = copy;
+  const { target, places, progress } = copy;
   const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
   const counts = { records: 0, unreadable: 0, hasGap: false };
   if (!target) {
-    for await (const { payload } of originalsOf(copy, lanes, counts)) progress.add("verify", 1, payload.length);
+    for await (const it of originalsOf(copy, lanes, counts)) if (it) progress.add("verify", 1, it.payload.length);
     return counts;
   }
-  let originals = originalsOf(copy, lanes);
-  for await (const [, { payload }] of pairs(originals, target, lanes, deliveryClass))
-    progress.add("copy", 1, payload.length);
+  let originals = new Originals(originalsOf(copy, lanes));
+  for await (const [, { payload }] of pairs(originals, target, lanes, copy)) progress.add("copy", 1, payload.length);
+  await copy.begin();
   await sendAll(originals, target, lanes, progress);
 
-  originals = originalsOf(copy, lanes, counts);
-  for await (const [original, copied] of pairs(originals, target, lanes, deliveryClass)) {
-    places.add(original, copied);
+  originals = new Originals(originalsOf(copy, lanes, counts));
+  for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
+    if (original) places.add(original, copied);
+    else places.skip(copied);
+    if (!original) counts.records += 1;
     progress.add("verify", 1, copied.payload.length);
   }
-  if (!(await originals.next()).done)
-    throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  if (await originals.peek()) throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
   return counts;
+}
+
+/** A cursor over the source's records. */
+class Originals {
+  /** Whether records have expired just before the next one, or before the end. */
+  followsGap = false;
+  #next: Readable | undefined;
+
+  constructor(private readonly records: Records) {}
+
+  async peek(): Promise<Readable | undefined> {
+    while (!this.#next) {
+      const { done, value } = await this.records.next();
+      if (done) break;
+      if (value) this.#next = value;
+      else this.followsGap = true;
+    }
+    return this.#next;
+  }
+
+  async take(): Promise<Readable | undefined> {
+    const next = await this.peek();
+    [this.#next, this.followsGap] = [undefined, false];
+    return next;
+  }
 }
 
 /** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
@@ -87,7 +118,10 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
       copy.places.see(item);
       counts.hasGap ||= item.kind === "gap";
     }
-    if (item.kind === "gap") continue;
+    if (item.kind === "gap") {
+      yield null;
+      continue;
+    }
     if (item.record === "lane-created" && item.payload) requireListedAsCreated(copy.lanes, [item.payload]);
     if (item.record !== "application") continue;
     if (!listed.has(item.lane))
@@ -103,32 +137,43 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
   }
 }
 
-/** Pairs each record in the target's lanes with the next original, which it must equal. */
+/** Pairs each record in the target's lanes with the next original, which it must equal. Null is an expired original. */
 async function* pairs(
-  originals: Records,
+  originals: Originals,
   target: Remuda,
   lanes: Map<string, string>,
-  deliveryClass: StreamClass,
-): AsyncGenerator<[original: Readable, copy: Readable]> {
+  { deliveryClass, hasBegun }: RecordCopy,
+): AsyncGenerator<[original: Readable | null, copy: Readable]> {
   const copied = new Set(lanes.values());
   let count = 0;
   for await (const item of readToEnd(target, await withinRate(target, () => markEnd(target, deliveryClass)))) {
     if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
-    const { value: original } = await originals.next();
+    const original = await originals.peek();
     count += 1;
-    if (!original || lanes.get(original.lane) !== item.lane || !isEqual(original.payload, item.payload ?? undefined))
-      throw adminError("admin/migration-mismatch", `record ${count}`);
-    yield [original, item as Readable];
+    const mayHaveExpired = hasBegun && originals.followsGap;
+    const isCopy =
+      original &&
+      lanes.get(original.lane) === item.lane &&
+      isEqual(original.payload, item.payload ?? undefined) &&
+      // An expired record may have had the same payload.
+      (!mayHaveExpired || item.messageId === original.messageId || item.messageId === substituteOf(original));
+    if (!isCopy && !(mayHaveExpired && item.payload)) throw adminError("admin/migration-mismatch", `record ${count}`);
+    if (isCopy) await originals.take();
+    yield [isCopy ? original : null, item as Readable];
   }
 }
 
+function substituteOf(original: Readable): string {
+  return substituteId(original.messageId, placeOf(original));
+}
+
 /** Sends one record at a time. The outbox would keep order only within a lane, and would drop records past `expiresAtMs`. */
-async function sendAll(originals: Records, target: Remuda, lanes: Map<string, string>, progress: Progress) {
+async function sendAll(originals: Originals, target: Remuda, lanes: Map<string, string>, progress: Progress) {
   let isInterrupted = false;
   target.addEventListener("status", ({ detail }) => {
     isInterrupted ||= detail.connection !== "open";
   });
-  for await (const original of originals) {
+  for (let original = await originals.take(); original; original = await originals.take()) {
     const { payload, expiresAtMs } = original;
     const record = { lane: lanes.get(original.lane) as string, payload, expiresAtMs, ...signatureOf(original) };
     for (let { messageId } = original; !isInterrupted; ) {
@@ -136,7 +181,7 @@ async function sendAll(originals: Records, target: Remuda, lanes: Map<string, st
       if (!refusal) break;
       const { code, remedy } = refusal;
       if (code === "provider/idempotency-conflict" && messageId === original.messageId)
-        messageId = substituteId(messageId, placeOf(original));
+        messageId = substituteOf(original);
       else if (code === "client/no-session" || code === "command/outcome-unknown") isInterrupted = true;
       else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
       else {

@@ -85,6 +85,12 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
     lanes,
     skipsUnreadable,
     isStrict: authors?.isStrict === true,
+    hasBegun: (await to?.admin.state.load())?.copiedFrom === from.admin.streamId,
+    async begin(): Promise<void> {
+      await to?.admin.state.change((state) => {
+        state.copiedFrom = from.admin.streamId;
+      });
+    },
     places,
     progress,
   };

@@ -57,6 +57,8 @@ export interface StreamState extends NameState {
     result?: MigrationResult;
     places?: Places;
   };
+  /** The stream whose records are copied into this one. It is set once this one is known to hold no others. */
+  copiedFrom?: string;
   /** Held by the call that is migrating or recovering the stream. */
   copyLease?: { holder: string; renewals: number };
   /** The stream that a recovery has put in this one's place. */

@@ -6,7 +6,7 @@ import { connect } from "remuda";
 import { createStream, listStreams, migrateStream, openStream, recoverStream } from "remuda/admin";
 import { folderStore } from "../../../pkg/dist/admin/folder-store.js";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
-import { expect, test } from "../support/programs.js";
+import { expect, PRODUCTION, test } from "../support/programs.js";
 
 const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN", "GROUP_ADMIN", "REDRIVE"];
 const JOBS = { lane: "jobs", group: "workers" };
@@ -35,9 +35,9 @@ async function recover(team, options = {}) {
 }
 
 /** Aborts a recovery during its copy, and waits until it has stopped. */
-async function abortRecovery(team) {
+async function abortRecovery(team, records = 0) {
   const stop = new AbortController();
-  await refusal(recover(team, { signal: stop.signal, onProgress: () => stop.abort() }));
+  await refusal(recover(team, { signal: stop.signal, onProgress: ({ count }) => count >= records && stop.abort() }));
   await expect(async () => expect(String((await stored(team))[0])).not.toContain("copyLease")).toPass();
 }
 
@@ -130,6 +130,43 @@ test("a recovery whose successor got a stray record starts again with another", 
   team.admin = first.stream;
   const { texts } = follow(await team.join("reader"));
   await expect.poll(() => texts).toEqual(["kept"]);
+});
+
+test("records may expire while a recovery runs, and no finished job runs again", async ({ programs }) => {
+  const config = { retentionMs: 3_600_000, idempotencyHorizonMs: 3_600_000 };
+  const team = await startHosted(programs, { class: "standard", config }, ["--clock-ahead-ms=-4800000"]);
+  const setClock = async (aheadMs: number) => {
+    await team.host.end();
+    const flags = ["--data", "data", "--listen", new URL(team.host.url).host, `--clock-ahead-ms=${aheadMs}`];
+    team.host = await programs.start([PRODUCTION, ...flags]);
+  };
+  const work = async (client, count: number) => {
+    const ran = [];
+    for await (const delivery of client.group(JOBS)) {
+      await delivery.ack();
+      if (ran.push(textOf(delivery.record)) === count) return ran;
+    }
+  };
+  team.rights.worker = { verbs: ALL_VERBS };
+  const early = await team.join("worker");
+  await early.createGroup({ ...JOBS, deadLetterTtlMs: 60_000n });
+  for (const job of ["old", "same"]) await put(early, job, "jobs");
+  await work(early, 2);
+  await early.close();
+  await setClock(-2_400_000);
+  const late = await team.join("worker");
+  for (const job of ["same", "new", "newest"]) await put(late, job, "jobs");
+  await late.close();
+  await abortRecovery(team, 3);
+
+  await setClock(0);
+  await expect.poll(async () => (await recoverStream({ ...team.owner, dryRun: true })).records).toBe(3);
+  const result = await recoverStream({ ...team.owner, confirm: () => true });
+  expect(result).toMatchObject({ records: 5, hasGap: true, groups: { waiting: 3 } });
+  team.admin = result.stream;
+  expect(await work(await team.join("worker"), 3)).toEqual(["same", "new", "newest"]);
+  const { texts } = follow(await team.join("reader"), "jobs");
+  await expect.poll(() => texts).toEqual(["old", "same", "same", "new", "newest"]);
 });
 
 test("a recovery that another overtakes leaves the other's copy in place", async ({ programs }) => {
