@@ -13,14 +13,14 @@ use remuda_wire::archive::{LaneBatch, SnapshotFile};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
-use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
 use remuda_wire::verdict::{AdmissionRefused, Refusal, VerifyError};
-use remuda_wire::{bound, object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
+use remuda_wire::{object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
 
 use crate::keyring::no_key;
 use crate::{Failure, Keyring, SnapshotPart};
@@ -146,9 +146,7 @@ impl Archive {
         let (grant, digest) = (&file.grant, file.grant.digest());
         let mut admins = [self.admin_key, self.earlier_admin_key].into_iter().flatten();
         (&grant.context, grant.stream_id) == (&self.grant.context, self.grant.stream_id)
-            && grant.verbs.contains(Verb::Append)
-            && grant.lane_scope.contains(lane)
-            && file.receipt.committed_at_ms <= grant.expires_at_ms.saturating_add(bound::MAX_CLOCK_SKEW_MS)
+            && file.grant_covers(lane)
             && admins.any(|admin| verify_signature(&admin.0, &digest.0, &grant.signature).is_ok())
     }
 

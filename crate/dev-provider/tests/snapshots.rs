@@ -135,6 +135,11 @@ fn records_of_a_document_outlive_retention_until_a_sound_snapshot_covers_them() 
     assert_eq!(put(&member.snapshot(other, second, b"both")), 400);
     assert_eq!(put(&member.snapshot(lane, CheckpointReceipt { broker_epoch: 7, ..second }, b"both")), 400);
     assert_eq!(put(&member.snapshot(lane, second, &vec![0; 20_000])), 507);
+    let expired = format!(r#", "expiresAtMs": {}"#, second.committed_at_ms - 600_000);
+    let unsigned = StreamGrant { signature: Signature::ZERO, ..member.grant.clone() };
+    for grant in [provider.grant(&member.key, &expired), unsigned] {
+        assert_eq!(put(&SnapshotFile { grant, ..sound.clone() }), 409, "readers would refuse it");
+    }
     assert_eq!(member.history(lane), retained);
 
     assert_eq!((put(&sound), put(&member.snapshot(lane, first, b"older"))), (200, 200));

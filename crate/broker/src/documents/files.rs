@@ -95,24 +95,30 @@ pub fn put(env: &Env, caller: &AdmittedGrant, lane: Bytes32, file: &[u8]) -> Res
 
 /// Readers verify a snapshot themselves. This check stops a damaged one from replacing a good one.
 fn check(env: &Env, caller: &AdmittedGrant, lane: &Bytes32, bytes: &[u8]) -> Result<(Place, u64), Denied> {
-    let SnapshotFile { receipt, grant, content, manifest, .. } =
-        SnapshotFile::from_bytes(bytes).map_err(Denied::malformed)?;
+    let file = SnapshotFile::from_bytes(bytes).map_err(Denied::malformed)?;
+    let SnapshotFile { receipt, grant, content, manifest, .. } = &file;
     let (stream, anchor) = (&env.chain.records().stream, receipt.digest());
     let is_anchored = receipt.stream_id == stream.stream_id
         && manifest.provider_anchor == anchor
         && verify_signature(&stream.provider_signing_key.0, &anchor.0, &receipt.signature).is_ok();
     let is_signed = grant.holder_signing_key == caller.grant.holder_signing_key
-        && caller.holder.verify_digest(&manifest, &manifest.digest()).is_ok();
+        && caller.holder.verify_digest(manifest, &manifest.digest()).is_ok();
     for (holds, cause) in [
         (manifest.scope == SnapshotScope::Lane(*lane), "the snapshot is of another lane"),
         (is_anchored, "the snapshot is not bound to a checkpoint of this stream"),
         (is_signed, "the sender did not sign the snapshot"),
-        (manifest.snapshot_hash == keccak256(&content), "the content does not match the manifest"),
+        (manifest.snapshot_hash == keccak256(content), "the content does not match the manifest"),
     ] {
         holds.then_some(()).ok_or_else(|| Denied::malformed(cause))?;
     }
     if manifest.encryption_generation != stream.encryption_generation {
         return Err(Denied::StaleGeneration);
     }
-    Ok((Place::of(&receipt), manifest.encryption_generation))
+    // Readers refuse such a snapshot, so it must not release the records that it covers.
+    let is_granted =
+        *grant == caller.grant || verify_signature(&stream.admin_key.0, &grant.digest().0, &grant.signature).is_ok();
+    if !is_granted || !file.grant_covers(lane) {
+        return Err(Denied::StaleGrant);
+    }
+    Ok((Place::of(receipt), manifest.encryption_generation))
 }

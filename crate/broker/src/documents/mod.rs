@@ -23,6 +23,8 @@ pub enum Denied {
     Forbidden(String),
     /// Another encryption generation is active.
     StaleGeneration,
+    /// The grant in a snapshot did not allow it at its checkpoint, for example because a clock went back.
+    StaleGrant,
     /// The lane does not exist yet.
     NoLane,
     /// The file was deleted, or never uploaded in full.

@@ -46,6 +46,10 @@ impl From<documents::Denied> for Denied {
             documents::Denied::StaleGeneration => {
                 Self::new(StatusCode::CONFLICT, "another encryption generation is active")
             }
+            documents::Denied::StaleGrant => Self::new(
+                StatusCode::CONFLICT,
+                "the snapshot's grant was not valid at its checkpoint; renew the grant, and check the provider's clock",
+            ),
             documents::Denied::NoLane => Self::new(StatusCode::CONFLICT, "the lane does not exist"),
             documents::Denied::NoFile => Self::new(StatusCode::GONE, "no complete file has this hash"),
             documents::Denied::GrantEnded(cause) => Self(StatusCode::UNAUTHORIZED, cause),
