@@ -194,6 +194,12 @@ export class Events {
       const edits = [...this.#backup.saved].filter(({ document }) => document === index);
       for (const { text } of edits) assert(before.documents[room].includes(text), `${room} lacks ${text}`);
     }
+    // Devices return their later edits to the restored provider, also between the first inventory and the copy.
+    for (const { document, text } of team.saved) {
+      const room = name === "fast" && DOCUMENTS[document];
+      if (room && !before.documents[room].includes(text))
+        after.documents[room] = after.documents[room].replace(text, "");
+    }
     // The copy raises the limit of a full stream, and the owner has corrected the members.
     const { retainedBytesLimit } = after.settings.config;
     assert(retainedBytesLimit >= before.settings.config.retainedBytesLimit);
