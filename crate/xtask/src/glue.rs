@@ -36,11 +36,12 @@ pub enum Host {
 /// The package fetches and compiles by itself, and frees what it made, so what glue has for that is left out.
 const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,FinalizationRegistry:undefined";
 
-/// The lines that free an object which the package did not free.
-const CLEAN_UP: [&str; 3] = ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)"];
+/// The lines that free an object which the package did not free, or an argument when a later one is no byte array.
+const CLEAN_UP: [&str; 4] =
+    ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)", "{ wasm.__wbindgen_free(ptr"];
 
 /// Replacements that shorten the glue, or after which a bundler drops parts that the package never needs.
-const UNUSED: [(&str, &str); 16] = [
+const UNUSED: [(&str, &str); 19] = [
     // Only the messages of libraries format a `JsValue`.
     ("= debugString(arg1);", "= String(arg1);"),
     ("if (!('encodeInto' in cachedTextEncoder))", "if (false)"),
@@ -48,6 +49,10 @@ const UNUSED: [(&str, &str); 16] = [
     // Every supported engine has it. The small modules, which are built without it, have neither constant.
     ("CLOSURE_DTORS = (typeof FinalizationRegistry === 'undefined')", "CLOSURE_DTORS = false"),
     ("ClientFinalization = (typeof FinalizationRegistry === 'undefined')", "ClientFinalization = false"),
+    // Every string is passed with the same two functions.
+    (", wasm.__wbindgen_malloc, wasm.__wbindgen_realloc)", ")"),
+    ("(arg, malloc, realloc) {", "(arg, malloc = wasm.__wbindgen_malloc, realloc = wasm.__wbindgen_realloc) {"),
+    ("if (realloc === undefined)", "if (false)"),
     ("__wbg_ptr", "_p"),
     ("__destroy_into_raw", "_d"),
     // No request sends a referrer or uses the cache, so the later values of both enums are unused.

@@ -1,13 +1,14 @@
 /** Loads the verifier. */
 import { cores, spawn } from "#platform/threads";
 import { compileWasm } from "#platform/wasm";
-import init, {
+import {
   Audit,
   checkEvidence,
   checkObject,
   describeChainRead,
   describeGrant,
   draftEmptySnapshot,
+  initSync,
   useKernels,
   verifySignature,
 } from "../../generated/verifier/remuda_verifier.js";
@@ -20,7 +21,7 @@ export const withVerifier: Use<Verifier> = lazily(async () => {
     "verifier",
     () => new URL("../../generated/verifier/remuda_verifier_bg.wasm", import.meta.url),
   );
-  await init({ module_or_path: module });
+  initSync({ module });
   await accelerate(useKernels);
   const threads = { module, spawn, cores: cores() };
   return {

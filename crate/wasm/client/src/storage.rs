@@ -55,10 +55,10 @@ impl Client {
     ///
     /// # Errors
     /// Throws a `store/…`.
-    #[wasm_bindgen(js_name = removeUser)]
-    pub async fn remove_user(database: String, user: String) -> Result<Vec<String>, JsValue> {
+    #[wasm_bindgen(js_name = removeUser, unchecked_return_type = "string[]")]
+    pub async fn remove_user(database: String, user: String) -> Result<Array, JsValue> {
         let adopted = IdbStore::remove_user(&database, &user).await.map_err(|error| store_error(&error))?;
-        Ok(adopted.iter().map(ToString::to_string).collect())
+        Ok(adopted.iter().map(|id| JsValue::from(id.to_string())).collect())
     }
 
     /// Whether this user adopted the stream's data from database version 2.
