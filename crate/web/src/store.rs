@@ -48,6 +48,13 @@ impl AnyStore {
         matches!(&self.kind, Kind::Idb(store) if store.is_unprefixed())
     }
 
+    /// Closes a database, as [`IdbStore::close`] does.
+    pub fn close(&self) {
+        if let Kind::Idb(store) = &self.kind {
+            store.close();
+        }
+    }
+
     /// Its health, as a status names it.
     pub fn health(&self) -> &'static str {
         match &self.kind {

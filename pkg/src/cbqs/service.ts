@@ -165,6 +165,10 @@ export class StreamService implements Service {
     this.client.close();
   }
 
+  end(): void {
+    this.client.end();
+  }
+
   /** Takes an event of this tab's own engine. */
   handleEvent(event: ClientEvent): void {
     if (!this.context.isLeader) return;

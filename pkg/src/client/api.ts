@@ -10,7 +10,7 @@ import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { newMemberKey, storedMemberKey } from "../keys/member-key.js";
 import { invalid, toId } from "../common/arguments.js";
-import { spareWorker } from "../runtime/spare-worker.js";
+import { sharedWorker } from "../runtime/shared-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
 import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
@@ -74,7 +74,7 @@ export interface ClientApi {
 /** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. */
 export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false): ClientApi {
   const shared = new SharedModule(wasm);
-  const [prepareWorker, takeWorker, discardWorker] = spareWorker(start as () => WorkerLike);
+  const [prepareWorker, takeWorker, discardWorker] = sharedWorker(start as () => WorkerLike);
   const software = async () => {
     const client = await import("../../generated/client/remuda_client.js");
     await client.default({ module_or_path: await shared.load() });
@@ -89,7 +89,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
-      if (typeof target !== "string" && !(target instanceof URL)) return connect(target, takeWorker, shared, isNode);
+      if (typeof target !== "string" && !(target instanceof URL)) return connect(target, isNode ? start : takeWorker, shared, isNode);
       if (!isNode) requireBrowser();
       // Both downloads overlap with the access request. The real start meets any failure again, and reports it.
       // The caller's own turn comes first, because it may still call `init`.

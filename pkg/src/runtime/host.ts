@@ -1,4 +1,4 @@
-/** The worker's side of the runtime. It opens one service, routes the page's calls to it, and joins its leader election. */
+/** The worker's side of the runtime. A host opens one service, routes the page's calls to it, and joins its leader election. */
 import { isTrap } from "../common/common-error.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
 import { batching } from "./batching.js";
@@ -8,6 +8,7 @@ import { hold, lockName, userLocks } from "./locks.js";
 import type { Call } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type {
+  Envelope,
   FromWorker,
   OpenService,
   Service,
@@ -34,6 +35,9 @@ export class Host implements ServiceContext {
   readonly #page: Caller;
   /** Rejects the leader methods in progress. */
   readonly #interrupts = new Set<(error: unknown) => void>();
+  #release!: () => void;
+  /** Ends the locks that the client holds while it is open. */
+  readonly #released = new Promise<void>((resolve) => (this.#release = resolve));
   #service: Service | undefined;
   #election: Election | undefined;
   #leading: Promise<void> | undefined;
@@ -127,6 +131,15 @@ export class Host implements ServiceContext {
     this.#stop(thrown);
   }
 
+  /** Does for one client of a shared worker what terminating the worker would do. */
+  end(): void {
+    this.#isBroken = true;
+    // A sign-out deletes the user's rows once the locks are free, so no write may follow.
+    this.#service?.end?.();
+    this.#stop(WorkerError.client("client/closed"));
+    this.#release();
+  }
+
   async #run({ name, args }: Call): Promise<unknown> {
     try {
       if (!this.#service) return await this.#start(args[0] as ServiceOptions);
@@ -147,7 +160,7 @@ export class Host implements ServiceContext {
     const { locks, isBrowser } = this.#origin;
     const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
     const holdForLife = (name: string): Promise<unknown> =>
-      hold(locks, name, { mode: "shared" }, new Promise(() => undefined), signedOut).catch((thrown: unknown) => {
+      hold(locks, name, { mode: "shared" }, this.#released, signedOut).catch((thrown: unknown) => {
         throw WorkerError.client("client/no-locks", String(thrown), thrown);
       });
     const hasSession = storage !== "memory" && user !== null;
@@ -165,6 +178,10 @@ export class Host implements ServiceContext {
     if (hasSession && isBrowser) await this.callPage("checkSession");
     const service = await this.#open(options as never, this);
     this.#service = service;
+    if (this.#stopped) {
+      service.end?.();
+      throw this.#stopped;
+    }
     // Other tabs cannot read this worker's memory, so it shares nothing with them.
     if (storage === "memory") {
       this.#lead(service);
@@ -226,7 +243,13 @@ export function currentOrigin(): Origin {
 
 /** Serves one protocol in this dedicated worker. */
 export function serve(open: OpenService): void {
-  const host = new Host(open, { ...currentOrigin(), isBrowser: true }, (message) => self.postMessage(message));
+  const create = (client?: number): Host =>
+    new Host(open, { ...currentOrigin(), isBrowser: true }, (message) =>
+      self.postMessage(client ? { client, message } : message),
+    );
+  /** It serves a page that has the worker to itself, and reports what belongs to no client. */
+  const host = create();
+  const clients = new Map<number, Host>();
   const uncaught = (event: Event, thrown: unknown): void => {
     event.preventDefault();
     host.report(thrown);
@@ -238,7 +261,15 @@ export function serve(open: OpenService): void {
   self.addEventListener("messageerror", () =>
     host.abandon(WorkerError.client("client/wasm-invalid", "the worker could not read it")),
   );
-  self.onmessage = ({ data }: MessageEvent<ToWorker>) => host.receive(data);
+  self.onmessage = ({ data }: MessageEvent<ToWorker & Envelope<ToWorker>>) => {
+    const { client, message } = data;
+    if (!client) return host.receive(data);
+    const own = clients.get(client) ?? create(client);
+    clients.set(client, own);
+    if (message) return own.receive(message);
+    clients.delete(client);
+    own.end();
+  };
   self.postMessage({ type: "listening" } satisfies FromWorker);
   void shareScript();
 }

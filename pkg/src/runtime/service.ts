@@ -50,6 +50,8 @@ export interface Service {
   /** Retries now. `isChanged` says that open connections may be dead. */
   online(isChanged: boolean): void;
   close(): void;
+  /** Closes and starts no further write, in a worker that lives on. */
+  end?(): void;
 }
 
 /** What the runtime offers a service. */
@@ -76,6 +78,12 @@ export type OpenService = (options: never, context: ServiceContext) => Promise<S
 
 /** An array is a batch (`batching.ts`). */
 export type ToWorker = Call | Call[] | Reply | { type: "online"; isChanged: boolean };
+
+/** A message of one client of a shared worker (`shared-worker.ts`). From the page, one without a message ends that client. */
+export interface Envelope<Message> {
+  client?: number;
+  message?: Message;
+}
 
 export type FromWorker = WorkerMessage | WorkerMessage[];
 

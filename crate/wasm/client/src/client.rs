@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use js_sys::{Array, Uint8Array};
+use js_sys::{Array, JsString, Uint8Array};
 use remuda::{AuthorVerifier, Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
 use remuda_position::outbox::AppendOrder;
@@ -83,11 +83,11 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::subscribe`].
-    pub fn key(&self, spec: &JsValue) -> Result<String, JsValue> {
-        Ok(match asked_for(spec)? {
-            AskedFor::Subscription(lanes) => self.position_key(&lanes, options::start(spec)?).0.to_string(),
-            AskedFor::Tail(scope) => TailKey::derive(&self.0.context, &self.0.stream_id, &scope).0.to_string(),
-        })
+    pub fn key(&self, spec: &JsValue) -> Result<JsString, JsValue> {
+        Ok(id_text(match asked_for(spec)? {
+            AskedFor::Subscription(lanes) => self.position_key(&lanes, options::start(spec)?).0,
+            AskedFor::Tail(scope) => TailKey::derive(&self.0.context, &self.0.stream_id, &scope).0,
+        }))
     }
 
     /// The key under which the records before a subscription's first item are read, newest first.
@@ -95,8 +95,8 @@ impl Client {
     /// # Errors
     /// Throws `misuse/argument`.
     #[wasm_bindgen(js_name = earlierKey)]
-    pub fn earlier_key(&self, key: &str) -> Result<String, JsValue> {
-        Ok(PositionKey(digest(key, "key")?).earlier().0.to_string())
+    pub fn earlier_key(&self, key: &str) -> Result<JsString, JsValue> {
+        Ok(id_text(PositionKey(digest(key, "key")?).earlier().0))
     }
 
     /// Stores about `count` more records under [`Client::earlier_key`]. False if the provider has none. By the owner.
@@ -114,7 +114,7 @@ impl Client {
     ///
     /// # Errors
     /// Throws `misuse/argument`, `admission/verification-mode`, `admission/proof-scope-too-wide`.
-    pub fn subscribe(&self, spec: &JsValue) -> Result<String, JsValue> {
+    pub fn subscribe(&self, spec: &JsValue) -> Result<JsString, JsValue> {
         let (context, stream_id) = (&self.0.context, &self.0.stream_id);
         let (key, command) = match asked_for(spec)? {
             AskedFor::Subscription(lanes) => match options::start(spec)? {
@@ -128,7 +128,7 @@ impl Client {
             }
         };
         self.0.commands.send(command);
-        Ok(key.to_string())
+        Ok(id_text(key))
     }
 
     /// Ends a subscription or a tail. What is durable stays.
@@ -229,20 +229,20 @@ impl Client {
     /// # Errors
     /// Throws `misuse/argument`.
     #[wasm_bindgen(js_name = laneId)]
-    pub fn lane_id(&self, lane_nonce: &str) -> Result<String, JsValue> {
-        Ok(lane_id(&self.0.stream_id, &digest(lane_nonce, "laneNonce")?).to_string())
+    pub fn lane_id(&self, lane_nonce: &str) -> Result<JsString, JsValue> {
+        Ok(id_text(lane_id(&self.0.stream_id, &digest(lane_nonce, "laneNonce")?)))
     }
 
     /// The id of the lane with this name. The first append that finds the lane missing creates it.
     #[wasm_bindgen(js_name = namedLane)]
-    pub fn named_lane(&self, name: &str) -> String {
-        self.0.lane(name).to_string()
+    pub fn named_lane(&self, name: &str) -> JsString {
+        id_text(self.0.lane(name))
     }
 
     /// The id of the group with this name.
     #[wasm_bindgen(js_name = namedGroup)]
-    pub fn named_group(&self, name: &str) -> String {
-        remuda_registry::name_digest(name).to_string()
+    pub fn named_group(&self, name: &str) -> JsString {
+        id_text(remuda_registry::name_digest(name))
     }
 
     /// Tells the owner that the outbox has more.
@@ -409,6 +409,12 @@ impl Client {
     pub fn close(&self) {
         self.0.close();
     }
+
+    /// Closes the database too, so that no call in progress starts another transaction.
+    pub fn end(&self) {
+        self.0.close();
+        self.0.store.close();
+    }
 }
 
 impl Client {
@@ -448,4 +454,9 @@ fn outcome(outcome: &Result<Outcome, Failure>) -> Result<JsValue, JsValue> {
         Outcome::Drafted(outcome) => snapshots::drafted(outcome),
         Outcome::Decided(state) => Ok(group::state_members(Builder::new(), state.as_ref().map_err(thrown)?).build()),
     }
+}
+
+/// A `JsString` needs no glue of its own, unlike a `String`.
+fn id_text(id: Bytes32) -> JsString {
+    id.to_string().into()
 }

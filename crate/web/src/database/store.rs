@@ -82,6 +82,12 @@ impl IdbStore {
         self.closed.get()
     }
 
+    /// Lets the transactions in progress finish, and refuses every later one.
+    pub fn close(&self) {
+        self.closed.set(true);
+        self.database.close();
+    }
+
     /// Opens a transaction.
     ///
     /// # Errors
