@@ -48,12 +48,14 @@ test.each(["fast", "standard"] as const)("on a %s stream", async (kind) => {
   window.happyDOM.setURL(provider.url);
   const other = await client.connect(provider.url);
   onTestFinished(() => other.close());
-  await (await other.append({ lane: "chat", payload: "earlier" })).durable;
+  await (await (await other.messages("chat")).append("earlier")).durable;
 
-  const chat = render("useMessages");
-  await expect.poll(() => chat()?.texts, PATIENCE).toEqual(["earlier"]);
-  await chat().send("mine");
-  await expect.poll(chat, PATIENCE).toMatchObject({ texts: ["earlier", "mine"], waiting: [], error: null });
+  const chat = render("useChat");
+  await expect.poll(() => chat()?.messages, PATIENCE).toMatchObject([{ data: "earlier" }]);
+  await chat().append("mine");
+  await expect
+    .poll(chat, PATIENCE)
+    .toMatchObject({ messages: [{ data: "earlier" }, { data: "mine" }], waiting: [], error: null });
 
   const page = render("usePage", other, "page");
   await expect.poll(() => page()?.doc, PATIENCE).toBeDefined();
