@@ -72,12 +72,16 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Begins the next epoch of the stream, unless its storage has lost commits.
+    /// Begins the next epoch of the stream, unless it `resumes` the last one or its storage has lost commits.
     ///
     /// # Errors
     /// When the store fails.
-    pub(crate) fn open(env: Arc<Env>) -> anyhow::Result<Self> {
-        let head = watch::Sender::new(if env.store.loss().is_some() { epoch::last(&env) } else { epoch::begin(&env) }?);
+    pub(crate) fn open(env: Arc<Env>, resumes: bool) -> anyhow::Result<Self> {
+        let head = watch::Sender::new(match (env.store.loss(), resumes) {
+            (Some(_), _) => epoch::last(&env),
+            (None, true) => epoch::resume(&env),
+            (None, false) => epoch::begin(&env),
+        }?);
         let (open, provisional, tails, changed, recent) = Default::default();
         Ok(Self { env, open, provisional, tails, changed, head, recent })
     }
@@ -411,6 +415,27 @@ impl Broker {
         *self.provisional() = Provisional::default();
     }
 
+    /// Closes a broker that has nothing to commit, without waiting. Returns false, and continues, if it has.
+    ///
+    /// # Errors
+    /// When the store fails. The broker then continues too.
+    pub fn suspend(&self) -> anyhow::Result<bool> {
+        let Ok(mut open) = self.open.try_lock() else { return Ok(false) };
+        if !self.provisional().records.is_empty() {
+            return Ok(false);
+        }
+        self.mark_clean()?;
+        open.closed = true;
+        Ok(true)
+    }
+
+    fn mark_clean(&self) -> anyhow::Result<()> {
+        self.env.write(|transaction| {
+            CLEAN.put(transaction, &true);
+            Ok(())
+        })
+    }
+
     /// Stops accepting, makes everything durable and then says so durably: the next epoch begins `Clean`.
     ///
     /// # Errors
@@ -420,11 +445,6 @@ impl Broker {
         anyhow::ensure!(!open.closed, "the stream has already stopped");
         open.closed = true;
         self.commit(&mut open).await?;
-        self.env.clock.write_here(|| {
-            self.env.write(|transaction| {
-                CLEAN.put(transaction, &true);
-                Ok(())
-            })
-        })
+        self.env.clock.write_here(|| self.mark_clean())
     }
 }

@@ -49,6 +49,21 @@ pub(crate) fn last(env: &Env) -> anyhow::Result<Head> {
     })
 }
 
+/// Continues the epoch that [`crate::broker::Broker::suspend`] has left. Without its clean marker, the next one begins.
+///
+/// # Errors
+/// When the store fails.
+pub(crate) fn resume(env: &Env) -> anyhow::Result<Head> {
+    if CLEAN.get(&*env.store)?.is_none() {
+        return begin(env);
+    }
+    env.write(|transaction| {
+        CLEAN.delete(transaction);
+        Ok(())
+    })?;
+    last(env)
+}
+
 /// Durably begins the next epoch.
 ///
 /// # Errors

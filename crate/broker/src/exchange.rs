@@ -112,6 +112,19 @@ impl Exchange {
     /// # Errors
     /// When the store fails.
     pub fn open(env: Env, options: Options, closing: watch::Receiver<bool>) -> anyhow::Result<Self> {
+        Self::assemble(env, options, closing, false)
+    }
+
+    /// Opens a stream that this process has suspended, in the same broker epoch. A cursor outlasts only one new epoch
+    /// (§12.2.2), so a pause must not count as a restart.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn resume(env: Env, options: Options, closing: watch::Receiver<bool>) -> anyhow::Result<Self> {
+        Self::assemble(env, options, closing, true)
+    }
+
+    fn assemble(env: Env, options: Options, closing: watch::Receiver<bool>, resumes: bool) -> anyhow::Result<Self> {
         let env = Arc::new(env);
         upgrade::run(&env)?;
         let log = |of, stream_id| Log::open(of, stream_id, Arc::clone(&env)).map(Arc::new);
@@ -120,7 +133,7 @@ impl Exchange {
         let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
         let key_log = key_stream_id.map(|id| log(LogOf::Key, id)).transpose()?;
         Ok(Self {
-            broker: Broker::open(Arc::clone(&env))?,
+            broker: Broker::open(Arc::clone(&env), resumes)?,
             options,
             monitor: Monitor::default(),
             append_window: Mutex::default(),

@@ -9,6 +9,9 @@ use remuda_wire::object;
 
 use crate::table::Table;
 
+/// The longest retention that CIP-39 allows (§18).
+pub(crate) const CIP39_RETENTION_MS: u64 = 30 * 86_400_000;
+
 const MARKS: Table<String, Mark> = Table::new("clock-marks");
 
 object! {

@@ -2,6 +2,7 @@
 
 use remuda_position::StreamPoint;
 use remuda_wire::audit::HeldObject;
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::MAX_PAGE_BYTES;
 
 /// The first page is small, so that a slow link stores progress early.
@@ -54,6 +55,8 @@ pub(crate) enum RangeStep {
     Next(StreamPoint),
     /// Start the position at this object.
     Head(HeldObject),
+    /// Continue after the batches that this claim stands for.
+    Skip(HeadClaim),
     /// The range has reached this head. Join the live stream.
     Join(StreamPoint),
 }
@@ -67,6 +70,8 @@ pub(crate) struct CatchUp {
     pub is_reading: bool,
     /// Whether the next page must start with the genesis transition.
     pub expects_genesis: bool,
+    /// Whether the page in flight may hold claims instead of batches.
+    pub may_skip: bool,
     /// The point that the page in flight was asked from.
     pub asked_from: Option<StreamPoint>,
     /// The session and the head at which the last range ended.

@@ -114,6 +114,7 @@ impl EarlierReader {
             (RangeEntry::Transition(transition), Verifier::Fast(verifier)) if self.next.is_some() => {
                 verifier.handle_transition(transition, &self.keys)?;
             }
+            (RangeEntry::Skip(claim), Verifier::Fast(verifier)) => verifier.handle_skip(claim, &self.keys)?,
             (RangeEntry::Record(record), Verifier::Standard(verifier)) => {
                 let record = Rc::new(record);
                 verifier.handle_delivery(&record, DeliveredRecord::new(Rc::clone(&record)), &self.keys)?;

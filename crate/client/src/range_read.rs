@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use remuda_session::TransportError;
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::range::RangeQuery;
+use remuda_wire::range::{RangeQuery, SKIP_QUERY};
 use remuda_wire::{Bytes32, Canonical, Remedy, Signature, Writer};
 use sha2::{Digest, Sha256};
 
@@ -35,12 +35,23 @@ pub struct RangeRequest {
     pub grant: StreamGrant,
     /// The time by the provider's clock.
     pub time_ms: u64,
+    /// Whether signed claims may stand for batches without a record of the scope.
+    pub may_skip: bool,
 }
 
 impl RangeRequest {
     /// The path to post to, below a node's URL.
     pub fn path(&self) -> alloc::string::String {
         format!("/snapshots/{}/range", self.grant.stream_id)
+    }
+
+    /// The path with its query string, which is not signed.
+    pub fn target(&self) -> alloc::string::String {
+        if self.may_skip {
+            format!("{}?{SKIP_QUERY}", self.path())
+        } else {
+            self.path()
+        }
     }
 
     /// The digest that the holder signs.

@@ -102,6 +102,7 @@ impl Work {
             Self::Transition(..) | Self::Ended(..) | Self::Begin(..) | Self::Refused(..) => (None, None),
             Self::Range(_, step) => match &**step {
                 RangeStep::Head(latest) => (Some(latest.signed().served_at()), None),
+                RangeStep::Skip(claim) => (Some(&claim.served_at), None),
                 RangeStep::Next(_) | RangeStep::Join(_) => (None, None),
             },
             Self::TooOld(_, too_old) => (Some(too_old.anchor.signed().served_at()), None),

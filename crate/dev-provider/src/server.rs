@@ -59,6 +59,7 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
         address: address.to_string(),
         operator_tokens: Vec::new(),
         max_streams: MAX_STREAMS,
+        idle_ms: None,
         streams: settings.options(),
         cors: cors(),
         catalog: Arc::new(DataFolder::new(Directory::new(&settings.data))),

@@ -87,14 +87,16 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
         let end = FastEnd {
             point: checkpoint.into(),
             digest,
-            follows: boundary.is_unanchored() || boundary.tail() == Some(receipt.previous_checkpoint),
+            follows: boundary.is_unanchored()
+                || boundary.tail() == Some(receipt.previous_checkpoint)
+                || self.skipped_from().is_some_and(|from| boundary.point() == Some(from)),
             fork: Contradiction::CheckpointFork,
         };
         Ok(end.leads_on(boundary)?.then_some(Place::Fast { checkpoint: Some(checkpoint), adopted: None }))
     }
 
     fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {
-        let assurance = ItemAssurance::from(self.assurance());
+        let assurance = if self.is_claimed() { ItemAssurance::Claimed } else { self.assurance().into() };
         let checkpoint = self.receipt().digest();
         let is_behind_hole = boundary.is_unanchored() && boundary.tail() != Some(self.receipt().previous_checkpoint);
         let start =

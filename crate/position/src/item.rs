@@ -39,6 +39,8 @@ tags! {
         /// A signed receipt of the record, and one in the verified chain of its group that says what became of it. Where it is in the chains
         /// of its stream and lane was not looked at.
         GroupReceipt = 8,
+        /// As `LaneSet`, but only signed claims say that the batches around its own have no record of its lanes.
+        Claimed = 9,
     }
 }
 

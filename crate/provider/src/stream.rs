@@ -34,8 +34,8 @@ pub trait Endpoint: Send + Sync {
     fn connect(&self) -> Box<dyn Link + '_>;
 
     /// A page of a range read, or `None` if the endpoint serves none. It blocks on the store.
-    fn range(&self, grant: &StreamGrant, query: &RangeQuery) -> Result<Option<RangePage>, Denied> {
-        range::read(self.exchange(), grant, query).map(Some)
+    fn range(&self, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<Option<RangePage>, Denied> {
+        range::read(self.exchange(), grant, query, may_skip).map(Some)
     }
 }
 

@@ -7,6 +7,7 @@ use remuda_broker::documents::{files as snapshots, heads, history};
 use remuda_broker::groups::{Depth, GroupId};
 use remuda_broker::table::Cell;
 use remuda_broker::{files, range};
+use remuda_provider::registry::Queue;
 use remuda_store::conformance::{Cost, CountingCatalog};
 use remuda_store::memory::MemoryCatalog;
 use remuda_verify::group::mark_newcomer;
@@ -70,8 +71,7 @@ impl Meter {
         self.charge("opening every stream");
         self.world.exchange(id).collect(None).unwrap();
         self.charge("upkeep");
-        assert!(!self.world.registry.reports().is_empty() && self.world.registry.last_backup().is_ok());
-        self.world.registry.queues();
+        assert!(!self.world.registry.figures().is_empty() && self.world.registry.last_backup().is_ok());
         self.charge("a scrape of every stream");
         for (work, path) in [
             ("health", "/health".into()),
@@ -130,7 +130,7 @@ async fn records(class: DeliveryClass, scale: Scale) -> BTreeMap<&'static str, C
     meter.charge("listing a grant's one lane");
     let (start, exact) = (RangeStart::Last(2), LaneScope::Exact(followed));
     let query = RangeQuery { version: VersionOne, scope: exact, start, until: None, max_bytes: 1 << 20 };
-    assert!(range::read(&exchange, &narrow.grant, &query).is_ok());
+    assert!(range::read(&exchange, &narrow.grant, &query, true).is_ok());
     meter.charge("a range read");
     let (caller, query) = (meter.world.admit(id, 3, &[Verb::Consume]), format!(r#"{{"lanes":["{followed}"]}}"#));
     let sign = |lanes: &[_]| remuda_broker::claim::sign(&exchange, Bytes32::ZERO, lanes);
@@ -165,6 +165,11 @@ async fn records(class: DeliveryClass, scale: Scale) -> BTreeMap<&'static str, C
         assert!(subscribers.iter().all(|peer| peer.delivered.len() == deliveries));
     }
     meter.costs
+}
+
+fn has_queue(world: &World, id: Bytes32, group: GroupId, depth: Depth) -> bool {
+    let queue = Queue { lane: group.lane_id.to_string(), group: group.group_id.to_string(), depth };
+    world.registry.figures().iter().any(|stream| stream.id == id && stream.queues.contains(&queue))
 }
 
 async fn lease(worker: &mut Peer<'_>, subscription: Bytes32) -> DeliveryLeaseRef {
@@ -252,14 +257,14 @@ async fn queue(scale: Scale) -> BTreeMap<&'static str, Cost> {
 
     // An earlier release leaves the indexes behind the rows.
     let depth = Depth { waiting: 2 * u64::from(quarter), leased: 2, dead: quarter.into() };
-    assert!(meter.world.registry.queues().contains(&(id, group, depth)));
+    assert!(has_queue(&meter.world, id, group, depth));
     let forget = |transaction: &remuda_store::Transaction<'_>| {
         Cell::<u64>::new("groups-indexed").delete(transaction);
         Ok(())
     };
     meter.world.exchange(id).env.write(forget).unwrap();
     meter.restart().await;
-    assert!(meter.world.registry.queues().contains(&(id, group, depth)));
+    assert!(has_queue(&meter.world, id, group, depth));
     meter.costs
 }
 

@@ -4,6 +4,7 @@ mod author;
 mod cost;
 mod faults;
 mod files;
+mod idle;
 mod peer;
 mod presence;
 mod retention;

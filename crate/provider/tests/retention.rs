@@ -1,5 +1,6 @@
 use remuda_broker::documents::{files, Denied};
 use remuda_broker::table::{Cell, Table};
+use remuda_registry::config::FOREVER_MS;
 use remuda_wire::chain::DeliveryClass::Fast;
 use remuda_wire::Bytes32;
 use tokio::time::{sleep, Duration};
@@ -54,6 +55,26 @@ async fn a_closed_stream_leaves_the_disk_after_its_retention() {
         sleep(RETENTION).await;
         assert!(!world.volume.contains(b"a customer's secret"));
         assert_eq!(world.get(&format!("/cbqs/broker-state?stream={id}")).await.0, 200);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn kept_records_stay_for_years_and_leave_a_month_after_their_stream_is_closed() {
+    for class in CLASSES {
+        let mut world = World::new();
+        world.retention_ms = FOREVER_MS;
+        let id = world.create(1, class).await;
+        world.write(id, "a customer's secret").await.unwrap();
+        let bytes = world.record_bytes(id);
+        world.step_clock(50 * YEAR_MS);
+        assert!(!world.exchange(id).collect(None).unwrap());
+        assert_eq!(world.record_bytes(id), bytes);
+        world.close(id).await;
+        for (days, is_stored) in [(0, true), (29, true), (2, false)] {
+            world.step_clock(days * 86_400_000);
+            world.exchange(id).collect(None).unwrap();
+            assert_eq!(world.volume.contains(b"a customer's secret"), is_stored, "{class:?}, {days}");
+        }
     }
 }
 

@@ -32,6 +32,8 @@ pub struct World {
     pub volume: FaultyVolume,
     pub registry: Arc<Registry>,
     pub clock: Clock,
+    /// The retention of new streams.
+    pub retention_ms: u64,
     step_ms: Arc<AtomicI64>,
 }
 
@@ -40,10 +42,15 @@ pub fn open(volume: &FaultyVolume, clock: &Clock) -> anyhow::Result<Arc<Registry
 }
 
 pub fn open_on(catalog: Arc<dyn Catalog>, clock: &Clock) -> anyhow::Result<Arc<Registry>> {
-    Registry::open(Options {
+    Registry::open(options(catalog, clock))
+}
+
+pub fn options(catalog: Arc<dyn Catalog>, clock: &Clock) -> Options {
+    Options {
         address: "127.0.0.1:1".into(),
         operator_tokens: Vec::new(),
         max_streams: 10,
+        idle_ms: None,
         streams: exchange::Options { history_ms: 60_000, ..exchange::Options::DEFAULT },
         cors: remuda_provider::http::cors(),
         catalog,
@@ -51,7 +58,7 @@ pub fn open_on(catalog: Arc<dyn Catalog>, clock: &Clock) -> anyhow::Result<Arc<R
         spawn: |task| drop(tokio::spawn(task)),
         sockets: |_, _| Router::new(),
         clock: clock.clone(),
-    })
+    }
 }
 
 pub fn record(stream: &Bytes32, lane: &Bytes32, now_ms: u64) -> StoredRecord {
@@ -67,7 +74,7 @@ impl World {
             (1_900_000_000_000 + u64::try_from(start.elapsed().as_millis()).unwrap())
                 .saturating_add_signed(step.load(Ordering::Relaxed))
         }));
-        Self { registry: open(&volume, &clock).unwrap(), volume, clock, step_ms }
+        Self { registry: open(&volume, &clock).unwrap(), volume, clock, retention_ms: 10_000, step_ms }
     }
 
     pub fn step_clock(&self, by_ms: i64) {
@@ -104,7 +111,7 @@ impl World {
     pub async fn try_create(&self, owner_nonce: u64, class: DeliveryClass) -> Result<Bytes32, Value> {
         let identity = Identity::open(self.registry.root()).unwrap();
         let config = StreamConfig {
-            retention_ms: 10_000,
+            retention_ms: self.retention_ms,
             retained_bytes_limit: 10 << 20,
             fast_batch_max_ms: 100,
             fast_batch_max_records: 64,

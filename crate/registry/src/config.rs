@@ -1,4 +1,6 @@
 //! Limits of a stream's configuration (§4.2), with the default governance values of §18.
+//!
+//! Retention may be longer than §18 allows, because a self-hosted provider sells no storage.
 
 use alloc::format;
 use alloc::string::String;
@@ -8,6 +10,8 @@ use remuda_wire::bound::{MAX_ATTEMPTS, MAX_BATCH_PAYLOAD_BYTES, MAX_BATCH_RECORD
 use remuda_wire::chain::{DeliveryClass, StreamConfig};
 
 const DAY_MS: u64 = 86_400_000;
+/// The retention of a stream that keeps its records until they are deleted. It is the largest exact JavaScript integer.
+pub const FOREVER_MS: u64 = (1 << 53) - 1;
 
 /// Checks a configuration.
 ///
@@ -18,16 +22,15 @@ pub fn validate(config: &StreamConfig, class: DeliveryClass) -> Result<(), Strin
     within("maxMessageBytes", message_bytes, 1..=262_144)?;
     within("maxLanes", config.max_lanes.into(), 1..=16_384)?;
     within("maxAppendBytesPerSec", config.max_append_bytes_per_sec, 0..=config.max_delivered_bytes_per_sec)?;
+    within("retentionMs", config.retention_ms, 1..=FOREVER_MS)?;
     match class {
         DeliveryClass::Standard => {
-            within("retentionMs", config.retention_ms, 1..=30 * DAY_MS)?;
             within("idempotencyHorizonMs", config.idempotency_horizon_ms, 0..=7 * DAY_MS)?;
             within("maxVisibilityMs", config.max_visibility_ms, 0..=900_000)?;
             within("defaultVisibilityMs", config.default_visibility_ms, 0..=config.max_visibility_ms)?;
             within("defaultMaxAttempts", config.default_max_attempts.into(), 1..=MAX_ATTEMPTS.into())
         }
         DeliveryClass::Fast => {
-            within("retentionMs", config.retention_ms, 1..=DAY_MS)?;
             within("fastBatchMaxMs", config.fast_batch_max_ms.into(), 1..=1_000)?;
             let max_records = MAX_BATCH_RECORDS.min(MAX_BATCH_PAYLOAD_BYTES / message_bytes);
             within("fastBatchMaxRecords", config.fast_batch_max_records.into(), 1..=max_records)

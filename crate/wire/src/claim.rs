@@ -31,11 +31,11 @@ object! {
         context: SigningContext,
         served_at: FinalizedView,
         stream_id: Bytes32,
-        /// The digest that the holder signed for the request.
+        /// The digest that the holder signed for the request. Zero in a claim that stands for skipped batches.
         request: Bytes32,
         /// The records before this point have expired.
         floor: StreamPoint,
-        /// The end of the stream.
+        /// The end of the stream, or of the skipped batches.
         head: StreamPoint,
         /// No record from `head` on was committed before this time. Zero states no time.
         as_of_ms: u64,

@@ -7,6 +7,7 @@ use crate::audit::HeldObject;
 use crate::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use crate::bytes::Bytes32;
 use crate::checkpoint::{CheckpointFrame, CheckpointReceipt};
+use crate::claim::HeadClaim;
 use crate::codec::{List, VersionOne};
 use crate::delivery::RecordDelivery;
 use crate::receipt::AppendReceipt;
@@ -22,6 +23,8 @@ pub const MAX_PAGE_BYTES: u32 = 4 << 20;
 pub const MAX_ENCODED_PAGE_BYTES: usize = 16 << 20;
 /// The most records that [`RangeStart::Last`] may ask for.
 pub const MAX_LAST_RECORDS: u32 = 10_000;
+/// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider that predates it ignores it.
+pub const SKIP_QUERY: &str = "skip";
 
 object! {
     /// A place between two records, in the total order of one stream. A standard stream has only epoch zero.
@@ -102,6 +105,8 @@ union! {
         Transition(transition: BrokerEpochTransition) = 3,
         /// On a standard stream, the first receipt of a chain at or after `until`.
         Link(receipt: AppendReceipt) = 4,
+        /// On a fast stream, it stands for batches without a record of the scope.
+        Skip(claim: HeadClaim) = 5,
     }
 }
 

@@ -1,7 +1,10 @@
 import { invalid } from "../common/arguments.js";
 import type { Loose, StreamClass, StreamConfig } from "./types.js";
 
-/** Stream settings to change. An omitted setting retains its value, or takes its default in a new stream. */
+/**
+ * Stream settings to change. An omitted setting retains its value, or takes its default in a new stream.
+ * On Remuda's provider, `retentionMs: Infinity` keeps records until they are deleted. It reads back as `Number.MAX_SAFE_INTEGER`.
+ */
 export type ConfigChanges = Partial<Loose<StreamConfig>>;
 
 const DAY_MS = 86_400_000n;
@@ -28,7 +31,12 @@ export function defaultConfig(streamClass: StreamClass): StreamConfig {
 export function changeConfig(config: StreamConfig, changes: ConfigChanges = {}): Loose<StreamConfig> {
   const unknown = Object.keys(changes).find((name) => !(name in config));
   if (unknown) throw invalid("config", `made of ${Object.keys(config).join(", ")}`, unknown);
-  return { ...config, ...changes };
+  return { ...config, ...changes, ...(changes.retentionMs === Infinity && { retentionMs: Number.MAX_SAFE_INTEGER }) };
+}
+
+/** Whether a retention is longer than CIP-39 allows, which only Remuda's provider offers. */
+export function keepsHistory(streamClass: StreamClass, retentionMs: number): boolean {
+  return retentionMs > (streamClass === "fast" ? DAY_MS : 30n * DAY_MS);
 }
 
 /** The form that the state stores. */

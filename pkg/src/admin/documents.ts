@@ -18,7 +18,7 @@ export type DocumentName = string | { lane: string };
 /** The result of `StreamAdmin.deleteDocument`: the document's lanes, and when their records leave the disk. */
 export interface DeletedDocument {
   lanes: string[];
-  /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. */
+  /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. Infinity if the stream keeps its records. */
   goneAtMs: number;
 }
 
@@ -61,7 +61,7 @@ export async function deleteDocument(
   await owner.state.change((state) => {
     state.deletedLanes = [...new Set([...(state.deletedLanes ?? []), ...lanes])];
   });
-  return { lanes, goneAtMs };
+  return { lanes, goneAtMs: Number.isSafeInteger(goneAtMs) ? goneAtMs : Infinity };
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */

@@ -57,6 +57,17 @@ export function requireKind(kind: Kind, stream: StreamRecord): void {
   agree(stream, "value of `encrypted`", kind.encrypted, stream.encrypted);
 }
 
+/** The retention that the owner has last set. A state without one has only the provider's word. */
+export function retentionOf({ config }: StreamState, stream: { config: { retentionMs?: bigint | number } }): number {
+  return config?.retentionMs ?? Number(stream.config.retentionMs);
+}
+
+/** Throws `admin/registry-mismatch` if the provider names another retention than the owner has set. */
+export function requireRetention(state: StreamState, stream: StreamRecord): void {
+  const [owners, claimed] = [retentionOf(state, stream), Number(stream.config.retentionMs)];
+  agree(stream, "`retentionMs`, which `configure` can set again,", owners, claimed);
+}
+
 /** Stores a change of the admin key that the owner has asked for. */
 export function noteAdminKey({ facts }: StreamState, adminKey: string): void {
   if (!facts) return;

@@ -4,9 +4,11 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { enableAuthors } from "./authors.js";
+import { defaultConfig, keepsHistory } from "./config.js";
 import { withCopyLease } from "./copy-lease.js";
 import { UNKNOWN_PLACES } from "./copy-places.js";
 import { type Copied, type CopyOptions, copyStream, countStream, withFiles } from "./copy-stream.js";
+import { retentionOf } from "./facts.js";
 import { requireCurrent } from "./generation.js";
 import { revoke } from "./revocation.js";
 import type { MigrationResult, StreamState } from "./state.js";
@@ -43,6 +45,7 @@ export async function migrateStream(options: MigrateOptions): Promise<MigrationR
 
 async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
+  await inheritRetention(options);
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
@@ -102,6 +105,17 @@ async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }
   const [source, target] = await Promise.all([from.read(), to.read()]);
   if (!copy && source.stream.deliveryClass !== target.stream.deliveryClass)
     throw invalid("copy", "a function for streams of different classes", copy);
+}
+
+/** A target with the default retention would drop a history that the source keeps. */
+async function inheritRetention({ from, to, signal }: MigrateOptions): Promise<void> {
+  const state = await from.state.load();
+  if (state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
+  const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
+  const [retentionMs, targetMs] = [retentionOf(state, source), retentionOf(await to.state.load(), target)];
+  const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
+  if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
+    await to.configure({ retentionMs }, signal && { signal });
 }
 
 async function copyData(options: MigrateOptions): Promise<Copied> {

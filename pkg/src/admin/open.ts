@@ -5,7 +5,7 @@ import { enableAuthors } from "./authors.js";
 import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
 import type { ConfigChanges } from "./config.js";
-import { changeConfig, defaultConfig } from "./config.js";
+import { changeConfig, defaultConfig, toNumbers } from "./config.js";
 import { adminError } from "./error.js";
 import { requireKind } from "./facts.js";
 import type { OwnerKeys } from "./keys.js";
@@ -202,6 +202,7 @@ async function create(
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
   const config = changeConfig(defaultConfig(deliveryClass), options.config);
+  let isCreated = false;
   if (!(await owner.chain.find(owner.streamId))) {
     const { redirection, members } = await owner.state.load();
     if (isKnown || redirection || members.length > 0) throw await whyMissing(owner);
@@ -220,7 +221,10 @@ async function create(
       priceQuote: options.priceQuote ?? null,
     });
     // Another process may have been first, or only the answer was lost.
-    await creating.catch(async (thrown: unknown) => (await owner.chain.find(owner.streamId)) ?? Promise.reject(thrown));
+    isCreated = await creating.then(
+      () => true,
+      async (thrown: unknown) => ((await owner.chain.find(owner.streamId)) ? false : Promise.reject(thrown)),
+    );
   }
   const { stream } = await owner.read();
   if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
@@ -229,5 +233,12 @@ async function create(
       `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
     );
   }
+  // State without a configuration, for instance after its loss, takes the provider's if the caller confirms the retention.
+  const isConfirmed =
+    options.config?.retentionMs !== undefined && Number(config.retentionMs) === Number(stream.config.retentionMs);
+  if (isCreated || (isConfirmed && !(await owner.state.load()).config))
+    await owner.state.change((state) => {
+      state.config ??= toNumbers(isCreated ? config : stream.config);
+    });
   return stream;
 }

@@ -5,6 +5,7 @@ import { withCopyLease } from "./copy-lease.js";
 import { ALL_LOST } from "./copy-places.js";
 import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
 import { adminError } from "./error.js";
+import { retentionOf } from "./facts.js";
 import { isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import { type NamedStream, NameRecord, type StartedRecovery } from "./names.js";
@@ -130,7 +131,7 @@ async function runSteps(
   // An earlier call may have closed the stream meanwhile.
   const record = isLost ? null : (await owner.read()).stream;
   const authors = Boolean(draft.authors ?? options.authors);
-  const config = (isLost && draft.config) || source.config;
+  const config = { ...((isLost && draft.config) || source.config), retentionMs: retentionOf(draft, source) };
   const kind = { class: source.class, encrypted: source.encrypted, config, authors };
   const to = await createByNonce(named, BigInt(`0x${recovery.successorNonce}`), { ...options, ...kind });
   const lock = (state: StreamState): void => {

@@ -65,7 +65,7 @@ export interface StreamState extends NameState {
   successor?: string;
   /** Present if this stream has replaced another. */
   redirection?: Redirection;
-  /** The configuration that the owner has last set, for a recovery without the provider. */
+  /** The configuration that the owner has last set. A copy takes its retention, and a recovery without the provider all of it. */
   config?: Record<string, number>;
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];

@@ -15,6 +15,7 @@ import { changeConfig, toNumbers } from "./config.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
+import { requireRetention } from "./facts.js";
 import { account, requireCurrent } from "./generation.js";
 import type { GrantRequest } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
@@ -155,16 +156,19 @@ export class StreamAdmin {
     return abortable(options, () => rotateAdminKey(this.owner, this.state, options));
   }
 
-  /** Changes fields of the configuration. */
+  /**
+   * Changes fields of the configuration.
+   * Without `retentionMs`, it throws `admin/registry-mismatch` if the provider names another one than the state.
+   */
   async configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
-    const config = changeConfig((await this.read(options)).stream.config, changes);
+    const { stream } = await this.read(options);
+    const config = changeConfig(stream.config, changes);
+    if (changes?.retentionMs === undefined && !this.owner.chain.isIndependent)
+      requireRetention(await this.state.load(), stream);
     await this.submit(
       { type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false },
       options,
     );
-    await this.state.change((state) => {
-      state.config = toNumbers(config);
-    });
   }
 
   /** Closes the stream for good. Nobody can read or append afterwards. */
@@ -188,7 +192,7 @@ export class StreamAdmin {
   /**
    * Closes a Yjs document for good, and deletes its snapshots and archived records from Remuda's provider.
    * Records within retention leave the disk by `goneAtMs`. `now` prunes the stream through them at once, so a subscriber
-   * of another lane who is behind gets a gap. It needs the operator token.
+   * of another lane who is behind gets a gap. A stream with over a day of retention refuses `now`. It needs the operator token.
    * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
@@ -196,11 +200,16 @@ export class StreamAdmin {
   }
 
   /** Encodes any instruction and submits it as the owner. */
-  submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
+  async submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
     const { voidsGrants, activatesKey } = effectsOf(instruction);
-    return voidsGrants || activatesKey
+    await (voidsGrants || activatesKey
       ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
-      : abortable(options, () => this.owner.submit(instruction));
+      : abortable(options, () => this.owner.submit(instruction)));
+    const config = instruction.type === "UpdateStream" && instruction.streamId === this.streamId && instruction.config;
+    if (config)
+      await this.state.change((state) => {
+        state.config = toNumbers(config);
+      });
   }
 
   /** A client with memory storage, every verb and every data key. Close it when you are done. */

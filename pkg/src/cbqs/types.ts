@@ -15,12 +15,14 @@ export type { Failure, Remedy, Role };
  * What was really verified about an item, never more than its subscription's mode allows.
  *
  * - `lane-set`: the signed checkpoint commits exactly these records of this lane (CIP-39 §12.2.1). It says nothing of other lanes.
+ * - `claimed`: as `lane-set`, but only the provider's signed claims say that the batches around it have no record of these lanes.
+ *   `from: { last }` and `loadEarlier` give it for a quiet lane of a busy stream.
  * - `full-batch`: the whole batch was recomputed, every lane, every sequence (CIP-39 §12.2).
  * - `receipt`: the provider signed a receipt for this record, and it follows the receipt before it: in its lane, and in the whole stream where
  *   every lane is subscribed (CIP-39 §14.1).
  * - `transition`: the provider signed this change of broker epoch, and it follows our history (CIP-39 §12.1).
  */
-export type Assurance = "lane-set" | "full-batch" | "receipt" | "transition";
+export type Assurance = "lane-set" | "claimed" | "full-batch" | "receipt" | "transition";
 
 /** What records of both classes have. Each was durably stored with its position before it was handed out. */
 export interface RecordFields extends AuthorFields {
@@ -47,7 +49,7 @@ export interface RecordItem extends RecordFields {
   sequence: bigint;
   /** The digest of the checkpoint that covers it. */
   checkpoint: string;
-  assurance: "lane-set" | "full-batch";
+  assurance: "lane-set" | "claimed" | "full-batch";
 }
 
 /** A verified record of a standard stream. */

@@ -172,8 +172,9 @@ const ACTIONS: Record<string, Action> = {
     async run(values, name, document) {
       const admin = await open(values, name);
       const deleted = await admin.deleteDocument(documentOf(values, document), { now: values.now ?? false });
-      const goneAt = new Date(deleted.goneAtMs).toISOString();
-      return report(values, deleted, `The document ${quoted(document)} is deleted. It leaves the disk by ${goneAt}.`);
+      const goneAt = new Date(deleted.goneAtMs).toJSON();
+      const rest = goneAt ? `It leaves the disk by ${goneAt}.` : "Its records stay until the stream is migrated.";
+      return report(values, deleted, `The document ${quoted(document)} is deleted. ${rest}`);
     },
   },
   "restore-document": { counts: [2], options: ["lane"], run: restore },
@@ -329,8 +330,10 @@ function configOf({ set = [] }: Values): ConfigChanges {
   return Object.fromEntries(set.map(parseSetting));
 }
 
-function parseSetting(setting: string): [string, bigint] {
+function parseSetting(setting: string): [string, bigint | number] {
+  if (setting === "retentionMs=Infinity") return ["retentionMs", Infinity];
   const [, field, value] = /^(\w+)=(\d+)$/.exec(setting) ?? [];
-  if (!field || !value) throw invalid("--set", "FIELD=NUMBER, such as retentionMs=3600000", setting);
+  if (!field || !value)
+    throw invalid("--set", "FIELD=NUMBER, such as retentionMs=3600000 or retentionMs=Infinity", setting);
   return [field, toU64(BigInt(value), field)];
 }

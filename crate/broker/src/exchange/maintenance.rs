@@ -7,12 +7,13 @@ use anyhow::{anyhow, Result};
 use remuda_store::{Read, Rows};
 use remuda_wire::chain::{DeliveryClass, StreamStatus};
 use remuda_wire::Bytes32;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Exchange;
+use crate::batches::{self, RECORDS};
 use crate::documents::retention;
 use crate::documents::versions::DELETED;
-use crate::expiry::Cutoff;
+use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
 use crate::lane_index::{Place, BATCHES};
 use crate::quota::Budget;
 use crate::table::{Cell, Step};
@@ -28,7 +29,7 @@ const KEPT: [&[u8]; 3] = [b"chain\0", b"meta\0", b"transitions\0"];
 const TICK_MS: u64 = 1_000;
 
 /// What a stream holds. Sizes are in bytes.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Usage {
     /// The size of each budget.
@@ -110,7 +111,7 @@ impl Exchange {
         self.log.tail.age();
         self.key_stream.iter().for_each(|keys| keys.log().tail.age());
         if matches!(records.stream.status, StreamStatus::Closed | StreamStatus::DataExpired) {
-            return self.purge(cutoff(retention_ms));
+            return self.purge(cutoff(retention_ms.min(CIP39_RETENTION_MS)));
         }
         // Pruning signs floors and the ends of leases.
         if self.env.store.loss().is_some() {
@@ -133,7 +134,36 @@ impl Exchange {
         Ok(has_pruned)
     }
 
-    /// Deletes a closed stream's data once its retention has passed. Nobody can read it any more.
+    /// When [`Self::collect`] is next needed for the records, if nobody writes. `None` without records.
+    ///
+    /// Records may stay a tenth of their retention too long, and those of a deleted lane a minute.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn next_expiry_ms(&self) -> Result<Option<u64>> {
+        let (store, stream) = (&*self.env.store, self.env.stream());
+        let retention_ms = stream.config.retention_ms;
+        if let Some(at_ms) = CLOSED_AT.get(store)? {
+            return Ok(Some(at_ms.saturating_add(retention_ms.min(CIP39_RETENTION_MS) + TICK_MS)));
+        }
+        let oldest_ms = match RECORDS.first(store, (0, 0)..=(u64::MAX, u64::MAX))? {
+            Some(((epoch, sequence), _)) => {
+                batches::checkpoint_covering(store, epoch, sequence)?.map(|receipt| receipt.committed_at_ms)
+            }
+            None => self.log.record(store, self.log.state(store)?.first_retained)?.map(|it| it.receipt.committed_at_ms),
+        };
+        let mut pause_ms = (retention_ms / 10).max(TICK_MS);
+        for row in DELETED.all(store) {
+            if row?.1 {
+                pause_ms = pause_ms.min(60_000);
+            }
+        }
+        // A stamp in the future counts from now, as in `Cutoff`.
+        let now_ms = self.env.now_ms();
+        Ok(oldest_ms.map(|at_ms| (at_ms.min(now_ms) + retention_ms + TICK_MS).max(now_ms + pause_ms)))
+    }
+
+    /// Deletes a closed stream's data after its retention, and at most 30 days. Nobody can read it any more.
     fn purge(&self, cutoff: Cutoff) -> Result<bool> {
         let has_purged = Step::repeat(&self.env.store, |transaction, step| {
             match CLOSED_AT.get(transaction)? {
@@ -266,6 +296,11 @@ impl Exchange {
     /// Whether a persistent connection has a session.
     pub fn has_connections(&self) -> bool {
         self.sessions.has_sockets(self.env.now_ms())
+    }
+
+    /// Whether any session is open. A long-poll session can outlast its client by an hour.
+    pub fn has_sessions(&self) -> bool {
+        self.sessions.count(self.env.now_ms()) > 0
     }
 
     /// What the stream holds now.

@@ -7,13 +7,10 @@ use remuda_wire::frame::ServerMessage;
 use super::index::{self, Order};
 use super::rows::{Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
-use crate::expiry::Cutoff;
+use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
 use crate::log::LANES;
 use crate::quota::{Budget, Member};
 use crate::table::{Step, STEP_ROWS};
-
-/// No pin can be set further ahead than the longest retention. One that is was set before the clock stepped back.
-const LONGEST_PIN_MS: u64 = 30 * 86_400_000;
 
 impl Groups {
     /// Prunes the expired records that no group pins, and then the groups' own rows. Returns whether anything changed.
@@ -53,9 +50,11 @@ impl Groups {
         Ok(has_worked)
     }
 
+    /// No pin can be set further ahead than the retention. One that is was set before the clock stepped back.
     fn is_pinning(&self, row: &GroupRow) -> bool {
         let now = self.log.env.now_ms();
-        !row.deleted && (now..=now.saturating_add(LONGEST_PIN_MS)).contains(&row.config.retention_pin_until_ms)
+        let longest_ms = self.log.env.chain.records().stream.config.retention_ms.max(CIP39_RETENTION_MS);
+        !row.deleted && (now..=now.saturating_add(longest_ms)).contains(&row.config.retention_pin_until_ms)
     }
 
     /// Ends the cycles of expired records, unless the group pins them.

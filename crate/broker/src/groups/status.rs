@@ -3,14 +3,14 @@
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{GroupConfig, GroupMode, GroupStart};
 use remuda_wire::Signed;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::index::{self, Counts, Order};
 use super::rows::{GroupId, GroupRow};
 use super::{Groups, GROUPS};
 
 /// The unfinished jobs and the dead letters of a group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Depth {
     /// Jobs that no worker holds, including delayed ones.
     pub waiting: u64,

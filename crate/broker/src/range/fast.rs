@@ -11,6 +11,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, List};
 
 use super::page::PageBuilder;
+use super::skip::Skips;
 use crate::batches::{self, CHECKPOINTS, RECORDS};
 use crate::broker::Broker;
 use crate::lane_index::{Place, BATCHES};
@@ -22,7 +23,7 @@ const fn point(broker_epoch: u64, next_sequence: u64) -> StreamPoint {
     StreamPoint { broker_epoch, next_sequence }
 }
 
-pub(super) fn read(broker: &Broker, query: &RangeQuery) -> Result<RangePage> {
+pub(super) fn read(broker: &Broker, query: &RangeQuery, may_skip: bool) -> Result<RangePage> {
     let head = broker.head().borrow().clone();
     let head = point(head.epoch, head.next_sequence);
     let end = query.until.map_or(Ok(head), |until| batch_end(broker, until.min(head)))?;
@@ -49,7 +50,13 @@ pub(super) fn read(broker: &Broker, query: &RangeQuery) -> Result<RangePage> {
         return page.finish(RangeEnd::Diverged);
     }
     page.backlog = backlog(broker, start, head)?;
-    let end = fill(broker, &query.scope, start, end, &mut page)?;
+    let is_first = matches!(query.start, RangeStart::Last(_));
+    let may_skip = may_skip && !page.is_full() && (is_first || matches!(query.start, RangeStart::Continue(_)));
+    let skips = if may_skip { Skips::plan(broker, &query.scope, start, end)? } else { None };
+    if let Some(skips) = skips.as_ref().filter(|_| is_first) {
+        page.push(RangeEntry::Skip(skips.sign(start, start)?));
+    }
+    let end = fill(broker, &query.scope, (start, end), skips.as_ref(), &mut page)?;
     page.finish(end)
 }
 
@@ -96,13 +103,17 @@ fn backlog(broker: &Broker, start: StreamPoint, head: StreamPoint) -> Result<u64
 fn fill(
     broker: &Broker,
     scope: &LaneScope,
-    mut at: StreamPoint,
-    end: StreamPoint,
+    (mut at, end): (StreamPoint, StreamPoint),
+    skips: Option<&Skips<'_>>,
     page: &mut PageBuilder,
 ) -> Result<RangeEnd> {
     while at < end {
         if page.is_full() {
             return Ok(RangeEnd::More(at));
+        }
+        if let Some(claim) = skips.map(|skips| skips.after(at)).transpose()?.flatten() {
+            at = claim.head;
+            page.push(RangeEntry::Skip(claim));
         }
         // The floor is read after the checkpoint, so a batch that is pruned in between is not skipped.
         let receipt = batches::checkpoint_covering(&*broker.env.store, at.broker_epoch, at.next_sequence)?;

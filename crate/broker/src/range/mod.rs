@@ -2,6 +2,7 @@
 
 mod fast;
 mod page;
+mod skip;
 mod standard;
 
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
@@ -12,11 +13,11 @@ use remuda_wire::range::{RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
 use crate::documents::Denied;
 use crate::exchange::Exchange;
 
-/// One page of the main stream.
+/// One page of the main stream. With `may_skip`, signed claims may stand for batches without a record of the scope.
 ///
 /// # Errors
 /// When the grant lacks REPLAY or a lane, the query exceeds a limit, or the store fails.
-pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery) -> Result<RangePage, Denied> {
+pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<RangePage, Denied> {
     if !grant.verbs.contains(Verb::Replay) {
         return Err(Denied::Forbidden("the grant lacks REPLAY".into()));
     }
@@ -30,7 +31,7 @@ pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery) -> Res
         return Err(Denied::malformed(format!("a range has at most {MAX_PROOF_LANES_PER_SUBSCRIPTION} lanes")));
     }
     Ok(match exchange.env.stream().delivery_class {
-        DeliveryClass::Fast => fast::read(&exchange.broker, query)?,
+        DeliveryClass::Fast => fast::read(&exchange.broker, query, may_skip)?,
         DeliveryClass::Standard => standard::read(&exchange.log_of(&exchange.env.stream_id()), query)?,
     })
 }

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::checkpoint::{CheckpointReceipt, LaneProof};
+use remuda_wire::claim::{HeadClaim, LaneHead};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, StreamPoint, MAX_PAGE_BYTES, MAX_PAGE_ENTRIES};
 use remuda_wire::receipt::AppendReceipt;
@@ -43,6 +44,7 @@ impl PageBuilder {
             }
             RangeEntry::Transition(_) => BrokerEpochTransition::MIN_BYTES,
             RangeEntry::Link(_) => AppendReceipt::MIN_BYTES,
+            RangeEntry::Skip(claim) => HeadClaim::MIN_BYTES + LaneHead::MIN_BYTES * claim.lanes.len(),
         };
         self.entries.push(entry);
     }

@@ -137,7 +137,15 @@ impl Engine {
 
     pub(super) fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
         let (grant, time_ms) = (self.config.grant.clone(), self.clock.provider_ms(now_ms));
-        self.outputs.push_back(Output::ReadRange { asker, request: Box::new(RangeRequest { query, grant, time_ms }) });
+        let may_skip = match asker {
+            RangeAsker::Reader(id) => {
+                self.routes.get(&id).and_then(|key| self.subscriptions.get(key)).is_some_and(|it| it.catch_up.may_skip)
+            }
+            RangeAsker::Command(_) => true,
+            RangeAsker::Probe(_) | RangeAsker::Recording => false,
+        };
+        let request = Box::new(RangeRequest { query, grant, time_ms, may_skip });
+        self.outputs.push_back(Output::ReadRange { asker, request });
     }
 
     /// Where a subscription that opens now starts its range. `None` means that it opens in the session.
@@ -180,7 +188,11 @@ impl Engine {
 
     /// Requests a page for a subscription whose verifier is open under `id`.
     pub(super) fn request_page(&mut self, key: PositionKey, id: Bytes32, start: RangeStart, now_ms: u64) {
+        let is_recorded = self.recorder_of(&key).is_some();
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        let scope = subscription.spec.scope();
+        // An audit links every frame, and an unconfirmed append needs every transition.
+        let needs_all = is_recorded || self.outbox.first_provisional(|lane| scope.contains(lane)).is_some();
         let from = match &start {
             RangeStart::Resume(position) => Some(position.point),
             RangeStart::Continue(point) => Some(*point),
@@ -192,8 +204,13 @@ impl Engine {
         }
         (catch_up.is_reading, catch_up.expects_genesis) =
             (true, start == RangeStart::First && subscription.spec.is_fast());
+        catch_up.may_skip = match start {
+            RangeStart::Last(count) => count > 0 && !needs_all,
+            RangeStart::Continue(_) => catch_up.may_skip,
+            RangeStart::First | RangeStart::Resume(_) => false,
+        };
         let max_bytes = catch_up.ask(from, now_ms);
-        let query = RangeQuery { version: VersionOne, scope: subscription.spec.scope(), start, until: None, max_bytes };
+        let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes };
         self.request_range(RangeAsker::Reader(id), query, now_ms);
     }
 
@@ -201,6 +218,10 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
+        if catch_up.asked_from.is_none() {
+            catch_up.may_skip &= matches!(page.entries.first(), Some(RangeEntry::Skip(_)));
+        }
+        let may_skip = catch_up.may_skip;
         if catch_up.expects_genesis {
             match page.entries.first() {
                 Some(RangeEntry::Transition(first)) if first.previous_lineage.is_none() => {
@@ -227,6 +248,7 @@ impl Engine {
                     Work::Checkpoint(Box::new(frame))
                 }
                 RangeEntry::Transition(transition) if is_fast => Work::Adopt(id, Rc::new(transition)),
+                RangeEntry::Skip(claim) if may_skip => step(RangeStep::Skip(claim)),
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
             });
         }
@@ -257,6 +279,10 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
+            RangeStep::Skip(claim) => match &mut subscription.verifier {
+                Some(Verifier::Fast(verifier)) => verifier.handle_skip(claim, &self.keys)?,
+                _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
+            },
             RangeStep::Head(latest) => {
                 let authority =
                     Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };

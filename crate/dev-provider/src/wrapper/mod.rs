@@ -119,13 +119,13 @@ impl Endpoint for Wrapper {
         Box::pin(self.poll(frame))
     }
 
-    fn range(&self, grant: &StreamGrant, query: &RangeQuery) -> Result<Option<RangePage>, Denied> {
+    fn range(&self, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<Option<RangePage>, Denied> {
         let Site { liar, keys, exchange, .. } = &*self.site;
         // An honest page would lead a client past a lie of the session.
         if self.site.lacks_ranges || liar.lies().iter().any(|lie| lie.part() != Part::Range) {
             return Ok(None);
         }
-        let mut page = range::read(exchange, grant, query)?;
+        let mut page = range::read(exchange, grant, query, may_skip)?;
         if !liar.lies().is_empty() {
             liar.bend_page(&mut page, keys)?;
         }

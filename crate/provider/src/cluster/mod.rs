@@ -78,8 +78,6 @@ pub struct Report {
     pub is_database_replicated: bool,
     /// The streams of the whole cluster that have lost commits and await their recovery. A service counts as one.
     pub stopped_streams: u64,
-    /// The streams that it has open.
-    pub open_streams: u64,
     /// Requests that it passed to another node.
     pub forwarded: u64,
     /// Leases that it lost without releasing them.
@@ -124,7 +122,6 @@ impl Node {
             is_database_up: self.is_database_up(),
             is_database_replicated: self.database.is_replicated(),
             stopped_streams: u64::try_from(self.database.losses().len()).unwrap_or(u64::MAX),
-            open_streams: u64::try_from(self.registry.loaded().len()).unwrap_or(u64::MAX),
             forwarded: self.forwarded.load(Ordering::Relaxed),
             lost_leases: self.lost_leases.load(Ordering::Relaxed),
         }

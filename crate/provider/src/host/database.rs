@@ -41,9 +41,6 @@ pub(super) struct DatabaseSettings {
     /// How long the streams of a failed node wait for another node, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 5_000, value_parser = value_parser!(u64).range(500..=600_000))]
     lease_ms: u64,
-    /// How long a stream stays open without a request or a connection, in milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 60_000, value_parser = value_parser!(u64).range(1_000..))]
-    idle_ms: u64,
 }
 
 /// The URL can hold a password.
@@ -80,7 +77,7 @@ impl DatabaseSettings {
     }
 
     /// `None` without `--database`. `ip` is the address that clients connect to.
-    pub fn join(&self, ip: IpAddr) -> Result<Option<Joined>> {
+    pub fn join(&self, ip: IpAddr, idle_ms: u64) -> Result<Option<Joined>> {
         let Some(url) = &self.database else { return Ok(None) };
         let identity = Arc::new(Identity::from_seed(key::require(self.key_file.as_deref())?));
         let peers = bind(self.peer_listen.unwrap_or(SocketAddr::new(ip, 0)))?;
@@ -94,7 +91,7 @@ impl DatabaseSettings {
             None => listening.to_string(),
         };
         tracing::info!("other nodes reach this one at {address}");
-        let timeouts = Timeouts { lease: Duration::from_millis(self.lease_ms), idle_ms: self.idle_ms };
+        let timeouts = Timeouts { lease: Duration::from_millis(self.lease_ms), idle_ms };
         Ok(Some(Joined { database: Arc::new(self.connect(url, address)?), identity, peers, timeouts }))
     }
 }

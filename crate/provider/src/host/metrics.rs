@@ -1,27 +1,39 @@
-//! `GET /metrics` in the OpenMetrics text format. The values are read from the streams at each scrape.
+//! `GET /metrics` in the OpenMetrics text format. The values are read from the streams or their notes at each scrape.
 
+use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::time::Duration;
 
+use axum::body::Body;
 use axum::http::header;
-use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::Router;
+use futures_util::{stream, StreamExt};
+use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::counter::{ConstCounter, Counter};
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
-use prometheus_client::registry::{Metric, Registry as Metrics};
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::MetricType;
+use prometheus_client::registry::Registry as Metrics;
+use remuda_broker::exchange::Usage;
+use remuda_broker::groups::Depth;
 use remuda_broker::quota::Budget;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
 
 use super::guard::Guard;
 use crate::cluster::{self, Node};
-use crate::problem::Problem;
-use crate::registry::{Registry, Report};
+use crate::registry::{Figures, Queue, Registry};
 use crate::service::Running;
 
-type Labels = Vec<(&'static str, String)>;
-type Level = Gauge<u64, std::sync::atomic::AtomicU64>;
+const CHUNK_BYTES: usize = 60 << 10;
+/// A scraper that reads nothing for this long is dropped.
+const STALL: Duration = Duration::from_secs(60);
+
+type Labels<'a> = Vec<(&'a str, &'a str)>;
+type Read<T> = fn(&T) -> u64;
 
 /// What has figures beside the registry.
 #[derive(Clone)]
@@ -32,69 +44,135 @@ pub(super) enum Sources {
 
 pub(super) fn routes(registry: Arc<Registry>, guard: Arc<Guard>, sources: Sources) -> Router {
     let scrape = async move || {
-        let work = tokio::task::spawn_blocking(move || anyhow::Ok(render(&registry, &guard, &sources)?));
-        let text = work.await.map_err(anyhow::Error::from)??;
-        Ok::<_, Problem>(
-            ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], text)
-                .into_response(),
-        )
+        let (sender, mut chunks) = mpsc::channel(2);
+        tokio::task::spawn_blocking(move || {
+            let mut text = Chunks { text: String::new(), sender, runtime: Handle::current() };
+            // A cut text lacks its `# EOF`, so Prometheus refuses it.
+            if render(&mut text, &registry, &guard, &sources).and_then(|()| text.send()).is_err() {
+                tracing::warn!("a scrape of the metrics was not read to its end");
+            }
+        });
+        let body =
+            Body::from_stream(stream::poll_fn(move |context| chunks.poll_recv(context)).map(Ok::<String, Infallible>));
+        ([(header::CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")], body)
     };
     Router::new().route("/metrics", get(scrape))
 }
 
-fn family<M: Default>(metrics: &mut Metrics, name: &str, help: &str) -> Family<Labels, M>
-where
-    Family<Labels, M>: Metric,
-{
-    let family = Family::default();
-    metrics.register(name, help, family.clone());
-    family
+/// Sends the text while it is written. Each stream adds about 2 kB.
+struct Chunks {
+    text: String,
+    sender: mpsc::Sender<String>,
+    runtime: Handle,
 }
 
-fn render(registry: &Registry, guard: &Guard, sources: &Sources) -> Result<String, std::fmt::Error> {
-    let metrics = &mut Metrics::with_prefix("remuda");
-    let up = family::<Level>(metrics, "stream_up", "1 unless the stream is quarantined or its storage fails");
-    let used = family::<Level>(metrics, "stream_used_bytes", "The use of each budget");
-    let limit = family::<Level>(metrics, "stream_limit_bytes", "The size of each budget");
-    let disk = family::<Level>(metrics, "stream_disk_bytes", "The size of the stream's files");
-    let sessions = family::<Level>(metrics, "stream_sessions", "Open sessions");
-    let requests = family::<Counter>(metrics, "requests", "Requests that succeeded");
-    let appends = family::<Counter>(metrics, "appends", "Appends that succeeded");
-    let refusals = family::<Counter>(metrics, "refusals", "Refused requests and sessions");
-    let commits = family::<Counter>(metrics, "commits", "Durable commits");
-    let failures = family::<Counter>(metrics, "failed_commits", "Commits that the storage refused");
-    for Report { stream_id, problem, usage, counters, commits: (succeeded, failed), .. } in &registry.reports() {
-        let stream = vec![("stream", stream_id.clone())];
-        let with = |name, value: &str| [stream.clone(), vec![(name, value.to_owned())]].concat();
-        let open = u64::try_from(usage.sessions).unwrap_or(u64::MAX);
-        for (family, value) in [(&up, problem.is_none().into()), (&disk, usage.disk_bytes), (&sessions, open)] {
-            family.get_or_create(&stream).set(value);
-        }
-        for (name, budget, bytes) in [
-            ("records", Budget::Records, usage.record_bytes),
-            ("snapshots", Budget::Snapshots, usage.snapshot_bytes),
-            ("archive", Budget::Archive, usage.archive_bytes),
-            ("bookkeeping", Budget::Bookkeeping, usage.bookkeeping_bytes),
-            ("files", Budget::Files, usage.file_bytes),
-        ] {
-            used.get_or_create(&with("budget", name)).set(bytes);
-            limit.get_or_create(&with("budget", name)).set(budget.size(usage.limit_bytes));
-        }
-        for (family, count) in
-            [(&requests, counters.requests), (&appends, counters.appends), (&commits, *succeeded), (&failures, *failed)]
-        {
-            family.get_or_create(&stream).inc_by(count);
-        }
-        for (code, count) in &counters.refusals {
-            refusals.get_or_create(&with("code", code.name())).inc_by(*count);
-        }
+impl Chunks {
+    fn send(&mut self) -> std::fmt::Result {
+        let sending = self.sender.send_timeout(std::mem::take(&mut self.text), STALL);
+        self.runtime.block_on(sending).map_err(|_| std::fmt::Error)
     }
+}
+
+impl std::fmt::Write for Chunks {
+    fn write_str(&mut self, text: &str) -> std::fmt::Result {
+        self.text.push_str(text);
+        if self.text.len() >= CHUNK_BYTES {
+            self.send()?;
+        }
+        Ok(())
+    }
+}
+
+/// The series of every stream.
+#[derive(Debug)]
+struct Streams(Vec<Figures>);
+
+impl Streams {
+    /// `series` gives the further labels and the value of each series of one stream.
+    fn family<'a, S: IntoIterator<Item = (Labels<'a>, u64)>>(
+        &'a self,
+        encoder: &mut DescriptorEncoder<'_>,
+        (name, help, kind): (&str, &str, MetricType),
+        series: impl Fn(&'a Figures) -> S,
+    ) -> std::fmt::Result {
+        let mut family = encoder.encode_descriptor(name, help, None, kind)?;
+        for stream in &self.0 {
+            let id = stream.id.to_string();
+            for (more, value) in series(stream) {
+                let labels = [&[("stream", id.as_str())], &more[..]].concat();
+                let encoder = family.encode_family(&labels)?;
+                match kind {
+                    MetricType::Counter => ConstCounter::new(value).encode(encoder)?,
+                    _ => ConstGauge::new(value).encode(encoder)?,
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn budgets(usage: &Usage) -> [(Labels<'static>, Budget, u64); 5] {
+    [
+        ("records", Budget::Records, usage.record_bytes),
+        ("snapshots", Budget::Snapshots, usage.snapshot_bytes),
+        ("archive", Budget::Archive, usage.archive_bytes),
+        ("bookkeeping", Budget::Bookkeeping, usage.bookkeeping_bytes),
+        ("files", Budget::Files, usage.file_bytes),
+    ]
+    .map(|(name, budget, bytes)| (vec![("budget", name)], budget, bytes))
+}
+
+impl Collector for Streams {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        use MetricType::{Counter, Gauge};
+        let encoder = &mut encoder;
+        let single: [(_, Read<Figures>); 7] = [
+            (("stream_up", "1 unless the stream is quarantined or its storage fails.", Gauge), |it| it.is_up.into()),
+            (("stream_disk_bytes", "The size of the stream's files.", Gauge), |it| it.usage.disk_bytes),
+            (("stream_sessions", "Open sessions.", Gauge), |it| u64::try_from(it.usage.sessions).unwrap_or(u64::MAX)),
+            (("requests", "Requests that succeeded.", Counter), |it| it.totals.requests),
+            (("appends", "Appends that succeeded.", Counter), |it| it.totals.appends),
+            (("commits", "Durable commits.", Counter), |it| it.totals.commits),
+            (("failed_commits", "Commits that the storage refused.", Counter), |it| it.totals.failed_commits),
+        ];
+        for (family, read) in single {
+            self.family(encoder, family, |it| [(Vec::new(), read(it))])?;
+        }
+        self.family(encoder, ("stream_used_bytes", "The use of each budget.", Gauge), |it| {
+            budgets(&it.usage).map(|(labels, _, bytes)| (labels, bytes))
+        })?;
+        self.family(encoder, ("stream_limit_bytes", "The size of each budget.", Gauge), |it| {
+            budgets(&it.usage).map(|(labels, budget, _)| (labels, budget.size(it.usage.limit_bytes)))
+        })?;
+        self.family(encoder, ("refusals", "Refused requests and sessions.", Counter), |it| {
+            it.totals.refusals.iter().map(|(code, count)| (vec![("code", code.as_str())], *count))
+        })?;
+        let depths: [(_, _, Read<Depth>); 3] = [
+            ("queue_waiting_jobs", "The depth of a group's queue, without leased jobs.", |it| it.waiting),
+            ("queue_leased_jobs", "Jobs that a worker holds.", |it| it.leased.into()),
+            ("queue_dead_letters", "Dead letters that can be redriven.", |it| it.dead),
+        ];
+        for (name, help, read) in depths {
+            self.family(encoder, (name, help, Gauge), |it| {
+                it.queues
+                    .iter()
+                    .map(|Queue { lane, group, depth }| (vec![("lane", &**lane), ("group", group)], read(depth)))
+            })?;
+        }
+        Ok(())
+    }
+}
+
+fn render(text: &mut Chunks, registry: &Registry, guard: &Guard, sources: &Sources) -> std::fmt::Result {
+    let metrics = &mut Metrics::with_prefix("remuda");
+    metrics.register_collector(Box::new(Streams(registry.figures())));
+    let open = ConstGauge::new(u64::try_from(registry.loaded().len()).unwrap_or(u64::MAX));
+    metrics.register("open_streams", "Streams that this process has open", open);
     metrics.register(
         "rate_limited",
         "Requests over --requests-per-second",
         ConstCounter::new(guard.rate_limited.load(Ordering::Relaxed)),
     );
-    register_queues(metrics, registry);
     // A scrape must not wait for a database that is down.
     if !matches!(sources, Sources::Node(node) if !node.report().is_database_up) {
         register_backup(metrics, registry);
@@ -107,22 +185,7 @@ fn render(registry: &Registry, guard: &Guard, sources: &Sources) -> Result<Strin
         }
     };
     services.iter().for_each(|service| (service.metrics)(metrics));
-    let mut text = String::new();
-    encode(&mut text, metrics)?;
-    Ok(text)
-}
-
-fn register_queues(metrics: &mut Metrics, registry: &Registry) {
-    let waiting = family::<Level>(metrics, "queue_waiting_jobs", "The depth of a group's queue, without leased jobs");
-    let leased = family::<Level>(metrics, "queue_leased_jobs", "Jobs that a worker holds");
-    let dead = family::<Level>(metrics, "queue_dead_letters", "Dead letters that can be redriven");
-    for (stream, group, depth) in registry.queues() {
-        let ids = [("stream", stream), ("lane", group.lane_id), ("group", group.group_id)];
-        let labels = ids.map(|(name, id)| (name, id.to_string())).to_vec();
-        for (family, count) in [(&waiting, depth.waiting), (&leased, depth.leased.into()), (&dead, depth.dead)] {
-            family.get_or_create(&labels).set(count);
-        }
-    }
+    encode(text, metrics)
 }
 
 fn register_backup(metrics: &mut Metrics, registry: &Registry) {
@@ -143,7 +206,6 @@ fn register_node(metrics: &mut Metrics, report: &cluster::Report) {
     metrics.register("database_replicated", "1 while commits wait for a standby's disk", replicated);
     let stopped = ConstGauge::new(report.stopped_streams);
     metrics.register("stopped_streams", "Streams of the cluster that lost commits and need a recovery", stopped);
-    metrics.register("open_streams", "Streams that this node signs for", ConstGauge::new(report.open_streams));
     metrics.register("forwarded_requests", "Requests passed to another node", ConstCounter::new(report.forwarded));
     metrics.register("lost_leases", "Leases that ran out", ConstCounter::new(report.lost_leases));
 }

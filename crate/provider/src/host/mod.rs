@@ -57,6 +57,9 @@ pub struct HostSettings {
     /// The limit on streams that are not closed.
     #[arg(long, default_value_t = MAX_STREAMS)]
     max_streams: usize,
+    /// How long a stream stays open without a request or a connection, in milliseconds.
+    #[arg(long, value_name = "MS", default_value_t = 60_000, value_parser = clap::value_parser!(u64).range(1_000..))]
+    idle_ms: u64,
     /// The limit on HTTP requests and new WebSockets per second from one client address.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     requests_per_second: u32,
@@ -109,7 +112,7 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
     let guard = Arc::new(Guard::new(host.origins.clone(), host.requests_per_second, host.trust_proxy));
     let (listening, clock) = (listener.local_addr()?, Clock::ahead_by(host.clock_ahead_ms));
     let start = Start { host: &host, operator_tokens, secrets, listening, guard: Arc::clone(&guard), clock };
-    let (registry, routes, node) = match host.database.join(host.listen.ip())? {
+    let (registry, routes, node) = match host.database.join(host.listen.ip(), host.idle_ms)? {
         Some(joined) => start.node(joined)?,
         None => start.alone(host.data.as_deref().context("Pass --data or --database.")?)?,
     };
@@ -174,6 +177,7 @@ impl Start<'_> {
             address: host.url.clone().unwrap_or(self.listening.to_string()),
             operator_tokens: self.operator_tokens.clone(),
             max_streams: host.max_streams,
+            idle_ms: Some(host.idle_ms),
             streams: exchange::Options { history_ms: host.history_ms, ..exchange::Options::DEFAULT },
             cors: self.cors(),
             catalog,

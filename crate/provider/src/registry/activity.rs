@@ -8,24 +8,41 @@ use remuda_wire::Bytes32;
 
 /// The time of a stream's last request. Each request that is under way holds a clone.
 #[derive(Debug, Default)]
-pub(super) struct Activity(Arc<AtomicU64>);
+pub(super) struct Activity {
+    used_at_ms: Arc<AtomicU64>,
+    /// The time of the last request to a CIP-39 transport. A handshake may follow it.
+    called_at_ms: AtomicU64,
+}
 
 impl Activity {
     pub fn visit(&self, stream: Bytes32, clock: &Clock) -> Visit {
-        Visit { stream: Some(stream), used_at_ms: Arc::clone(&self.0), clock: clock.clone() }
+        Visit { stream: Some(stream), used_at_ms: Arc::clone(&self.used_at_ms), clock: clock.clone() }
+    }
+
+    /// Keeps the stream open until the result is dropped, without counting as use.
+    pub fn hold(&self) -> impl Sized + use<> {
+        Arc::clone(&self.used_at_ms)
+    }
+
+    pub fn note_call(&self, now_ms: u64) {
+        self.called_at_ms.store(now_ms, Ordering::Relaxed);
+    }
+
+    pub fn called_at_ms(&self) -> u64 {
+        self.called_at_ms.load(Ordering::Relaxed)
     }
 
     pub fn touch(&self, now_ms: u64) {
-        self.0.store(now_ms, Ordering::Relaxed);
+        self.used_at_ms.store(now_ms, Ordering::Relaxed);
     }
 
     pub fn has_requests(&self) -> bool {
-        Arc::strong_count(&self.0) > 1
+        Arc::strong_count(&self.used_at_ms) > 1
     }
 
     /// Zero before the first request has ended.
     pub fn used_at_ms(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
+        self.used_at_ms.load(Ordering::Relaxed)
     }
 }
 

@@ -7,7 +7,7 @@ use remuda_broker::table::Cell;
 use remuda_store::{Catalog, Store};
 use remuda_wire::Bytes32;
 
-use super::{Entry, Registry};
+use super::Registry;
 use crate::http::bytes32;
 
 /// When the last backup ended, in milliseconds since 1970, and how many streams it lacks.
@@ -35,10 +35,8 @@ impl Registry {
             let streams = self.index.existing()?;
             drop(creating);
             for id in streams.into_keys() {
-                let name = id.to_string();
-                match self.source(&id)? {
-                    Some(store) => store.copy_to(&*target.create(&name)?).with_context(|| format!("stream {id}"))?,
-                    None => skipped.push(id),
+                if !self.copy_stream(&id, target).with_context(|| format!("stream {id}"))? {
+                    skipped.push(id);
                 }
             }
             for (name, store) in self.services()? {
@@ -81,13 +79,14 @@ impl Registry {
         Ok(stores)
     }
 
-    fn source(&self, id: &Bytes32) -> Result<Option<Arc<Store>>> {
-        if let Some(view) = self.options.catalog.view(&id.to_string())? {
-            return Ok(Some(Arc::new(Store::new(view))));
+    /// Returns false for a stream that cannot be read.
+    fn copy_stream(&self, id: &Bytes32, target: &dyn Catalog) -> Result<bool> {
+        let name = id.to_string();
+        let copy = |store: &Store| Ok(store.copy_to(&*target.create(&name)?).map(|()| true)?);
+        match self.options.catalog.view(&name)? {
+            Some(view) => copy(&Store::new(view)),
+            None if self.is_shared => Ok(false),
+            None => self.with_stream(id, |serving| copy(&serving.stream.exchange.env.store))?.unwrap_or(Ok(false)),
         }
-        Ok(match self.find(id) {
-            Some(Entry::Serving(serving)) => Some(Arc::clone(&serving.stream.exchange.env.store)),
-            Some(Entry::Quarantined { .. }) | None => None,
-        })
     }
 }

@@ -101,6 +101,7 @@ impl Registry {
         }
         let is_new = self.store(&id, &records)?;
         census.active += 1;
+        drop(census);
         if !self.is_shared {
             self.start(&id);
         }

@@ -20,7 +20,7 @@ use tracing::Instrument;
 use super::notes::Note;
 use super::on_demand::schedule;
 use super::operator::LOSS_ADVICE;
-use super::{Entry, Options, Registry, Serving, Status};
+use super::{Entry, Options, Registry, Serving, Status, SPARE_STREAMS};
 use crate::chain::LocalChain;
 use crate::http::{bytes32, stream_routes};
 use crate::stream::{Endpoint, Stream};
@@ -31,7 +31,10 @@ const SUPERVISION: Duration = Duration::from_secs(5);
 impl Registry {
     pub(super) fn start_all(&self) -> Result<()> {
         let listed = self.index.all()?;
-        listed.iter().filter(|(_, status)| **status != Status::Deleted).for_each(|(id, _)| self.start(id));
+        let mut existing = listed.iter().filter(|(_, status)| **status != Status::Deleted).map(|(id, _)| *id);
+        let at_once = self.options.idle_ms.map_or(usize::MAX, |_| SPARE_STREAMS);
+        existing.by_ref().take(at_once).for_each(|id| self.start(&id));
+        self.idle.check_later(existing.collect());
         for id in self.options.catalog.names()?.iter().filter_map(|name| bytes32(name).ok()) {
             let outcome = match listed.get(&id) {
                 None => self.adopt(&id),
@@ -60,6 +63,7 @@ impl Registry {
         }
         self.index.advance(id, Status::Active)?;
         self.start(id);
+        self.close_surplus();
         Ok(())
     }
 
@@ -103,7 +107,9 @@ impl Registry {
             clock: clock.clone(),
             signal: Default::default(),
         };
-        let stream = Arc::new(Stream { exchange: Arc::new(Exchange::open(env, *streams, closing)?), chain });
+        let earlier = self.suspended(id)?;
+        let open = if earlier.is_some() { Exchange::resume } else { Exchange::open };
+        let stream = Arc::new(Stream { exchange: Arc::new(open(env, *streams, closing)?), chain });
         let (endpoint, path): (Arc<dyn Endpoint>, _) = (stream.clone(), format!("/streams/{id}/cbqs"));
         let routes = stream_routes(Arc::clone(&endpoint), &path).merge(sockets(endpoint, &path));
         Ok(Serving {
@@ -111,6 +117,7 @@ impl Registry {
             routes: routes.layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES)).layer(cors.clone()),
             stop,
             activity: Default::default(),
+            earlier: earlier.unwrap_or_default(),
         })
     }
 
@@ -163,7 +170,7 @@ impl Registry {
         Ok(true)
     }
 
-    fn spawn(&self, mut stop: watch::Receiver<bool>, work: impl Future<Output = ()> + Send + 'static) {
+    pub(super) fn spawn(&self, mut stop: watch::Receiver<bool>, work: impl Future<Output = ()> + Send + 'static) {
         (self.options.spawn)(Box::pin(async move {
             tokio::select! {
                 biased;

@@ -5,6 +5,8 @@
 
 mod activity;
 mod backup;
+mod figures;
+mod idle;
 mod index;
 mod instructions;
 mod lifecycle;
@@ -31,6 +33,9 @@ use tower_http::cors::CorsLayer;
 use self::activity::Activity;
 pub use self::activity::Visit;
 pub use self::backup::Backups;
+pub use self::figures::{Figures, Queue, Totals};
+use self::idle::Idle;
+pub use self::idle::SPARE_STREAMS;
 pub use self::index::{Index, Status};
 use self::instructions::Census;
 pub use self::operator::Report;
@@ -39,7 +44,7 @@ use crate::identity::{public_key, Identity};
 use crate::stream::{Endpoint, Stream};
 
 /// The default limit on streams that are not closed.
-pub const MAX_STREAMS: usize = 256;
+pub const MAX_STREAMS: usize = 100_000;
 
 /// The settings of a registry, and the parts that differ between a process and WebAssembly.
 pub struct Options {
@@ -49,6 +54,8 @@ pub struct Options {
     pub operator_tokens: Vec<String>,
     /// The limit on streams that are not closed.
     pub max_streams: usize,
+    /// How long a stream of a data folder stays open without use. With `None`, every stream is always open.
+    pub idle_ms: Option<u64>,
     /// The timeouts of each stream.
     pub streams: exchange::Options,
     /// The pages that may read responses.
@@ -70,6 +77,8 @@ struct Serving {
     routes: Router,
     stop: watch::Sender<bool>,
     activity: Activity,
+    /// Its counts from earlier openings by this process.
+    earlier: Totals,
 }
 
 #[derive(Clone)]
@@ -102,9 +111,11 @@ pub struct Registry {
     root: Arc<Store>,
     index: Index,
     identity: Arc<Identity>,
-    /// Whether other nodes use the storage too. `streams` then has only those that are open here.
+    /// Whether other nodes use the storage too.
     is_shared: bool,
+    /// The streams that are open or quarantined here.
     streams: RwLock<Streams>,
+    idle: Idle,
     /// The stores of other services, by their name in the catalog.
     attached: Mutex<Vec<(&'static str, Arc<Store>)>>,
     /// Locked during a backup or a deletion, and before the other locks.
@@ -117,7 +128,7 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Opens the root of a data folder and every stream. A stream that cannot be opened is quarantined.
+    /// Opens the root of a data folder and its first streams. A stream that cannot be opened is quarantined.
     ///
     /// # Errors
     /// When the root is damaged, lost or imported, or a folder that had an operator token is opened without one.
@@ -130,6 +141,7 @@ impl Registry {
         let identity = Identity::open(&root)?;
         let registry = Self::new(options, root, Arc::new(identity), false)?;
         registry.start_all()?;
+        registry.start_sweeping();
         Ok(registry)
     }
 
@@ -154,6 +166,7 @@ impl Registry {
             identity,
             is_shared,
             streams,
+            idle: Idle::new()?,
             attached,
             copying,
             creating,
@@ -198,6 +211,7 @@ impl Registry {
     /// # Errors
     /// The first failure of a store. The other streams are still closed.
     pub async fn close(&self) -> Result<()> {
+        self.options.clock.write_here(|| self.idle.freeze());
         let mut closed = Ok(());
         for (id, serving) in self.serving() {
             closed = closed.and(serving.stream.exchange.broker.close().await.with_context(|| format!("stream {id}")));
@@ -207,6 +221,7 @@ impl Registry {
     }
 
     fn stop(&self) {
+        self.idle.freeze();
         self.stop.send_replace(true);
         for (_, serving) in self.serving() {
             serving.stop.send_replace(true);

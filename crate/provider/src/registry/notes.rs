@@ -1,4 +1,4 @@
-//! What a cluster knows of a stream without opening it: its last report, and when it needs maintenance.
+//! What a provider knows of a stream without opening it: its last report, and when it needs maintenance.
 
 use anyhow::Result;
 use remuda_broker::table::{Raw, Table};
@@ -6,6 +6,8 @@ use remuda_store::{Read, Transaction};
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use super::{Queue, Totals};
 
 /// A [`Note`] as JSON.
 const NOTES: Table<Bytes32, Raw> = Table::new("stream-notes");
@@ -21,6 +23,14 @@ pub(crate) struct Note {
     pub used_at_ms: u64,
     /// When some node must open the stream. `None` for a stream without data.
     pub due_ms: Option<u64>,
+    /// In a data folder, the id of the process that closed the stream.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<u64>,
+    /// The counts of that process.
+    #[serde(default, skip_serializing_if = "Totals::is_empty")]
+    pub totals: Totals,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub queues: Vec<Queue>,
 }
 
 impl Note {

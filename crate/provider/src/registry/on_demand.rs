@@ -13,8 +13,6 @@ use super::{Entry, Registry, Report, Serving, Status, Visit};
 pub const NOTE_EVERY_MS: u64 = 60_000;
 /// A stream is due this long after its last note, in case its owner has died.
 const ORPHANED_MS: u64 = 3 * NOTE_EVERY_MS;
-/// A closed stream's retention starts at its next maintenance, which can be this much later.
-const CLOSING_MS: u64 = 61_000;
 
 /// Why a stream is closed on this node.
 #[derive(Clone, Copy, Debug)]
@@ -94,7 +92,7 @@ impl Registry {
         streams.entries.retain(|_, entry| matches!(entry, Entry::Serving(_)));
     }
 
-    fn may_unload(&self, serving: &Serving, reason: Unloading) -> bool {
+    pub(super) fn may_unload(&self, serving: &Serving, reason: Unloading) -> bool {
         let (Unloading::Idle(idle_ms), Serving { stream, activity, .. }) = (reason, serving) else { return true };
         if stream.exchange.has_connections() {
             activity.touch(self.options.clock.now_ms());
@@ -137,19 +135,20 @@ impl Registry {
         pruned.and(closed).and(released.await).with_context(|| format!("stream {id}"))
     }
 
-    fn note(&self, id: &Bytes32, serving: &Arc<Serving>, reason: Unloading) -> Result<Note> {
+    pub(super) fn note(&self, id: &Bytes32, serving: &Arc<Serving>, reason: Unloading) -> Result<Note> {
         let (mut report, now_ms) = (Report::of(id, Entry::Serving(Arc::clone(serving))), self.options.clock.now_ms());
         let used_at_ms = Note::read(&*self.root, id)?.used_at_ms.max(serving.activity.used_at_ms()).min(now_ms);
-        let retention_ms = serving.stream.exchange.env.stream().config.retention_ms;
-        let periods_ms = [retention_ms, retention_ms.saturating_add(CLOSING_MS), self.options.streams.history_ms];
+        let exchange = &serving.stream.exchange;
+        let periods_ms = [exchange.env.stream().config.retention_ms, self.options.streams.history_ms];
         let due_ms = match reason {
             Unloading::Idle(_) if report.problem.is_none() => {
                 report.usage.sessions = 0;
-                report.usage.has_data().then(|| next_due_ms(used_at_ms, now_ms, &periods_ms))
+                let expiry_ms = exchange.next_expiry_ms()?.unwrap_or(u64::MAX);
+                report.usage.has_data().then(|| next_due_ms(used_at_ms, now_ms, &periods_ms).min(expiry_ms))
             }
             _ => Some(now_ms + ORPHANED_MS),
         };
-        Ok(Note { report: Some(serde_json::to_value(report)?), used_at_ms, due_ms })
+        Ok(Note { report: Some(serde_json::to_value(report)?), used_at_ms, due_ms, ..Note::default() })
     }
 
     /// Stores the reports of those of the streams that this node has, for the other nodes.
@@ -167,8 +166,8 @@ impl Registry {
                         id,
                         Note {
                             report: Some(serde_json::to_value(Report::of(id, quarantined))?),
-                            used_at_ms: 0,
                             due_ms,
+                            ..Note::default()
                         },
                     )
                 }

@@ -8,8 +8,7 @@ use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use remuda_broker::exchange::{Counters, Exchange, Usage};
-use remuda_broker::groups::{Depth, GroupId};
+use remuda_broker::exchange::{Exchange, Usage};
 use remuda_wire::chain::{DeliveryClass, StreamStatus};
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
@@ -21,6 +20,8 @@ use crate::http::bytes32;
 use crate::problem::Problem;
 
 const MAX_LANES: usize = 64;
+/// The longest retention that CIP-39 allows a fast stream. An owner who sets more wants the history to stay.
+const FAST_RETENTION_MS: u64 = 86_400_000;
 pub(super) const LOSS_ADVICE: &str = "The stream can be read, but takes no more records. Run `remuda stream recover`.";
 
 /// The state of one stream.
@@ -40,12 +41,6 @@ pub struct Report {
     /// Its sizes.
     #[serde(flatten)]
     pub usage: Usage,
-    /// Its requests.
-    #[serde(skip)]
-    pub counters: Counters,
-    /// Its successful and failed commits.
-    #[serde(skip)]
-    pub commits: (u64, u64),
 }
 
 impl Report {
@@ -70,38 +65,16 @@ impl Report {
             problem: loss.or(failure.map(|error| error.to_string())).or(usage.as_ref().err().map(ToString::to_string)),
             class: Some(stream.delivery_class.name().to_lowercase()),
             usage: usage.unwrap_or_default(),
-            counters: exchange.counters(),
-            commits: (store.commits(), store.failed_commits()),
         }
     }
 }
 
 impl Registry {
-    /// The state of every stream that is open or quarantined here. It blocks on the storage.
-    pub fn reports(&self) -> Vec<Report> {
-        self.entries().into_iter().map(|(id, entry)| Report::of(&id, entry)).collect()
-    }
-
-    /// The depth of each group of the streams that are open here. It blocks on the storage.
-    pub fn queues(&self) -> Vec<(Bytes32, GroupId, Depth)> {
-        let mut queues = Vec::new();
-        for (id, serving) in self.serving() {
-            let exchange = &serving.stream.exchange;
-            if exchange.env.stream().delivery_class == DeliveryClass::Standard {
-                match exchange.groups.depths() {
-                    Ok(depths) => queues.extend(depths.into_iter().map(|(group, depth)| (id, group, depth))),
-                    Err(error) => tracing::warn!(stream = %id, "the groups are missing from the metrics: {error:#}"),
-                }
-            }
-        }
-        queues
-    }
-
     /// The state of every stream. One that is not open here has its last stored report.
     fn list(&self) -> anyhow::Result<Vec<Value>> {
         let mut notes: HashMap<_, _> = Note::all(&*self.root).collect::<anyhow::Result<_>>()?;
         let report = |(id, status): (Bytes32, Status)| {
-            if let Some(entry) = self.find(&id) {
+            if let Some((entry, _held)) = self.hold(&id) {
                 return Ok(serde_json::to_value(Report::of(&id, entry))?);
             }
             let unopened =
@@ -208,6 +181,12 @@ async fn delete_lanes(
     let (exchange, (lanes, now)) = (registry.active_stream(&id)?, parse_lanes(&body)?);
     if exchange.env.stream().delivery_class != DeliveryClass::Fast {
         return Err(bad_request("A standard stream has no documents. Its records expire with its retention."));
+    }
+    if now && exchange.env.stream().config.retention_ms > FAST_RETENTION_MS {
+        return Err(bad_request(
+            "`now` would also delete every earlier record of this stream, whose retention is over a day. \
+             Shorten retentionMs first, or delete without `now` and then migrate the stream.",
+        ));
     }
     Ok(Json(json!({ "goneAtMs": exchange.delete_lanes(&lanes, now).await? })))
 }

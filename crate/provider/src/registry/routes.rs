@@ -21,7 +21,7 @@ use remuda_registry::instruction::Instruction;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::{Address, Bytes32, Canonical};
 use serde_json::{json, Value};
-use tower::{service_fn, ServiceExt};
+use tower::{service_fn, Layer, ServiceExt};
 
 use super::{operator, Entry, Registry};
 use crate::http::{bytes32, StateQuery};
@@ -38,13 +38,20 @@ impl Registry {
         let quarantined = Router::new().fallback(async || Problem::quarantined()).layer(cors.clone());
         let dispatch = move |request: Request| {
             let routes = match registry.named_by(request.uri()) {
-                Some(Entry::Serving(serving)) => serving.routes.clone(),
+                Some(Entry::Serving(serving)) => {
+                    if request.uri().path().starts_with("/streams/") {
+                        serving.activity.note_call(registry.options.clock.now_ms());
+                    }
+                    serving.routes.clone()
+                }
                 Some(Entry::Quarantined { .. }) => quarantined.clone(),
                 None => other.clone(),
             };
             routes.oneshot(request)
         };
+        let opening = from_fn_with_state(Arc::clone(self), open_stream);
         operator::routes()
+            .route_layer(opening.clone())
             .route("/registry", get(describe))
             .route("/instructions", post(submit))
             .with_state(Arc::clone(self))
@@ -52,7 +59,7 @@ impl Registry {
             .route_layer(from_fn_with_state(Arc::clone(self), require_token))
             .route("/health", get(health).with_state(Arc::clone(self)))
             .layer(cors)
-            .fallback_service(service_fn(dispatch))
+            .fallback_service(opening.layer(service_fn(dispatch)))
     }
 
     /// The stream that a request is for.
@@ -115,6 +122,11 @@ async fn require_token(
     Ok(next.run(request).await)
 }
 
+async fn open_stream(State(registry): State<Arc<Registry>>, request: Request, next: Next) -> Result<Response, Problem> {
+    let _visit = registry.enter(stream_named_by(request.uri())).await?;
+    Ok(next.run(request).await)
+}
+
 /// A quarantined stream leaves the status at 200, because a load balancer must keep sending the other streams here.
 async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
     let serving = registry.serving();
@@ -127,10 +139,15 @@ async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Pr
         let message = "A database write failed. Check the disk. The provider continues when writes succeed.";
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "storage-failed", message));
     }
-    Ok(Json(match registry.entries().len().saturating_sub(serving.len()) {
+    let unchecked = registry.idle.unchecked();
+    let mut health = match registry.quarantined().len() {
         0 => json!({ "status": "ok" }),
         quarantined => json!({ "status": "degraded", "quarantined": quarantined }),
-    }))
+    };
+    if unchecked > 0 {
+        health["unchecked"] = unchecked.into();
+    }
+    Ok(Json(health))
 }
 
 async fn describe(State(registry): State<Arc<Registry>>, uri: Uri) -> Result<Json<Value>, Problem> {
@@ -157,7 +174,15 @@ async fn submit(State(registry): State<Arc<Registry>>, request: Request) -> Resu
     let body = to_bytes(request.into_body(), MAX_INSTRUCTION_BYTES).await.map_err(too_large)?;
     let Instruction { action, .. } = Instruction::from_bytes(&body)
         .map_err(|error| Problem::invalid(format!("The body is not a CIP-39 version 1 instruction: {error}")))?;
-    let clock = registry.options.clock.clone();
-    clock.write(move || Ok(registry.execute(sender, &action))).await??;
+    let (clock, id) = (registry.options.clock.clone(), registry.stream_of(&sender, &action));
+    let visit = registry.enter(id).await?;
+    let execute = move || {
+        let (executed, _visit) = (registry.execute(sender, &action), visit);
+        // A new stream counts as used now, so that an older one is closed in its place.
+        drop(id.and_then(|id| registry.visit(&id)));
+        registry.close_surplus();
+        Ok(executed)
+    };
+    clock.write(execute).await??;
     Ok(StatusCode::NO_CONTENT)
 }

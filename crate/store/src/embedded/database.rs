@@ -18,7 +18,6 @@ const META: TableDefinition<'_, &str, u64> = TableDefinition::new("meta");
 const FORMAT: (&str, u64) = ("format", 2);
 /// The salt of the write-ahead log. It is absent after a clean close.
 const SALT: &str = "salt";
-const CACHE_BYTES: usize = 16 << 20;
 /// The size of the pages in which a whole database is copied.
 const COPY_BYTES: usize = 2 << 20;
 
@@ -80,9 +79,9 @@ pub(super) struct Database(pub redb::Database);
 
 impl Database {
     /// Verifies every checksum, so that damage is found before anything is served. An empty file becomes a new database.
-    pub fn open(file: &Arc<dyn File>) -> Result<Self> {
+    pub fn open(file: &Arc<dyn File>, cache_bytes: usize) -> Result<Self> {
         let mut builder = redb::Database::builder();
-        builder.set_cache_size(CACHE_BYTES).set_check_integrity_on_open(true);
+        builder.set_cache_size(cache_bytes).set_check_integrity_on_open(true);
         guarded(|| Ok(Self(builder.create_with_backend(Backend(Arc::clone(file)))?)))
     }
 

@@ -17,6 +17,9 @@ const LOG: &str = "provider.wal";
 const REPLACEMENT: &str = "provider.redb.new";
 /// A commit first runs a checkpoint when the log has this size. The logged changes are also held in memory.
 const CHECKPOINT_BYTES: u64 = 4 << 20;
+const CACHE_BYTES: usize = 16 << 20;
+/// The root has rows for every stream. A small cache keeps the process's memory independent of their number.
+const ROOT_CACHE_BYTES: usize = 1 << 20;
 
 #[derive(Debug)]
 struct Files {
@@ -29,13 +32,17 @@ impl Files {
         format!("{}{name}", self.folder)
     }
 
+    fn database(&self, file: &Arc<dyn File>) -> Result<Database> {
+        Database::open(file, if self.folder.is_empty() { ROOT_CACHE_BYTES } else { CACHE_BYTES })
+    }
+
     /// Builds a database from the rows that `fill` supplies. It refers to no log.
     fn build(&self, fill: impl FnOnce(Sink<'_>) -> Result<()>) -> Result<(Arc<dyn File>, Database)> {
         let path = self.path(REPLACEMENT);
         let file = self.volume.open(&path)?;
         let build = || {
             file.resize(0)?;
-            let database = Database::open(&file)?;
+            let database = self.database(&file)?;
             fill(&mut |rows| database.commit(&rows.into_iter().collect(), None))?;
             database.apply(&WriteSet::default(), None)?;
             Ok(database)
@@ -90,7 +97,7 @@ impl RedbEngine {
             return Ok(None);
         }
         let file = files.volume.open(&files.path(DATABASE))?;
-        let database = Database::open(&file)?;
+        let database = files.database(&file)?;
         files.volume.remove(&files.path(REPLACEMENT))?;
         if !database.is_legacy()? {
             return Self::start(files, file, database).map(Some);
@@ -180,7 +187,7 @@ impl RedbEngine {
             return Ok(Arc::clone(database));
         }
         let file = writer.file.take().map_or_else(|| self.files.volume.open(&self.files.path(DATABASE)), Ok)?;
-        let database = Database::open(writer.file.insert(file))?;
+        let database = self.files.database(writer.file.insert(file))?;
         self.view_mut().stored = Ok(database.snapshot()?);
         Ok(Arc::clone(writer.database.insert(Arc::new(database))))
     }

@@ -193,7 +193,7 @@ impl Provider {
     /// One page of a range read.
     pub fn read_range(&self, request: &RangeRequest) -> Result<Vec<u8>, RangeFault> {
         let running = self.running.as_ref().ok_or(RangeFault::Transport(TransportError::Offline))?;
-        let page = running.wrapper.range(&request.grant, &request.query).expect("a permitted query");
+        let page = running.wrapper.range(&request.grant, &request.query, request.may_skip).expect("a permitted query");
         Ok(page.ok_or(RangeFault::Unsupported)?.to_bytes())
     }
 
@@ -210,7 +210,8 @@ impl Provider {
 
     /// Why a range read is refused, if it is.
     pub fn range_refusal(&self, request: &RangeRequest) -> Option<String> {
-        let refusal = remuda_broker::range::read(&self.site().exchange, &request.grant, &request.query).err();
+        let refusal =
+            remuda_broker::range::read(&self.site().exchange, &request.grant, &request.query, request.may_skip).err();
         refusal.map(|denied| format!("{denied:?}"))
     }
 

@@ -5,10 +5,11 @@ use remuda_client::{Archive, EarlierReader, Event, Failure, RangeRequest, Start,
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
-use remuda_position::{history, Anchor, PositionKey, StoredItem, StoredItemBody};
+use remuda_position::{history, Anchor, ItemAssurance, PositionKey, StoredItem, StoredItemBody};
 use remuda_verify::audit::{audit, AuditVerdict};
+use remuda_wire::claim::{HeadClaim, LaneHead};
 use remuda_wire::grant::{Verb, Verbs};
-use remuda_wire::range::{RangeEnd, RangePage, RangeQuery, RangeStart};
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical, VersionOne};
 
@@ -113,7 +114,8 @@ impl World {
         let front = now(history::front(&self.store, key, &scope))?.expect("a position");
         let mut reader = EarlierReader::new(&archive, spec, front.clone(), count);
         loop {
-            let mut request = RangeRequest { query: reader.query(), grant: archive.grant.clone(), time_ms: 0 };
+            let mut request =
+                RangeRequest { query: reader.query(), grant: archive.grant.clone(), time_ms: 0, may_skip: true };
             request.query.max_bytes = 6_000;
             let page = RangePage::from_bytes(&self.provider.read_range(&request)?).expect("a canonical page");
             if let Some((next, records)) = reader.take(page)? {
@@ -367,7 +369,7 @@ fn a_range_that_stops_short_of_the_stored_history_is_refused() {
         let archive = world.archive(client);
         let front = now(history::front(&world.store, key, &spec.scope())).expect("a store").expect("a position");
         let mut reader = EarlierReader::new(&archive, &spec, front.clone(), 6);
-        let mut request = RangeRequest { query: reader.query(), grant: archive.grant, time_ms: 0 };
+        let mut request = RangeRequest { query: reader.query(), grant: archive.grant, time_ms: 0, may_skip: true };
         request.query.until =
             Some(remuda_position::StreamPoint { next_sequence: front.until.next_sequence - 6, ..front.until });
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
@@ -384,7 +386,8 @@ fn a_range_needs_replay_for_its_lanes_and_its_pages_are_bounded() {
         world.run_for(500).await;
         let (scope, start) = (spec.scope(), RangeStart::First);
         let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: u32::MAX };
-        let request = RangeRequest { query, grant: world.provider.grant(&Bytes32([7; 32]), 60_000), time_ms: 0 };
+        let request =
+            RangeRequest { query, grant: world.provider.grant(&Bytes32([7; 32]), 60_000), time_ms: 0, may_skip: true };
         let bytes = world.provider.read_range(&request).expect("a page");
         assert!(bytes.len() < (4 << 20) + 300_000);
         assert!(matches!(RangePage::from_bytes(&bytes).expect("canonical").end, RangeEnd::More(_)));
@@ -457,4 +460,77 @@ fn random_restarts_and_crashes_lose_no_record() {
         })
     });
     assert!(restarts > 0);
+}
+
+/// Twelve records of one lane, with 60 batches of another and a restart after each third. Returns their numbers.
+async fn write_quiet_lane(world: &mut World) -> (SubscriptionSpec, Vec<u64>) {
+    let (quiet, busy, mut written) = (world.lanes[0], world.lanes[1], Vec::new());
+    for round in 0..12 {
+        for lane in std::iter::once(quiet).chain([busy; 60]) {
+            let number = world.next_number();
+            world.provider.write(lane, number).await;
+            written.extend((lane == quiet).then_some(number));
+            world.run_for(250).await;
+        }
+        if round % 3 == 2 {
+            world.restart_twice().await;
+        }
+    }
+    (SubscriptionSpec::scoped(LaneScope::Exact(quiet)).expect("one lane"), written)
+}
+
+#[test]
+fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
+    simulate(settings(), 1, async |world| {
+        let (spec, mut written) = write_quiet_lane(world).await;
+        let client = world.open_client(Vec::new());
+        let key = world.start(client, &spec, Start::Last(4));
+        world.until_caught_up(client, key).await;
+        assert_eq!(world.all_numbers(key), written[8..]);
+
+        let archive = world.archive(client);
+        let front = now(history::front(&world.store, key, &spec.scope())).expect("a store").expect("a position");
+        let reader = || EarlierReader::new(&archive, &spec, front.clone(), 4);
+        let request =
+            RangeRequest { query: reader().query(), grant: archive.grant.clone(), time_ms: 0, may_skip: true };
+        let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
+        let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
+        let second = page.entries.iter().skip(1).position(is_skip).expect("a second claim") + 1;
+        let RangeEntry::Skip(claim) = page.entries[second].clone() else { unreachable!() };
+        let signed = |claim: HeadClaim| HeadClaim { signature: world.provider.sign(&claim), ..claim };
+        let other = remuda_wire::List::new(vec![LaneHead { lane_id: world.lanes[1], ..claim.lanes[0] }]).expect("one");
+        // Each replaces some entries by a claim, or by nothing.
+        for (entries, replacement, code) in [
+            (0..1, None, "protocol/unexpected-frame"),
+            (second..second + 1, None, "verify/checkpoint-gap"),
+            (second..second + 3, None, "verify/checkpoint-gap"),
+            (second..second + 1, Some(HeadClaim { head: claim.head.next(), ..claim.clone() }), "verify/signature"),
+            (
+                second..second + 1,
+                Some(signed(HeadClaim { lanes: other, ..claim.clone() })),
+                "protocol/coverage-missing",
+            ),
+        ] {
+            let mut changed = page.entries.to_vec();
+            changed.splice(entries, replacement.map(RangeEntry::Skip));
+            let changed = RangePage { entries: remuda_wire::List::new(changed).expect("short"), ..page.clone() };
+            let failure = reader().take(changed).expect_err(code);
+            assert!(failure.code == code || failure.code == "protocol/epoch-without-transition", "{code}: {failure}");
+        }
+        let whole = RangeRequest { may_skip: false, ..request };
+        let whole = RangePage::from_bytes(&world.provider.read_range(&whole).expect("a page")).expect("canonical");
+        assert!(!whole.entries.iter().any(is_skip) && whole.entries.len() > 10 * page.entries.len());
+
+        for count in [4, 1, 100] {
+            world.load_earlier(client, key, &spec, count).expect("a range");
+        }
+        written.push(world.next_number());
+        world.provider.write(world.lanes[0], written[12]).await;
+        assert!(world.run_until(60_000, |world| world.all_numbers(key) == written).await);
+        let items = world.items(key.earlier()).into_iter().rev().chain(world.items(key));
+        let records = items.filter(|item| !numbers(std::slice::from_ref(item)).is_empty());
+        let claimed: Vec<_> = records.map(|item| item.assurance == ItemAssurance::Claimed).collect();
+        // The range of one record was short enough to prove, and the last record came live.
+        assert_eq!(claimed, (0..13).map(|index| index != 4 && index != 12).collect::<Vec<_>>());
+    });
 }

@@ -33,8 +33,12 @@ impl Judge {
     #[inline(never)]
     pub fn page(&mut self, item: usize, bytes: &[u8]) -> Result<(), Refusal> {
         let (page, provenance) = (RangePage::from_bytes(bytes)?, &mut self.provenance);
-        for entry in page.entries.iter() {
-            let object: HeldObject = match entry {
+        for entry in page.entries.into_vec() {
+            if let RangeEntry::Skip(claim) = entry {
+                provenance.claim(item, claim)?;
+                continue;
+            }
+            let object: HeldObject = match &entry {
                 RangeEntry::Record(record) => match record.append_receipt {
                     Some(receipt) => receipt.into(),
                     None => continue,
@@ -42,9 +46,10 @@ impl Judge {
                 RangeEntry::Checkpoint(frame) => frame.receipt.into(),
                 RangeEntry::Transition(transition) => (*transition).into(),
                 RangeEntry::Link(receipt) => (*receipt).into(),
+                RangeEntry::Skip(_) => continue,
             };
             let object = provenance.hold_at_any_view(item, object)?;
-            let (RangeEntry::Checkpoint(frame), Some(receipt)) = (entry, object.into_checkpoint()) else { continue };
+            let (RangeEntry::Checkpoint(frame), Some(receipt)) = (&entry, object.into_checkpoint()) else { continue };
             if !frame.lanes.is_empty() {
                 verify_lane_proofs(&receipt, &frame.lanes)?;
             }

@@ -73,7 +73,8 @@ impl ClaimPool {
                 if claim.floor > floor {
                     self.floor = Some((claim.floor, entry));
                 }
-                let has_regressed = highest.point < claim.head && floor > claim.floor;
+                // The claim of a skip names no request, and states no floor.
+                let has_regressed = claim.request != Bytes32::ZERO && highest.point < claim.head && floor > claim.floor;
                 found.or(has_regressed.then_some((Contradiction::FloorRegression, highest.item)))
             }
         }

@@ -40,6 +40,7 @@ const fn assurance_name(assurance: ItemAssurance) -> &'static str {
         ItemAssurance::Snapshot => "snapshot",
         ItemAssurance::None => "none",
         ItemAssurance::GroupReceipt => "group-receipt",
+        ItemAssurance::Claimed => "claimed",
     }
 }
 

@@ -128,6 +128,7 @@ impl Provider {
             address: self.host.clone(),
             operator_tokens: Vec::new(),
             max_streams: MAX_STREAMS,
+            idle_ms: None,
             streams: self.settings.options(),
             cors: cors(),
             catalog: Arc::clone(&self.catalog),

@@ -21,7 +21,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         let (holder, nodes, plain) = (Rc::clone(&self.holder), self.addresses.nodes.urls(), self.addresses.plain);
         self.beside(async move {
             let answer = match holder.sign(request.digest()).await {
-                Some(signature) => post(&nodes, &request.path(), &request.body(signature), plain).await,
+                Some(signature) => post(&nodes, &request.target(), &request.body(signature), plain).await,
                 None => Err(RangeFault::Transport(TransportError::Other)),
             };
             let claim = answer.as_ref().ok().and_then(|(_, claim)| decode_claim(claim.as_ref()?));
