@@ -25,11 +25,8 @@ const [cards, room] = [doc.getMap("cards"), presence(remuda, { lane: "feed" })];
 const views = /** @type {Map<string, ReturnType<typeof showCard>>} */ (new Map());
 
 function showCard(/** @type {string} */ id) {
-  const [article, links, picker] = [
-    create("article"),
-    create("p"),
-    create("input", { type: "file", ariaLabel: "Attach" }),
-  ];
+  const [article, links] = [create("article"), create("p")];
+  const picker = create("input", { type: "file", ariaLabel: "Attach" });
   article.append(create("h2", { textContent: cards.get(id) }));
   const extensions = [StarterKit.configure({ undoRedo: false }), Collaboration.configure({ document: doc, field: id })];
   const editor = new Editor({ element: article, extensions });

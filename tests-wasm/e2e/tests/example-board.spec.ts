@@ -114,12 +114,13 @@ test("the board example goes through a role change, a removal and a year", async
   await Promise.all([alice, bob, carol, newcomer].map(({ page }) => page.close()));
   await first.end();
 
-  // Cards and files stay. The feed has only its retention.
   const { link } = await deploy(YEAR_MS);
   const [later, removed] = await Promise.all([open(link("alice")), open(link("bob").replace("roadmap", "support"))]);
   await expect(removed.alert).toContainText("You were removed");
   await expect(later.description).toHaveText("On Friday");
   expect(await later.download()).toBe("The plan");
+  await expect(later.feed).toHaveText(lines.slice(-20));
+  await later.page.getByRole("button", { name: "Earlier messages" }).click();
   await later.enter("Message", "@bot again");
-  await expect(later.feed.last()).toHaveText("bot: alice said: again");
+  await expect(later.feed).toHaveText([...lines, "alice: @bot again", "bot: alice said: again"]);
 });
