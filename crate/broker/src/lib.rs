@@ -32,6 +32,7 @@ pub mod lane_book;
 mod lane_index;
 pub mod log;
 pub mod outbox;
+pub mod pipeline;
 pub mod presence;
 pub mod quota;
 pub mod range;

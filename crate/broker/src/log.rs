@@ -29,7 +29,7 @@ mod append;
 mod retention;
 mod tail;
 
-pub(crate) use append::Accepted;
+pub(crate) use append::{check_generation, Accepted};
 pub use retention::cursor_too_old;
 pub(crate) use tail::{Recent, Tail};
 

@@ -8,6 +8,7 @@ use remuda_wire::session::{RequestProof, SessionProof};
 use remuda_wire::{Bytes32, Signed};
 
 use crate::grant::{check_context, AdmittedGrant, MAX_CLOCK_SKEW_MS};
+use crate::pipeline::Pipeline;
 use crate::refusal::{Code, Refusal};
 use crate::subscription::{GroupCursors, Subscription};
 
@@ -63,6 +64,8 @@ pub struct SessionState {
     pub turn: usize,
     /// A second, and the payload bytes appended in it.
     pub append_window: (u64, u64),
+    /// The pipelined appends that were accepted lately.
+    pub pipeline: Pipeline,
 }
 
 impl SessionState {

@@ -4,32 +4,37 @@
 //! loaded ─▶ due ─▶ Sent is written ─▶ submitted ─▶ answered ─▶ its new state is written ─▶ told
 //! ```
 //! Nothing is sent before the database says that it may have been, and nothing is told before the database holds it.
-//! `window` decides how many entries of a lane are in flight.
+//! `window` decides how many entries of a lane are in flight, and `index` finds the entries that an event concerns.
 
+mod answers;
 mod confirmation;
 mod entry;
+mod index;
+mod order;
+mod sending;
 mod stale;
 #[cfg(test)]
 mod tests;
 mod window;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-use remuda_position::outbox::{OutboxChange, OutboxChanges, OutboxEntry, OutboxKey, OutboxState};
-use remuda_position::CheckpointEnd;
+use remuda_position::outbox::{AppendOrder, OutboxChange, OutboxChanges, OutboxEntry, OutboxKey, OutboxState};
+use remuda_position::{CheckpointEnd, StreamPoint};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
-use remuda_wire::verdict::Refusal;
 use remuda_wire::Bytes32;
 
-use crate::append_check::{CLOCK_WINDOW, GENERATION_STALE};
 use crate::failure::Failure;
 
 pub(crate) use entry::Reconciliation;
-use entry::{displaced, expired, withdrawn, Entry};
+use entry::{displaced, withdrawn, Entry};
+use index::{Among, Entries, InLane};
+use order::Placement;
+pub(crate) use stale::Rules;
 pub use stale::StalePolicy;
-use window::Window;
+pub(crate) use window::Sharing;
 
 /// Entries that are on their way at a time.
 const MAX_IN_FLIGHT: usize = 112;
@@ -37,12 +42,6 @@ const MAX_IN_FLIGHT: usize = 112;
 const MAX_UNVERIFIED: usize = 512;
 /// Durable outcomes that are kept, without their payloads, for whoever asks late.
 const MAX_KEPT_DURABLE: usize = 256;
-/// False answers to one entry before it is given up.
-const MAX_FALSE_ANSWERS: u32 = 4;
-/// Later than this the machine slept, and what was waited for may have come meanwhile and not been read: in milliseconds.
-const LATE_MS: u64 = 1_000;
-/// How often one entry is waited for again for that.
-const MAX_POSTPONEMENTS: u32 = 2;
 
 /// What the database holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,16 +61,6 @@ pub(crate) enum Writer {
     Settle,
     /// With the rows of a commit.
     Commit,
-}
-
-/// An entry that is the next of its lane.
-struct Candidate<'a> {
-    number: u64,
-    entry: &'a Entry,
-    /// From when it may be sent.
-    at_ms: u64,
-    /// Until when its unknown outcome was waited for, where it was.
-    reconciled_ms: Option<u64>,
 }
 
 /// What became of an entry, and is in the database.
@@ -117,7 +106,7 @@ pub(crate) struct Outbox {
     pub(crate) read_attempts: u32,
     is_known: bool,
     last_number: u64,
-    entries: BTreeMap<u64, Entry>,
+    entries: Entries,
     kept_durable: VecDeque<u64>,
     kept_failed: VecDeque<u64>,
     /// Outcomes that are to be forgotten.
@@ -130,8 +119,6 @@ pub(crate) struct Outbox {
     /// Sending pauses until this time.
     not_before_ms: u64,
     attempts: u32,
-    /// Sessions so far, of either kind.
-    sessions: u64,
     /// The broker epoch in which the latest session acknowledged an append.
     session_epoch: Option<u64>,
     /// What was refused is of the credential or of the stream: the next session may be given another answer.
@@ -139,21 +126,24 @@ pub(crate) struct Outbox {
     last_batch_ms: u64,
     /// The latest verified checkpoint: it precedes whatever is sent from now on.
     checkpoint: Option<CheckpointEnd>,
-    /// Long-poll carries one request at a time, so a window there would only delay other requests.
-    pub(crate) is_long_poll: bool,
+    pub(crate) sharing: Sharing,
+    /// The rules that the queued entries were last checked against.
+    rules: Option<Rules>,
+    /// The provider's clock at that check.
+    provider_ms: u64,
     /// Lanes whose appends wait for a subscription to open, sorted.
     pub(crate) held_lanes: Vec<Bytes32>,
 }
 
 impl Outbox {
-    pub(crate) const fn new(key: OutboxKey) -> Self {
+    pub(crate) fn new(key: OutboxKey) -> Self {
         Self {
             key,
             reading: Reading::Needed { at_ms: 0 },
             read_attempts: 0,
             is_known: false,
             last_number: 0,
-            entries: BTreeMap::new(),
+            entries: Entries::default(),
             kept_durable: VecDeque::new(),
             kept_failed: VecDeque::new(),
             forgotten: BTreeSet::new(),
@@ -163,12 +153,13 @@ impl Outbox {
             write_not_before_ms: 0,
             not_before_ms: 0,
             attempts: 0,
-            sessions: 0,
             session_epoch: None,
             held: false,
             last_batch_ms: 0,
             checkpoint: None,
-            is_long_poll: false,
+            sharing: Sharing::default(),
+            rules: None,
+            provider_ms: 0,
             held_lanes: Vec::new(),
         }
     }
@@ -191,18 +182,19 @@ impl Outbox {
         self.is_settling
     }
 
+    pub(crate) fn is_long_poll(&self) -> bool {
+        self.sharing == Sharing::None
+    }
+
     pub(crate) fn counts(&self) -> OutboxCounts {
-        let mut counts = OutboxCounts { failed: self.kept_failed.len(), ..OutboxCounts::default() };
-        for entry in self.entries.values() {
-            match entry.saved {
-                OutboxState::Queued => counts.queued += 1,
-                OutboxState::Sent => counts.sent += 1,
-                OutboxState::Provisional(_) => counts.provisional += 1,
-                OutboxState::Void(_) => counts.void += 1,
-                OutboxState::Durable(_) | OutboxState::Failed(_) => {}
-            }
+        let count = |set| self.entries.set(set).len();
+        OutboxCounts {
+            queued: count(Among::Queued),
+            sent: count(Among::Sent),
+            provisional: count(Among::Provisional),
+            void: count(Among::Void),
+            failed: self.kept_failed.len(),
         }
-        counts
     }
 
     // --- what the database holds
@@ -210,16 +202,25 @@ impl Outbox {
     /// Takes a page that was read. True when the next one is to be read.
     pub(crate) fn take(&mut self, entries: Vec<OutboxEntry>) -> bool {
         let more = !entries.is_empty() || self.reading == Reading::Asked { again: true };
-        self.is_known |= entries.is_empty();
+        if entries.is_empty() && !core::mem::replace(&mut self.is_known, true) {
+            self.entries.drop_empty_lanes();
+        }
         self.reading = if more { Reading::Asked { again: false } } else { Reading::Done };
         self.read_attempts = 0;
         for entry in entries {
             let number = entry.number;
             self.last_number = self.last_number.max(number);
             match &entry.state {
-                OutboxState::Durable(_) => self.kept_durable.push_back(number),
+                OutboxState::Durable(durable) => {
+                    self.kept_durable.push_back(number);
+                    if entry.order == AppendOrder::Ordered && !self.is_known {
+                        let placement =
+                            Placement { number, oldest_peer: 0, at: StreamPoint::before(durable.record_id) };
+                        self.entries.lane_mut(entry.request.lane_id).placements.add(placement);
+                    }
+                }
                 OutboxState::Failed(_) => self.kept_failed.push_back(number),
-                _ => drop(self.entries.insert(number, Entry::read(entry))),
+                _ => self.entries.insert(number, Entry::read(entry)),
             }
         }
         self.forget_oldest();
@@ -241,7 +242,7 @@ impl Outbox {
 
     /// Sends a void entry again, as the same bytes. False for any other.
     pub(crate) fn resend(&mut self, number: u64) -> bool {
-        let Some(entry) = self.entries.get_mut(&number).filter(|entry| entry.is_void()) else { return false };
+        let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_void()) else { return false };
         entry.state = OutboxState::Queued;
         true
     }
@@ -249,12 +250,12 @@ impl Outbox {
     /// Forgets a failure that was seen, or a void entry that is not to be sent again, or takes back what was never sent; what is on its
     /// way goes on.
     pub(crate) fn dismiss(&mut self, number: u64) {
-        if self.entries.get(&number).is_some_and(Entry::is_void) {
-            self.entries.remove(&number);
+        if self.entries.get(number).is_some_and(Entry::is_void) {
+            self.entries.remove(number);
             self.forgotten.insert(number);
         } else if let Ok(place) = self.kept_failed.binary_search(&number) {
             self.forgotten.extend(self.kept_failed.remove(place));
-        } else if let Some(entry) = self.entries.get_mut(&number).filter(|entry| entry.is_at_rest()) {
+        } else if let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_at_rest()) {
             entry.fail(&withdrawn());
             entry.is_withdrawn = true;
         }
@@ -263,7 +264,7 @@ impl Outbox {
     /// What is to be written and is not being written, for `writer`; `None` for nothing.
     pub(crate) fn take_changes(&mut self, writer: Writer) -> Option<OutboxChanges> {
         let mut changes = Vec::new();
-        changes.extend(self.entries.iter_mut().filter_map(|(number, entry)| entry.change(*number, writer)));
+        self.entries.edit_each(Among::Unsaved, &mut |number, entry| changes.push(entry.change(number, writer)));
         if writer == Writer::Settle {
             self.forgetting = core::mem::take(&mut self.forgotten);
             changes.extend(self.forgetting.iter().map(|number| OutboxChange::Forget { number: *number }));
@@ -283,23 +284,19 @@ impl Outbox {
     /// A write is durable. Gives what there is to tell.
     pub(crate) fn written(&mut self, writer: Writer) -> Vec<AppendUpdate> {
         let mut updates = Vec::new();
-        for (number, entry) in &mut self.entries {
-            if entry.writing.as_ref().is_some_and(|(by, _)| *by == writer) {
-                if let Some((_, state)) = entry.writing.take() {
-                    entry.saved = state.clone();
-                    entry.saved_seal = entry.writing_seal;
-                    let client_message_id = entry.request.client_message_id;
-                    updates.push(AppendUpdate { number: *number, client_message_id, state });
-                }
+        self.entries.edit_each(Among::Writing, &mut |number, entry| {
+            if let Some((_, state)) = entry.writing.take_if(|(by, _)| *by == writer) {
+                (entry.saved, entry.saved_seal) = (state.clone(), entry.writing_seal);
+                updates.push(AppendUpdate { number, client_message_id: entry.request.client_message_id, state });
             }
-        }
+        });
         for update in &updates {
             let kept = match update.state {
                 OutboxState::Durable(_) => &mut self.kept_durable,
                 OutboxState::Failed(_) => &mut self.kept_failed,
                 _ => continue,
             };
-            if self.entries.remove(&update.number).is_some_and(|entry| entry.is_withdrawn) {
+            if self.entries.remove(update.number).is_some_and(|entry| entry.is_withdrawn) {
                 self.forgotten.insert(update.number);
                 continue;
             }
@@ -317,11 +314,7 @@ impl Outbox {
 
     /// A write failed, as far as is known: it is written again, by itself, `delay_ms` of the attempt later.
     pub(crate) fn not_written(&mut self, writer: Writer, delay_ms: impl FnOnce(u32) -> u64, now_ms: u64) {
-        for entry in self.entries.values_mut() {
-            if entry.writing.as_ref().is_some_and(|(by, _)| *by == writer) {
-                entry.writing = None;
-            }
-        }
+        self.entries.edit_each(Among::Writing, &mut |_, entry| drop(entry.writing.take_if(|(by, _)| *by == writer)));
         if writer == Writer::Settle {
             self.is_settling = false;
             self.forgotten.extend(core::mem::take(&mut self.forgetting));
@@ -332,165 +325,18 @@ impl Outbox {
 
     // --- sending
 
-    /// Lets what nobody can wait for any more end: what expired before it was sent, or that `check` says no broker would take,
-    /// and acknowledged entries that no subscription verifies, once there are too many. `provider_ms` is the provider's clock. True
-    /// when more waits for another seal.
-    pub(crate) fn let_go(
-        &mut self,
-        is_verified: impl Fn(&Bytes32) -> bool,
-        check: impl Fn(&AppendRequest) -> Result<(), Failure>,
-        policy: StalePolicy,
-        provider_ms: u64,
-    ) -> bool {
-        let mut is_held = false;
-        let mut unverified = Vec::new();
-        for (number, entry) in &mut self.entries {
-            let expires_at_ms = entry.request.expires_at_ms;
-            match entry.state {
-                OutboxState::Queued if expires_at_ms != 0 && expires_at_ms <= provider_ms => entry.fail(&expired()),
-                OutboxState::Queued => {
-                    let Err(failure) = check(&entry.request) else { continue };
-                    let is_stale = failure.code == CLOCK_WINDOW
-                        || policy == StalePolicy::Reseal && failure.code == GENERATION_STALE;
-                    if is_stale && !entry.is_stale && entry.hold_stale() {
-                        is_held = true;
-                    } else if !entry.is_stale {
-                        entry.fail(&failure);
-                    }
-                }
-                OutboxState::Provisional(_) if !is_verified(&entry.request.lane_id) => unverified.push(*number),
-                _ => {}
+    /// Fails the oldest acknowledged entries that no subscription verifies, once there are too many.
+    pub(crate) fn limit_unverified(&mut self, is_verified: impl Fn(&Bytes32) -> bool) {
+        while self.entries.set(Among::Provisional).len() > MAX_UNVERIFIED {
+            let (mut count, mut oldest) = (0, u64::MAX);
+            for lane in self.entries.lanes().iter().filter(|lane| !is_verified(&lane.id)) {
+                count += lane.set(InLane::Provisional).len();
+                oldest = oldest.min(lane.first(InLane::Provisional).unwrap_or(u64::MAX));
             }
-        }
-        let too_many = unverified.len().saturating_sub(MAX_UNVERIFIED);
-        for number in unverified.into_iter().take(too_many) {
-            self.fail(number, &Failure::unverified_append());
-        }
-        is_held
-    }
-
-    /// What was acknowledged and may lie before all that is verified of its lane, with when that is certain: had it a place
-    /// in the first batch, that would have come.
-    fn passed_over(&self, reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>) -> Vec<(u64, u64)> {
-        let timed = self.entries.iter().filter_map(|(number, entry)| {
-            let OutboxState::Provisional(id) = entry.state else { return None };
-            let reconciliation = reconcile(&entry.request.lane_id).filter(|it| it.may_miss(id))?;
-            Some((*number, reconciliation.over_at(entry.waits_since_ms.unwrap_or(0), self.last_batch_ms)))
-        });
-        timed.collect()
-    }
-
-    /// The entries in each lane's window that are not in flight, with the time from which they may be sent.
-    /// `reconcile` says of a lane what its unknown outcomes wait for.
-    fn candidates(
-        &self,
-        reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>,
-    ) -> impl Iterator<Item = Candidate<'_>> {
-        let mut windows = BTreeMap::<_, Window>::new();
-        let mut left_behind = BTreeSet::new();
-        self.entries.iter().filter_map(move |(number, entry)| {
-            let lane_id = entry.request.lane_id;
-            // Acknowledged in a session that is gone: should it be void, it goes before what follows it.
-            if matches!(entry.state, OutboxState::Provisional(_)) && entry.session != self.sessions {
-                left_behind.insert(lane_id);
+            if count <= MAX_UNVERIFIED {
+                return;
             }
-            // What is void goes before what follows it, or not at all: the lane waits until that is decided.
-            let is_void = matches!(entry.state, OutboxState::Void(_));
-            let is_open = is_void || matches!(entry.state, OutboxState::Queued | OutboxState::Sent);
-            if !is_open
-                || !windows.entry(lane_id).or_default().admits(entry, self.is_long_poll)
-                || entry.is_in_flight
-                || is_void
-                || entry.is_stale
-                || self.held_lanes.binary_search(&lane_id).is_ok()
-            {
-                return None;
-            }
-            let reconciliation = reconcile(&lane_id);
-            // Evidence will say what became of it, and then of this.
-            if left_behind.contains(&lane_id) && reconciliation.is_some() {
-                return None;
-            }
-            let waits_for = entry.waits_since_ms.zip(reconciliation);
-            let reconciled_ms = waits_for.map(|(since_ms, it)| it.over_at(since_ms, self.last_batch_ms));
-            let at_ms = reconciled_ms.unwrap_or(0).max(self.not_before_ms);
-            Some(Candidate { number: *number, entry, at_ms, reconciled_ms })
-        })
-    }
-
-    /// Whether an append of unknown outcome has waited long enough to be sent again.
-    pub(crate) fn has_overdue(&self, reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>, now_ms: u64) -> bool {
-        self.candidates(reconcile).any(|it| it.reconciled_ms.is_some() && it.at_ms <= now_ms)
-    }
-
-    /// How many more may be on their way.
-    fn room(&self) -> usize {
-        MAX_IN_FLIGHT.saturating_sub(self.entries.values().filter(|entry| entry.is_in_flight).count())
-    }
-
-    /// Marks what is to be sent next, and gives what may be sent at once: what the database says may have been sent.
-    pub(crate) fn due(
-        &mut self,
-        reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>,
-        now_ms: u64,
-    ) -> Vec<(u64, AppendRequest)> {
-        for (number, at_ms) in self.passed_over(&reconcile) {
-            if at_ms <= now_ms {
-                self.fail(number, &Failure::unverified_append());
-            }
-        }
-        let due: Vec<_> = self
-            .candidates(reconcile)
-            .filter(|it| it.at_ms <= now_ms)
-            .map(|it| (it.number, it.reconciled_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > LATE_MS)))
-            .take(self.room())
-            .collect();
-        let mut now = Vec::new();
-        for (number, is_late) in due {
-            let Some(entry) = self.entries.get_mut(&number) else { continue };
-            if is_late && entry.postponements < MAX_POSTPONEMENTS {
-                entry.waits_since_ms = Some(now_ms);
-                entry.postponements += 1;
-                continue;
-            }
-            if entry.state == OutboxState::Queued {
-                (entry.state, entry.after) = (OutboxState::Sent, self.checkpoint);
-            }
-            if entry.writing.is_none() && entry.is_saved() {
-                now.push((number, entry.request.clone()));
-            }
-        }
-        now
-    }
-
-    /// When there is something to write or, where it can be sent, to send.
-    pub(crate) fn wake_at(
-        &self,
-        can_send: bool,
-        reconcile: impl Fn(&Bytes32) -> Option<Reconciliation>,
-    ) -> Option<u64> {
-        let read = match self.reading {
-            Reading::Needed { at_ms } => Some(at_ms),
-            Reading::Asked { .. } | Reading::Done => None,
-        };
-        let is_unsaved = |entry: &Entry| entry.writing.is_none() && !entry.is_saved();
-        let unsaved = self.entries.values().any(is_unsaved) || !self.forgotten.is_empty();
-        let write = (unsaved && !self.is_settling).then_some(self.write_not_before_ms);
-        // What waits for a write is woken by its end, and has its place until then: whoever was woken before would find none.
-        let is_ready = |it: &Candidate<'_>| it.entry.writing.is_none() && it.entry.is_saved();
-        let (ready, held): (Vec<_>, Vec<_>) = self.candidates(&reconcile).partition(is_ready);
-        let sends = can_send && !ready.is_empty() && self.room() > held.len();
-        let passed_over = self.passed_over(&reconcile).into_iter().map(|(_, at_ms)| at_ms);
-        let known = passed_over.filter(|at_ms| *at_ms < u64::MAX).min().filter(|_| can_send);
-        let times = ready.iter().map(|it| it.at_ms);
-        let send = times.filter(|at_ms| *at_ms < u64::MAX).min().filter(|_| sends);
-        [read, write, known, send].into_iter().flatten().min()
-    }
-
-    pub(crate) fn submitted(&mut self, number: u64) {
-        if let Some(entry) = self.entries.get_mut(&number) {
-            (entry.is_in_flight, entry.sent_in) = (true, Some((self.sessions, self.session_epoch)));
-            entry.is_lost = false;
+            self.fail(oldest, &Failure::unverified_append());
         }
     }
 
@@ -510,8 +356,9 @@ impl Outbox {
     }
 
     /// A session is open.
-    pub(crate) const fn session_opened(&mut self) {
-        (self.sessions, self.session_epoch) = (self.sessions.saturating_add(1), None);
+    pub(crate) fn session_opened(&mut self) {
+        self.entries.next_session();
+        self.session_epoch = None;
         self.resume();
     }
 
@@ -525,83 +372,22 @@ impl Outbox {
         self.is_known && !self.held
     }
 
-    // --- answers
-
-    fn landed(&mut self, number: u64) -> Option<&mut Entry> {
-        let entry = self.entries.get_mut(&number)?;
-        entry.is_in_flight = false;
-        // Evidence may have been faster than its answer.
-        (entry.state == OutboxState::Sent).then_some(entry)
-    }
-
-    /// It was taken.
-    pub(crate) fn accepted(&mut self, number: u64, state: OutboxState, now_ms: u64) {
-        self.attempts = 0;
-        let session = self.sessions;
-        let sent_in = self.entries.get(&number).and_then(|entry| entry.sent_in);
-        if let (OutboxState::Provisional(id), true) = (&state, sent_in.is_some_and(|(sent_in, _)| sent_in == session)) {
-            self.session_epoch = Some(id.broker_epoch);
-        }
-        if let Some(entry) = self.landed(number) {
-            (entry.state, entry.session, entry.waits_since_ms) = (state, session, Some(now_ms));
-        }
-    }
-
-    /// It was not sent, or had no effect: it is sent again.
-    pub(crate) fn not_taken(&mut self, number: u64) {
-        let _ = self.landed(number);
-    }
-
-    /// It was sent, and nobody knows what came of it: it is sent again, unchanged.
-    pub(crate) fn unanswered(&mut self, number: u64, now_ms: u64) {
-        if let Some(entry) = self.landed(number) {
-            entry.waits_since_ms = (!entry.is_lost).then_some(now_ms);
-        }
-    }
-
-    /// Its answer was false: as if there was none, until there were too many.
-    pub(crate) fn answered_falsely(&mut self, number: u64, refusal: Refusal, now_ms: u64) {
-        if let Some(entry) = self.landed(number) {
-            entry.waits_since_ms = Some(now_ms);
-            entry.false_answers += 1;
-            if entry.false_answers >= MAX_FALSE_ANSWERS {
-                entry.fail(&refusal.into());
-            }
-        }
-    }
-
-    /// It was refused for good.
-    pub(crate) fn refused(&mut self, number: u64, failure: &Failure) {
-        self.attempts = 0;
-        if let Some(entry) = self.landed(number) {
-            entry.fail(failure);
-        }
-    }
-
     fn fail(&mut self, number: u64, failure: &Failure) {
-        if let Some(entry) = self.entries.get_mut(&number) {
+        if let Some(mut entry) = self.entries.edit(number) {
             entry.fail(failure);
         }
     }
 
     // --- evidence
 
-    /// Entries that a record may be of, by the application's id: those that were sent.
-    pub(crate) fn sent_by_message(&self) -> BTreeMap<Bytes32, Vec<(u64, &AppendRequest)>> {
-        let mut sent = BTreeMap::<_, Vec<_>>::new();
-        for (number, entry) in &self.entries {
-            if matches!(entry.state, OutboxState::Sent | OutboxState::Provisional(_)) {
-                sent.entry(entry.request.client_message_id).or_default().push((*number, &entry.request));
-            }
+    /// The entries that a record may be of, sorted by message id and then by age.
+    pub(crate) fn sent_by_message(&self) -> Vec<(u64, &AppendRequest)> {
+        let mut sent = Vec::<(u64, &AppendRequest)>::new();
+        for (number, Entry { request, .. }) in self.entries.unproven() {
+            let place = sent.partition_point(|(_, it)| it.client_message_id <= request.client_message_id);
+            sent.insert(place, (number, request));
         }
         sent
-    }
-
-    /// Verified evidence shows it durable, whatever was answered.
-    pub(crate) fn shown(&mut self, number: u64, state: OutboxState) {
-        if let Some(entry) = self.entries.get_mut(&number) {
-            entry.state = state;
-        }
     }
 
     /// A batch of `broker_epoch` that ends at `last_sequence` was verified, and what it shows of ours was taken: what was
@@ -614,28 +400,29 @@ impl Outbox {
         now_ms: u64,
     ) {
         self.last_batch_ms = now_ms;
-        for entry in self.entries.values_mut() {
-            let OutboxState::Provisional(id) = entry.state else { continue };
+        self.entries.edit_each(Among::Unproven, &mut |_, entry| {
+            let OutboxState::Provisional(id) = entry.state else { return };
             let end = (first.broker_epoch, last_sequence);
             if (id.broker_epoch, id.sequence) > end || !is_verified(&entry.request.lane_id, id) {
-                continue;
+                return;
             }
             if (id.broker_epoch, id.sequence) < (first.broker_epoch, first.sequence) {
                 entry.fail(&Failure::unverified_append());
             } else {
                 entry.fail(&displaced());
             }
-        }
+        });
     }
 
     /// The sessions of `broker_epoch` have ended with it, and none of its batches had their unanswered appends.
     /// Those are lost for certain, so they wait no longer.
     pub(crate) fn sessions_ended(&mut self, broker_epoch: u64, is_verified: impl Fn(&Bytes32) -> bool) {
-        for entry in self.entries.values_mut().filter(|entry| entry.state == OutboxState::Sent) {
-            if entry.sent_in.and_then(|(_, epoch)| epoch) == Some(broker_epoch) && is_verified(&entry.request.lane_id) {
+        self.entries.edit_each(Among::Unproven, &mut |_, entry| {
+            let is_of_epoch = entry.sent_in.and_then(|(_, epoch)| epoch) == Some(broker_epoch);
+            if entry.state == OutboxState::Sent && is_of_epoch && is_verified(&entry.request.lane_id) {
                 (entry.waits_since_ms, entry.is_lost) = (None, true);
             }
-        }
+        });
     }
 
     /// The lineage `broker_epoch` has ended, and everything durable of it was seen: what it acknowledged beyond that is
@@ -647,8 +434,8 @@ impl Outbox {
         is_verified: impl Fn(&Bytes32) -> bool,
     ) -> usize {
         let mut returned = 0;
-        for entry in self.entries.values_mut() {
-            let OutboxState::Provisional(id) = entry.state else { continue };
+        self.entries.edit_each(Among::Unproven, &mut |_, entry| {
+            let OutboxState::Provisional(id) = entry.state else { return };
             if id.broker_epoch <= broker_epoch && is_verified(&entry.request.lane_id) {
                 entry.state = match policy {
                     VoidPolicy::Resend => OutboxState::Queued,
@@ -657,7 +444,7 @@ impl Outbox {
                 entry.waits_since_ms = None;
                 returned += 1;
             }
-        }
+        });
         returned
     }
 }

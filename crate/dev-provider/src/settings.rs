@@ -51,6 +51,7 @@ impl Default for Settings {
             max_lanes: None,
             control: false,
             no_ranges: false,
+            no_pipelining: false,
             blob_bytes: 256 << 20,
             session_ms: 3_600_000,
             slow_consumer_ms: 60_000,
@@ -117,6 +118,9 @@ pub struct Settings {
     /// Serve no range reads, as a provider that implements only CIP-39.
     #[arg(long)]
     pub no_ranges: bool,
+    /// Offer no pipelined appends, as a provider that implements only CIP-39.
+    #[arg(long)]
+    pub no_pipelining: bool,
     /// Bytes of blobs that the application's service keeps, all together.
     #[arg(long, default_value_t = 256 << 20)]
     pub blob_bytes: u64,
@@ -142,6 +146,7 @@ impl Settings {
             session_ms: self.session_ms,
             slow_consumer: std::time::Duration::from_millis(self.slow_consumer_ms),
             history_ms: self.history_ms,
+            pipelining: !self.no_pipelining,
         }
     }
 

@@ -102,7 +102,7 @@ impl OutboxState {
 tags! {
     /// Whether an append keeps its place in its lane. It is the version byte of an entry: version 1 had no choice.
     pub enum AppendOrder: u8 {
-        /// It is sent after all earlier entries of its lane were taken, and before any later one is sent.
+        /// It is taken after all earlier entries of its lane, and before any later one.
         Ordered = 1,
         /// It may be in flight together with its unordered neighbours.
         Unordered = 2,

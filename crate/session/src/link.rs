@@ -145,8 +145,16 @@ impl Link {
     /// # Errors
     /// Those of [`WebSocketSession::submit`] or [`LongPollChannel::submit`].
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+        self.submit_after(body, 0, now_ms)
+    }
+
+    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`]. It must be zero unless a WebSocket is in use.
+    ///
+    /// # Errors
+    /// As [`Self::submit`].
+    pub fn submit_after(&mut self, body: RequestBody, after: u64, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
         let handle = match &self.active {
-            Active::WebSocket => self.socket.submit(body, now_ms)?,
+            Active::WebSocket => self.socket.submit_after(body, after, now_ms)?,
             Active::LongPoll(Trial::Ready { .. }) if Slot::of(&body) == Slot::Command => {
                 self.socket.submit(body, now_ms)?
             }

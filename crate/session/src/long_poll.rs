@@ -163,7 +163,7 @@ impl LongPollSession {
             return Err(ApiMisuse::NotStarted);
         }
         let (live, opening) = (&self.subscriptions, self.opening());
-        let handle = self.queue.push(body, |id| live.is_live(id) || opening == Some(*id))?;
+        let handle = self.queue.push(body, 0, |id| live.is_live(id) || opening == Some(*id))?;
         self.advance(now_ms);
         Ok(handle)
     }

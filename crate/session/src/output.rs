@@ -69,9 +69,16 @@ pub enum Transport {
 pub struct RequestHandle {
     pub(crate) slot: Slot,
     pub(crate) number: u64,
+    /// The number of the append that it is pipelined behind, or zero.
+    pub(crate) after: u64,
 }
 
 impl RequestHandle {
+    /// Its number among the requests of its slot, from one.
+    pub const fn serial(self) -> u64 {
+        self.number
+    }
+
     /// The session that it was submitted to.
     pub const fn slot(self) -> Slot {
         self.slot

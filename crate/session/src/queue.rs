@@ -32,6 +32,7 @@ impl RequestQueue {
     pub(crate) fn push(
         &mut self,
         body: RequestBody,
+        after: u64,
         is_known: impl Fn(&Bytes32) -> bool,
     ) -> Result<RequestHandle, ApiMisuse> {
         if self.waiting.len() >= self.capacity {
@@ -51,7 +52,7 @@ impl RequestQueue {
             _ => {}
         }
         self.issued = self.issued.saturating_add(1);
-        let handle = RequestHandle { slot: self.slot, number: self.issued };
+        let handle = RequestHandle { slot: self.slot, number: self.issued, after };
         self.waiting.push_back((handle, body));
         Ok(handle)
     }
@@ -73,6 +74,10 @@ impl RequestQueue {
     /// Takes the first.
     pub(crate) fn pop(&mut self) -> Option<(RequestHandle, RequestBody)> {
         self.waiting.pop_front()
+    }
+
+    pub(crate) fn starts_with_append(&self) -> bool {
+        matches!(self.waiting.front(), Some((_, RequestBody::Append(_))))
     }
 
     /// True when none waits.

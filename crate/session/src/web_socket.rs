@@ -11,15 +11,18 @@
 //! A session lives as long as its connection. What it awaits when it ends is settled as `Unanswered`, its subscriptions
 //! end, and they start again at a position that the caller knows to be durable.
 //!
-//! Requests are signed one after the other, since the holder key may be slow, and sent as they are signed: counters are
-//! contiguous in the order of sending. A subscription is granted credit when what is outstanding fell below half of its
+//! Requests are sent in order, as they are signed: counters are contiguous in the order of sending. Consecutive appends are
+//! signed together, because each signature is a round trip to another thread. Other requests are signed one at a time.
+//! A subscription is granted credit when what is outstanding fell below half of its
 //! target. A connection that brought nothing for long is asked for a sign of life by a credit request that grants nothing,
 //! because a browser tells of no ping.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use remuda_wire::frame::ServerFrame;
+use remuda_wire::pipelining::{self, Position};
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::{Bytes32, Remedy, Signature};
@@ -43,6 +46,18 @@ use crate::slow_link::upload_ms;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
 
+/// How many appends may await their signatures together.
+const MAX_SIGNING: usize = 32;
+
+/// A request that awaits its signature, or that of an earlier request.
+#[derive(Debug)]
+struct Signing {
+    pending: Pending,
+    request: Box<UnsignedRequest>,
+    digest: Bytes32,
+    signature: Option<Signature>,
+}
+
 /// A connection that is open or being opened: when the step of the handshake that it is in began, and when it is given up.
 #[derive(Clone, Copy, Debug)]
 struct Connection {
@@ -57,7 +72,8 @@ struct OpenState {
     open: Open,
     /// From here on, by the provider's clock, nothing new is sent: a new session is opened once nothing is awaited.
     renew_at_ms: u64,
-    signing: Option<(Pending, Box<UnsignedRequest>)>,
+    /// In the order of their counters.
+    signing: Vec<Signing>,
     conversation: Conversation,
     /// Each request in flight with the start and length of its timeout, in the order of sending.
     deadlines: VecDeque<(RequestHandle, u64, u64)>,
@@ -155,11 +171,20 @@ impl WebSocketSession {
     /// [`ApiMisuse::NotStarted`] when closed for good; `QueueFull`, `SubscriptionExists` and `UnknownSubscription` as over
     /// long-poll.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+        self.submit_after(body, 0, now_ms)
+    }
+
+    /// Queues an append that the provider may accept only after the one whose [`RequestHandle::serial`] is `after`. Zero names none.
+    /// Any other value needs a session that offers pipelining, or the append is settled as unsent.
+    ///
+    /// # Errors
+    /// As [`Self::submit`].
+    pub fn submit_after(&mut self, body: RequestBody, after: u64, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
         if self.is_closed() {
             return Err(ApiMisuse::NotStarted);
         }
         let state = &self.state;
-        let handle = self.queue.push(body, |id| match state {
+        let handle = self.queue.push(body, after, |id| match state {
             State::Open(open) => open.knows(id),
             _ => false,
         })?;
@@ -213,7 +238,7 @@ impl WebSocketSession {
         self.advance(now_ms);
     }
 
-    /// Gives the signature of an [`Output::Sign`]. One of another digest than the one asked for last is ignored: it
+    /// Gives the signature of an [`Output::Sign`]. One of a digest that is not awaited is ignored: it
     /// belongs to a session that is gone.
     pub fn handle_signature(&mut self, digest: &Bytes32, signature: Signature, now_ms: u64) {
         if !self.awaits_signature_of(digest) {
@@ -227,7 +252,11 @@ impl WebSocketSession {
                 self.state = State::Opening(wait, self.connection(socket, now_ms));
             }
             State::Open(mut open) => {
-                if let Some((pending, request)) = open.signing.take() {
+                if let Some(signing) = open.signing.iter_mut().find(|it| it.digest == *digest) {
+                    signing.signature = Some(signature);
+                }
+                while let Some(signature) = open.signing.first().and_then(|it| it.signature) {
+                    let Signing { pending, request, .. } = open.signing.remove(0);
                     let message = request.sign(signature);
                     let timeout_ms = self.config.request_timeout_ms.saturating_add(upload_ms(message.len()));
                     open.deadlines.push_back((pending.handle(), now_ms, timeout_ms));
@@ -357,7 +386,7 @@ impl WebSocketSession {
     fn awaits_signature_of(&self, digest: &Bytes32) -> bool {
         match &self.state {
             State::Signing(wait, _) => wait.digest() == *digest,
-            State::Open(open) => open.signing.as_ref().is_some_and(|(_, request)| request.digest() == *digest),
+            State::Open(open) => open.signing.iter().any(|it| it.digest == *digest),
             _ => false,
         }
     }
@@ -471,7 +500,7 @@ impl WebSocketSession {
             socket,
             open,
             renew_at_ms: expires_at_ms.saturating_sub(self.config.renew_before_expiry_ms.min(life_ms / 2)),
-            signing: None,
+            signing: Vec::new(),
             conversation: Conversation::default(),
             deadlines: VecDeque::new(),
             last_answered: None,
@@ -503,7 +532,7 @@ impl WebSocketSession {
     fn grant_credit(&mut self, now_ms: u64) {
         let State::Open(open) = &self.state else { return };
         let is_silent = open.heartbeat_at(self.config.heartbeat_ms).is_some_and(|at_ms| at_ms <= now_ms);
-        let mut grants = alloc::vec::Vec::new();
+        let mut grants = Vec::new();
         for id in open.conversation.subscriptions.ids() {
             if self.granting.values().any(|granted| granted == id) {
                 continue;
@@ -521,26 +550,35 @@ impl WebSocketSession {
         for credit in grants {
             let subscription_id = credit.subscription_id;
             // A full queue is tried again when it has moved.
-            if let Ok(handle) = self.queue.push(RequestBody::Credit(CreditRequest { stream_id, credit }), |_| true) {
+            if let Ok(handle) = self.queue.push(RequestBody::Credit(CreditRequest { stream_id, credit }), 0, |_| true) {
                 self.granting.insert(handle, subscription_id);
             }
         }
     }
 
-    /// Takes the first request of the queue to its signature, when none is there already.
+    /// Asks for the signatures of the next request and of the appends behind it, once all earlier requests are signed.
     fn sign_next(&mut self) {
         let State::Open(open) = &mut self.state else { return };
-        if open.signing.is_some() || open.conversation.pending.len() >= self.config.max_requests_in_flight {
+        if !open.signing.is_empty() {
             return;
         }
-        let Some((handle, body)) = self.queue.pop() else { return };
-        let request_id = self.entropy.request_id();
-        match open.open.request(body, request_id) {
-            Some(request) => {
-                self.outputs.push_back(Output::Sign { digest: request.digest() });
-                open.signing = Some((Pending::new(handle, &request), Box::new(request)));
+        let room = self.config.max_requests_in_flight.saturating_sub(open.conversation.pending.len()).min(MAX_SIGNING);
+        let is_offered = pipelining::is_offered(&open.open.session_id());
+        while open.signing.len() < room && (open.signing.is_empty() || self.queue.starts_with_append()) {
+            let Some((handle, body)) = self.queue.pop() else { return };
+            let mut request_id = self.entropy.request_id();
+            if is_offered && matches!(body, RequestBody::Append(_)) {
+                request_id = Position { after: handle.after, serial: handle.number }.request_id(request_id);
+            } else if handle.after != 0 {
+                self.outputs.push_back(Output::Unsent { handle });
+                continue;
             }
-            None => self.tell([Output::Unsent { handle }]),
+            let Some(request) = open.open.request(body, request_id) else {
+                return self.tell([Output::Unsent { handle }]);
+            };
+            let (digest, pending) = (request.digest(), Pending::new(handle, &request));
+            self.outputs.push_back(Output::Sign { digest });
+            open.signing.push(Signing { pending, request: Box::new(request), digest, signature: None });
         }
     }
 
@@ -569,9 +607,9 @@ impl WebSocketSession {
     fn settle_close(&mut self, cause: CloseCause, retry_at_ms: Option<u64>) {
         let next = retry_at_ms.map_or(State::Closed, |retry_at_ms| State::Waiting { retry_at_ms });
         if let State::Open(open) = core::mem::replace(&mut self.state, next) {
-            let unsent = open.signing.map(|(pending, _)| Output::Unsent { handle: pending.handle() });
+            let unsent = open.signing.iter().map(|it| Output::Unsent { handle: it.pending.handle() });
             let unanswered = open.conversation.pending.iter().map(|it| Output::Unanswered { handle: it.handle() });
-            self.tell(unsent.into_iter().chain(unanswered).collect::<alloc::vec::Vec<_>>());
+            self.tell(unsent.chain(unanswered).collect::<Vec<_>>());
         }
         let dropped = self.queue.end_session(retry_at_ms.is_some());
         self.tell(dropped.into_iter().map(|handle| Output::Unsent { handle }));
@@ -583,14 +621,14 @@ impl WebSocketSession {
 impl OpenState {
     /// True for a subscription that is open, or that a request on its way opens.
     fn knows(&self, subscription_id: &Bytes32) -> bool {
-        let on_their_way = self.conversation.pending.iter().chain(self.signing.as_ref().map(|(pending, _)| pending));
+        let on_their_way = self.conversation.pending.iter().chain(self.signing.iter().map(|it| &it.pending));
         self.conversation.subscriptions.is_live(subscription_id)
             || on_their_way.filter_map(Pending::opens).any(|opens| opens == *subscription_id)
     }
 
     /// True when no answer is awaited.
     fn is_quiet(&self) -> bool {
-        self.signing.is_none() && self.conversation.pending.is_empty()
+        self.signing.is_empty() && self.conversation.pending.is_empty()
     }
 
     /// When the peer is asked for a sign of life: while something is subscribed and no answer is awaited anyway.
@@ -603,11 +641,12 @@ impl OpenState {
     /// so such progress restarts the timeout of every request that the provider has not skipped.
     fn settle_deadlines(&mut self, is_progress: bool) {
         let Self { conversation, deadlines, last_answered, last_heard_ms, .. } = self;
-        deadlines.retain(|(handle, ..)| {
-            let is_pending = conversation.pending.iter().any(|it| it.handle() == *handle);
-            *last_answered = (*last_answered).max((!is_pending).then_some(*handle));
-            is_pending
-        });
+        // Both lists are in the order of sending, and one frame answers at most one request.
+        if deadlines.len() > conversation.pending.len() {
+            let pairs = deadlines.iter().zip(&conversation.pending);
+            let place = pairs.take_while(|((handle, ..), pending)| *handle == pending.handle()).count();
+            *last_answered = (*last_answered).max(deadlines.remove(place).map(|(handle, ..)| handle));
+        }
         for (_, since_ms, _) in
             deadlines.iter_mut().filter(|(handle, ..)| is_progress && Some(*handle) > *last_answered)
         {

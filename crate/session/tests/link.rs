@@ -27,6 +27,8 @@ struct Rig {
     told: Vec<Output>,
     /// Whether WebSockets pass.
     passes: bool,
+    /// The digests that await a signature, if the test gives the signatures itself.
+    unsigned: Option<Vec<Bytes32>>,
 }
 
 impl Rig {
@@ -44,6 +46,7 @@ impl Rig {
             sent: VecDeque::new(),
             told: Vec::new(),
             passes: true,
+            unsigned: None,
         };
         rig.drain();
         rig
@@ -61,7 +64,10 @@ impl Rig {
                     self.sent.push_back(message);
                 }
                 Output::Disconnect { socket } => self.forget(socket),
-                Output::Sign { digest } => self.link.handle_signature(slot, &digest, SIGNATURE, self.now_ms),
+                Output::Sign { digest } => match &mut self.unsigned {
+                    Some(unsigned) => unsigned.push(digest),
+                    None => self.link.handle_signature(slot, &digest, SIGNATURE, self.now_ms),
+                },
                 other => self.told.push(other),
             }
         }
@@ -188,6 +194,26 @@ fn requests_are_pipelined_in_the_order_of_their_counters() {
     assert_eq!(rig.sent.len(), 128, "as many in flight as allowed");
     rig.settle(400);
     assert_eq!((rig.provider.appends, rig.answered()), (136, 136));
+}
+
+#[test]
+fn appends_are_signed_together_and_sent_in_order() {
+    let mut rig = Rig::new(Provider::new(0, 1), Transports::WebSocket);
+    rig.settle(4);
+    rig.unsigned = Some(Vec::new());
+    (0..6).for_each(|_| rig.submit(frames::append()));
+    let sign = |rig: &mut Rig, index: usize| {
+        let digest = rig.unsigned.as_ref().unwrap()[index];
+        rig.link.handle_signature(Slot::Socket, &digest, SIGNATURE, rig.now_ms);
+        rig.drain();
+        rig.sent.len()
+    };
+    assert_eq!([0, 3, 2, 1, 5].map(|index| sign(&mut rig, index)), [1, 1, 1, 4, 4]);
+    rig.settle(20);
+    assert_eq!((rig.provider.appends, rig.answered()), (4, 4));
+    rig.cut();
+    assert_eq!(rig.told.iter().filter(|output| matches!(output, Output::Unsent { .. })).count(), 2);
+    assert_eq!(sign(&mut rig, 4), 0, "its session is gone");
 }
 
 #[test]

@@ -16,6 +16,7 @@
 //! | [`receipt`], [`signed`], [`preimage`] | §14 receipts, the signing registry, every hash preimage |
 //! | [`retention`], [`snapshot`] | §15 retention anchors and snapshots |
 //! | [`claim`] | `CLAIMS.md`: the provider's signed word on where a stream ends |
+//! | [`pipelining`] | `PIPELINING.md`: ordered appends without a round trip each |
 //! | [`audit`] | `RESOLUTIONS.md` §8: the audit file |
 //! | [`error`], [`verdict`], [`remedy`] | `VERDICTS.md`: every refusal, its code and what to do about it |
 //! | [`backoff`] | the delay of a [`Remedy::Retry`], the same for every protocol |
@@ -47,6 +48,7 @@ pub mod group;
 pub mod key;
 pub mod key_batch;
 pub mod lane;
+pub mod pipelining;
 pub mod preimage;
 pub mod price;
 pub mod range;

@@ -158,8 +158,8 @@ export interface AppendRecord {
   messageId?: string;
   expiresAtMs?: bigint;
   /**
-   * Default true: `append` sends the record after the provider has taken all earlier records of its lane, so one per round trip.
-   * With false, up to 96 such records are in flight over a WebSocket. One that must be retried may then arrive after later ones.
+   * Default true: the record is stored after all earlier records of its lane. A provider without pipelining takes one per round trip.
+   * With false, up to 96 such records are in flight on any WebSocket. One that must be retried may then arrive after later ones.
    */
   ordered?: boolean;
   /** @internal On a stream with authors, null disclaims the record. The owner's client may name a user. */
@@ -425,7 +425,7 @@ export interface KeyEvent {
   failure: Failure | null;
 }
 
-/** Signs 32-byte digests as the holder of the grant: a non-extractable WebCrypto key, or a function of your own. */
+/** Signs 32-byte digests as the holder of the grant: a non-extractable WebCrypto key, or a function of your own. Calls can overlap. */
 export type Signer = CryptoKey | ((digest: Uint8Array<ArrayBuffer>) => Promise<Uint8Array>);
 
 /** The member key and grant with which a client receives an encrypted stream's data keys from its key stream. */

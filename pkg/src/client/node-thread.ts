@@ -1,5 +1,6 @@
 /// <reference types="node" />
 /** The worker thread of Node clients. Each port that it receives is one client. */
+import type { Socket } from "node:net";
 import type { MessagePort } from "node:worker_threads";
 import { parentPort, workerData } from "node:worker_threads";
 import { WebSocket } from "ws";
@@ -20,8 +21,23 @@ import { ThreadStorage } from "./thread-storage.js";
 
 /** Node 20 has no WebSocket of its own. */
 class BoundedWebSocket extends WebSocket {
+  #socket: Socket | undefined;
+
   constructor(url: string) {
     super(url, { maxPayload: MAX_WIRE_FRAME_BYTES, perMessageDeflate: false });
+    this.once("upgrade", ({ socket }) => {
+      this.#socket = socket;
+    });
+  }
+
+  /** The messages of one turn of the event loop share a write. */
+  override send(message: Uint8Array | string): void {
+    const socket = this.#socket;
+    if (socket?.writableCorked === 0) {
+      socket.cork();
+      setImmediate(() => socket.uncork());
+    }
+    super.send(message);
   }
 }
 Object.assign(globalThis, { WebSocket: BoundedWebSocket });

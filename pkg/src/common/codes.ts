@@ -368,6 +368,7 @@ export type FailureCode =
   | "misuse/unknown-subscription"
   | "outbox/displaced"
   | "outbox/expired"
+  | "outbox/reordered"
   | "outbox/unverified"
   | "outbox/withdrawn"
   | "processor/failed"

@@ -73,7 +73,7 @@ test("appends at 50 ms", async ({ provide }) => {
     return rate;
   };
   const released = await measure(RELEASE, releaseCheckout(), 100, true);
-  await measure("ordered", ROOT, 100, true);
+  await measure("ordered", ROOT, 1_000, true);
   print(
     `appends to one lane at 50 ms, unordered over ${RELEASE}`,
     (await measure("unordered", ROOT, 1_000, false)) / released,

@@ -4,6 +4,7 @@ use std::sync::PoisonError;
 
 use remuda_wire::chain::{DeliveryClass, Purpose};
 use remuda_wire::grant::Verb;
+use remuda_wire::pipelining::Position;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::record::RecordId;
 use remuda_wire::request::AppendRequest;
@@ -12,21 +13,42 @@ use remuda_wire::response::{AppendResult, ResponseBody};
 use super::{Exchange, Staged};
 use crate::lane_book;
 use crate::lane_index::LaneState;
+use crate::log::check_generation;
 use crate::quota::{Budget, Member};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState};
 
 impl Exchange {
+    /// A staged append counts as accepted: a store makes its transactions durable in order, and a failed commit ends the connection.
+    pub(super) async fn append_pipelined(
+        &self,
+        body: AppendRequest,
+        position: Position,
+        session: &Session,
+        state: &mut SessionState,
+    ) -> anyhow::Result<Staged> {
+        if let Err(refusal) = state.pipeline.check(position) {
+            return Ok((Err(refusal), None));
+        }
+        let staged = self.append(body, true, session, state).await?;
+        if staged.0.is_ok() {
+            state.pipeline.accepted(position);
+        }
+        Ok(staged)
+    }
+
     pub(super) async fn append(
         &self,
         body: AppendRequest,
+        is_pipelined: bool,
         session: &Session,
         state: &mut SessionState,
     ) -> anyhow::Result<Staged> {
         let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
-        let admitted =
-            self.check_append(&body, session).and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
+        let admitted = self
+            .check_append(&body, is_pipelined, session)
+            .and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
         match admitted {
             Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
             Ok(DeliveryClass::Standard) => {
@@ -83,7 +105,12 @@ impl Exchange {
         }
     }
 
-    fn check_append(&self, body: &AppendRequest, session: &Session) -> Result<DeliveryClass, Refusal> {
+    fn check_append(
+        &self,
+        body: &AppendRequest,
+        is_pipelined: bool,
+        session: &Session,
+    ) -> Result<DeliveryClass, Refusal> {
         let (grant, records) = (&session.admitted.grant, self.env.chain.records());
         let stream = &records.stream;
         if records.of(&body.stream_id).is_some_and(|stream| stream.purpose == Purpose::Key) {
@@ -101,8 +128,9 @@ impl Exchange {
                 "visible_after_ms and an unencrypted stream's nonce are zero",
             ));
         }
-        if body.encryption_generation != stream.encryption_generation {
-            return Err(Refusal::new(Code::EncryptionGenerationStale, "another encryption generation is active"));
+        // The log checks it after it has looked for a retry, so that a rotation does not hide the outcomes of a whole window.
+        if !(is_pipelined && stream.delivery_class == DeliveryClass::Standard) {
+            check_generation(body, stream.encryption_generation)?;
         }
         let limit = stream.config.max_message_bytes.min(grant.max_message_bytes);
         if u32::try_from(body.payload.len()).map_or(true, |length| length > limit) {

@@ -13,7 +13,8 @@ use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
-use remuda_wire::request::AuthenticatedRequest;
+use remuda_wire::pipelining::{self, Position};
+use remuda_wire::request::{AuthenticatedRequest, RequestBody};
 use remuda_wire::Bytes32;
 
 /// RFC 6455 §7.4.1.
@@ -78,7 +79,9 @@ impl<'a> Connection<'a> {
                     let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
                     sent.extend(single(&self.exchange.refuse(refusal, open.request_id)));
                 }
-                ClientMessage::OpenSession(open) => sent.extend(single(&self.exchange.challenge(open)?)),
+                ClientMessage::OpenSession(open) => {
+                    sent.extend(single(&self.exchange.challenge(open, Transport::WebSocket)?))
+                }
                 ClientMessage::CompleteSession(complete) => {
                     let (message, session) = self.exchange.complete(&complete, Transport::WebSocket);
                     self.sessions.extend(session);
@@ -103,7 +106,13 @@ impl<'a> Connection<'a> {
         if let Err(refusal) = self.exchange.admit(session, &request, &mut state) {
             return refused(refusal);
         }
-        Ok((request_id, self.exchange.perform(request.body, session, &mut state).await?, Some(Arc::clone(session))))
+        let staged = match (request.body, Position::of(&request_id).filter(|_| pipelining::is_offered(&session.id))) {
+            (RequestBody::Append(body), Some(position)) => {
+                self.exchange.append_pipelined(body, position, session, &mut state).await?
+            }
+            (body, _) => self.exchange.perform(body, session, &mut state).await?,
+        };
+        Ok((request_id, staged, Some(Arc::clone(session))))
     }
 
     /// The answers to performed requests, and then what the last one's session is owed.

@@ -20,7 +20,7 @@ impl Exchange {
     /// When the store fails; no state has moved then.
     pub async fn answer(&self, frame: ClientFrame) -> anyhow::Result<Vec<u8>> {
         let message = match frame.0 {
-            ClientMessage::OpenSession(open) => self.challenge(open)?,
+            ClientMessage::OpenSession(open) => self.challenge(open, Transport::LongPoll)?,
             ClientMessage::CompleteSession(complete) => self.complete(&complete, Transport::LongPoll).0,
             ClientMessage::Request(request) => return self.answer_request(request).await,
         };

@@ -60,7 +60,7 @@ impl Accepted {
 
 impl Log {
     /// Appends a message of the holder with this key id, or repeats the earlier answer. `session_ms` is the time by the
-    /// session's steady clock. The inner error is 3914, 3915, 3916, 3926 or 3927.
+    /// session's steady clock. The inner error is 3905, 3914, 3915, 3916, 3926 or 3927.
     pub(crate) fn append(
         &self,
         transaction: &Transaction<'_>,
@@ -95,7 +95,8 @@ impl Log {
                 Err(refusal) => return Ok(Err(refusal)),
             };
         // Live records are never evicted for room (§11.2).
-        let admitted = lane_book::check_open(transaction, &body.lane_id)?
+        let admitted = check_generation(&body, self.env.chain.records().stream.encryption_generation)
+            .and(lane_book::check_open(transaction, &body.lane_id)?)
             .and(Budget::Records.admit(transaction, self.env.limit(), member, size(body.payload.len()))?)
             .and(Budget::Bookkeeping.admit(transaction, self.env.limit(), Member::NOBODY, 0)?);
         if let Err(refusal) = admitted {
@@ -125,6 +126,13 @@ impl Log {
             Ok(())
         })
     }
+}
+
+pub(crate) fn check_generation(body: &AppendRequest, active: u64) -> Result<(), Refusal> {
+    if body.encryption_generation == active {
+        return Ok(());
+    }
+    Err(Refusal::new(Code::EncryptionGenerationStale, "another encryption generation is active"))
 }
 
 fn judge_retry(before: &Accepted, body_hash: &Bytes32, now_ms: u64, horizon_ms: u64) -> Result<(), Refusal> {

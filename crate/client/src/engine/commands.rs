@@ -163,10 +163,12 @@ impl Engine {
 
     pub(super) fn send_request(&mut self, request: PendingRequest, now_ms: u64) {
         let Err(request) = self.keep_for_grant(request) else { return };
-        match self.channel.submit(request.request.clone(), now_ms) {
+        let after = if let Asker::Outbox(number) = request.asker { self.outbox.predecessor(number) } else { Some(0) };
+        let Some(after) = after else { return };
+        match self.channel.submit_after(request.request.clone(), after, now_ms) {
             Ok(handle) => {
                 if let Asker::Outbox(number) = request.asker {
-                    self.outbox.submitted(number);
+                    self.outbox.submitted(number, handle.serial(), now_ms);
                 }
                 self.requests.insert(handle, request);
             }

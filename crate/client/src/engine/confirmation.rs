@@ -30,8 +30,14 @@ impl Engine {
         if !self.config.confirms_appends || !is_fast || !self.in_session {
             return;
         }
-        let lanes = self.outbox.open_lanes();
-        let unfollowed: Vec<_> = lanes.keys().copied().filter(|lane| self.needs_subscription(lane)).collect();
+        let (mut lanes, mut unfollowed, mut resumes) = (Vec::new(), Vec::new(), false);
+        for (lane, is_begun) in self.outbox.open_lanes() {
+            lanes.push(lane);
+            if self.needs_subscription(&lane) {
+                unfollowed.push(lane);
+                resumes |= is_begun;
+            }
+        }
         let is_full = self.subscriptions.values().filter(|it| it.is_internal()).count() >= MAX_INTERNAL;
         // Long-poll grants credit to one subscription per poll, so an idle one would delay a new one.
         let makes_room = !unfollowed.is_empty()
@@ -39,21 +45,25 @@ impl Engine {
         let mut unused = Vec::new();
         for (key, subscription) in self.subscriptions.iter_mut().filter(|(_, it)| it.is_internal()) {
             // A failed one expires too, so that a later append tries again.
-            if subscription.state != SubscriptionState::Failed && lanes.keys().any(|lane| follows(subscription, lane)) {
+            if subscription.state != SubscriptionState::Failed && lanes.iter().any(|lane| follows(subscription, lane)) {
                 subscription.expires_at_ms = Some(now_ms.saturating_add(LINGER_MS));
             } else if subscription.expires_at_ms <= Some(now_ms) || makes_room {
                 unused.push(*key);
             }
         }
         if !is_full {
-            let resumes = unfollowed.iter().any(|lane| lanes.get(lane) == Some(&true));
             self.subscribe_internally(unfollowed, resumes, now_ms);
         }
-        self.outbox.held_lanes = lanes.keys().copied().filter(|lane| self.could_miss(lane)).collect();
-        let is_lost = |lane: &Bytes32| !verifies(&self.subscriptions, lane) && !self.needs_subscription(lane);
-        let lost: Vec<_> = lanes.into_keys().filter(is_lost).collect();
-        for update in self.outbox.take_unconfirmed(&lost) {
-            self.tell(Event::Unconfirmed(update));
+        self.outbox.held_lanes.clear();
+        for lane in lanes {
+            if self.could_miss(&lane) {
+                self.outbox.held_lanes.push(lane);
+            }
+            if !verifies(&self.subscriptions, &lane) && !self.needs_subscription(&lane) {
+                for update in self.outbox.take_unconfirmed(lane) {
+                    self.tell(Event::Unconfirmed(update));
+                }
+            }
         }
         if !unused.is_empty() {
             let ids: Vec<_> = unused.iter().map(|key| self.detach(*key)).collect();

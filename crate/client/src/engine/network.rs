@@ -367,10 +367,10 @@ impl Engine {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.outbox.session_opened();
             }
-            SessionOutput::Opened { clock, .. } => {
+            SessionOutput::Opened { clock, session_id } => {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.in_session = true;
-                self.outbox.is_long_poll = slot != Slot::Socket;
+                self.outbox.sharing = self.sharing(slot, &session_id);
                 self.sessions = self.sessions.saturating_add(1);
                 self.outbox.session_opened();
                 self.set_connection(Connection::Open { transport: slot.transport() });

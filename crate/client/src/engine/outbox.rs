@@ -2,18 +2,17 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::cell::Cell;
 
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
 use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, StreamPoint};
-use remuda_session::{ErrorKind, ProviderError};
+use remuda_session::{ErrorKind, ProviderError, Slot};
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::verdict::Refusal;
-use remuda_wire::{Bytes32, ProviderEpoch};
+use remuda_wire::{pipelining, Bytes32, ProviderEpoch};
 
 use super::{Engine, Output, Reread};
 use crate::append_check::{check_append, CLOCK_WINDOW};
@@ -21,7 +20,7 @@ use crate::command::{Asker, PendingRequest};
 use crate::event::Event;
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
-use crate::outbox::{Reading, Reconciliation, StalePolicy, Writer};
+use crate::outbox::{Reading, Reconciliation, Rules, Sharing, StalePolicy, Writer};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
 use crate::work::Waiting;
@@ -153,6 +152,16 @@ impl Engine {
 
     // --- sending
 
+    /// Which appends share a window in a new session.
+    pub(super) fn sharing(&self, slot: Slot, session_id: &Bytes32) -> Sharing {
+        match self.keys.stream().map(|stream| stream.delivery_class) {
+            _ if slot != Slot::Socket => Sharing::None,
+            _ if !pipelining::is_offered(session_id) => Sharing::Unordered,
+            Some(DeliveryClass::Standard) => Sharing::All,
+            _ => Sharing::Verified,
+        }
+    }
+
     fn can_send_appends(&self) -> bool {
         self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced
     }
@@ -165,12 +174,12 @@ impl Engine {
     /// Silence shows that an append was lost only if the WebSocket still delivers. Returns whether a heartbeat was sent to find out.
     fn probe_silence(&mut self, now_ms: u64) -> bool {
         let is_silent = self.heard_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > SILENT_MS);
-        if !is_silent || self.outbox.is_long_poll || !self.can_send_appends() {
+        if !is_silent || self.outbox.is_long_poll() || !self.can_send_appends() {
             return false;
         }
         let is_idle = self.is_idle();
-        let reconcile = per_lane(|lane_id| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id));
-        let probes = self.outbox.has_overdue(reconcile, now_ms);
+        let reconcile = |lane_id: &_| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id);
+        let probes = self.outbox.has_overdue(&reconcile, now_ms);
         if probes {
             self.heard_ms = None;
             self.channel.handle_online(now_ms);
@@ -183,8 +192,8 @@ impl Engine {
             return None;
         }
         let is_idle = self.is_idle();
-        let reconcile = per_lane(|lane_id| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id));
-        self.outbox.wake_at(self.can_send_appends(), reconcile)
+        let reconcile = |lane_id: &_| reconciliation(&self.subscriptions, &self.keys, is_idle, lane_id);
+        self.outbox.wake_at(self.can_send_appends(), &reconcile)
     }
 
     /// Writes and sends what is due. True when something was sent.
@@ -197,9 +206,6 @@ impl Engine {
             return true;
         }
         let generation = self.keys.encryption_generation();
-        if self.keys.stream().is_some_and(|stream| stream.encrypted && self.outbox.hold_premature(generation)) {
-            self.read_chain();
-        }
         let (can_send, is_idle, provider_ms) =
             (self.can_send_appends(), self.is_idle(), self.clock.provider_ms(now_ms));
         let Self { outbox, subscriptions, keys, config, .. } = self;
@@ -209,13 +215,23 @@ impl Engine {
             Some(Err(failure)) if can_send || failure.code != CLOCK_WINDOW => Err(failure),
             _ => Ok(()),
         };
-        if outbox.let_go(|lane_id| verifies(subscriptions, lane_id), check, config.stale_appends, provider_ms) {
+        let rules = Rules {
+            generation: keys.stream().filter(|stream| stream.encrypted).map(|_| generation),
+            knows_stream: keys.stream().is_some(),
+            can_send,
+            second: provider_ms / 1_000,
+        };
+        let held = outbox.check_queued(rules, check, config.stale_appends, provider_ms);
+        outbox.limit_unverified(|lane_id| verifies(subscriptions, lane_id));
+        if held.premature {
+            self.read_chain();
+        } else if held.stale {
             self.tell_stale();
         }
         let Self { outbox, subscriptions, keys, .. } = self;
         let mut due = Vec::new();
         if can_send {
-            due = outbox.due(per_lane(|lane_id| reconciliation(subscriptions, keys, is_idle, lane_id)), now_ms);
+            due = outbox.due(&|lane_id| reconciliation(subscriptions, keys, is_idle, lane_id), now_ms);
         }
         if let Some(changes) = self.outbox.next_write(now_ms) {
             self.outputs.push_back(Output::Settle(OutboxWrite { fence: self.config.fence, changes }));
@@ -265,6 +281,9 @@ impl Engine {
         if kind == ErrorKind::RequestReplay {
             // A copy of ours was faster, and its answer is lost.
             self.append_unanswered(number, now_ms);
+        } else if kind == ErrorKind::Backpressure && self.outbox.follows(number) {
+            // Most likely its predecessor was refused. If the refusal is its own, it gets it again as the first of its window.
+            self.outbox.not_taken(number);
         } else if kind.invalidates_session() {
             self.append_not_taken(number, now_ms);
         } else if kind.may_pass() {
@@ -281,11 +300,14 @@ impl Engine {
                 // What is sealed from now on is to be under the generation that is active now.
                 // What is held for it is told once that is read.
                 self.read_chain();
-                if self.config.stale_appends == StalePolicy::Reseal && self.outbox.refused_stale(number) {
+                if self.config.stale_appends == StalePolicy::Reseal && self.outbox.refused_stale(number, true) {
                     return;
                 }
             }
-            if kind == ErrorKind::IdempotencyExpired && self.readings.has_any() && self.outbox.refused_stale(number) {
+            if kind == ErrorKind::IdempotencyExpired
+                && self.readings.has_any()
+                && self.outbox.refused_stale(number, false)
+            {
                 // A clock may have been set. The read brings the provider's time, and the append is dated again.
                 return self.read_chain();
             }
@@ -323,17 +345,18 @@ impl Engine {
         let mut shown = Vec::new();
         let mut sent = self.outbox.sent_by_message();
         for record in batch.records().iter().map(DeliveredRecord::delivery) {
-            let Some(candidates) = sent.get_mut(&record.header.client_message_id) else { continue };
-            let is_ours = candidates
-                .iter()
+            let message_id = record.header.client_message_id;
+            let first = sent.partition_point(|(_, request)| request.client_message_id < message_id);
+            let is_ours = (sent.iter().skip(first))
+                .take_while(|(_, request)| request.client_message_id == message_id)
                 .position(|(_, request)| request.header() == record.header && request.payload == record.payload);
             if let Some(place) = is_ours {
-                let (number, _) = candidates.remove(place);
+                let (number, _) = sent.remove(first + place);
                 shown.push((number, DurableAppend { record_id: record.record_id, evidence }));
             }
         }
         for (number, durable) in shown {
-            self.outbox.shown(number, OutboxState::Durable(durable));
+            self.outbox.place(number, OutboxState::Durable(durable));
         }
         let (broker_epoch, sequence) = (receipt.broker_epoch, receipt.first_sequence);
         self.outbox.checkpoint_verified(CheckpointEnd {
@@ -367,16 +390,6 @@ impl Engine {
             self.outbox.sessions_ended(broker_epoch, |lane_id| follows(subscription, lane_id));
         }
         self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
-    }
-}
-
-/// Reuses the last answer, because neighbouring entries mostly share their lane.
-fn per_lane<T: Copy>(compute: impl Fn(&Bytes32) -> T) -> impl Fn(&Bytes32) -> T {
-    let last = Cell::new(None);
-    move |lane_id| {
-        let answer = last.get().filter(|(lane, _)| lane == lane_id).unwrap_or_else(|| (*lane_id, compute(lane_id)));
-        last.set(Some(answer));
-        answer.1
     }
 }
 

@@ -1,6 +1,5 @@
 //! What the engine's internal subscriptions need to know of the outbox.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::OutboxState;
@@ -9,6 +8,7 @@ use remuda_wire::record::FastRecordId;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::Bytes32;
 
+use super::index::{numbers, InLane};
 use super::{AppendUpdate, Outbox};
 
 const fn place(checkpoint: &CheckpointEnd) -> (u64, u64) {
@@ -26,7 +26,7 @@ impl Outbox {
     /// record's, or lies inside the first batch, where the provider refuses it as a cursor.
     pub(crate) fn note_watermark(&mut self, number: u64, record_id: FastRecordId, watermark: &DurableWatermark) {
         let before = watermark.last_durable_sequence.filter(|last| *last < record_id.sequence);
-        if let Some((entry, last_sequence)) = self.entries.get_mut(&number).zip(before) {
+        if let Some((mut entry, last_sequence)) = self.entries.edit(number).zip(before) {
             let digest = watermark.checkpoint_anchor;
             entry.after.get_or_insert(CheckpointEnd { broker_epoch: record_id.broker_epoch, last_sequence, digest });
         }
@@ -34,14 +34,17 @@ impl Outbox {
 
     /// The earliest checkpoint that a sent append to these lanes follows.
     pub(crate) fn resume_point(&self, follows: impl Fn(&Bytes32) -> bool) -> Option<CheckpointEnd> {
-        let sent =
-            self.entries.values().filter(|it| matches!(it.state, OutboxState::Sent | OutboxState::Provisional(_)));
+        let sent = self
+            .entries
+            .unproven()
+            .map(|(_, it)| it)
+            .filter(|it| matches!(it.state, OutboxState::Sent | OutboxState::Provisional(_)));
         sent.filter(|it| follows(&it.request.lane_id)).filter_map(|it| it.after).min_by_key(place)
     }
 
     /// The earliest acknowledged append to these lanes that awaits its checkpoint.
     pub(crate) fn first_provisional(&self, follows: impl Fn(&Bytes32) -> bool) -> Option<FastRecordId> {
-        let ids = self.entries.values().filter_map(|entry| match entry.state {
+        let ids = self.entries.unproven().filter_map(|(_, entry)| match entry.state {
             OutboxState::Provisional(id) if follows(&entry.request.lane_id) => Some(id),
             _ => None,
         });
@@ -50,34 +53,27 @@ impl Outbox {
 
     /// The provider refused a cursor of this epoch, so the checkpoints up to its end are not tried again.
     pub(crate) fn forget_checkpoints(&mut self, broker_epoch: u64) {
-        for after in self.entries.values_mut().map(|entry| &mut entry.after).chain([&mut self.checkpoint]) {
-            after.take_if(|it| it.broker_epoch <= broker_epoch);
-        }
+        let is_refused = |it: &mut CheckpointEnd| it.broker_epoch <= broker_epoch;
+        self.checkpoint.take_if(is_refused);
+        self.entries.edit_all(&mut |_, entry| {
+            entry.after.take_if(is_refused);
+        });
     }
 
-    /// The lanes with appends that await a checkpoint, and whether any of them was already sent.
-    pub(crate) fn open_lanes(&self) -> BTreeMap<Bytes32, bool> {
-        let mut lanes = BTreeMap::new();
-        for entry in self.entries.values().filter(|entry| !entry.is_unconfirmed && !entry.is_void()) {
-            *lanes.entry(entry.request.lane_id).or_default() |= entry.state != OutboxState::Queued;
-        }
-        lanes
+    /// The lanes with appends that await a checkpoint, sorted, and whether any of them was already sent.
+    pub(crate) fn open_lanes(&self) -> Vec<(Bytes32, bool)> {
+        let open = self.entries.lanes().iter().filter(|lane| !lane.set(InLane::Awaited).is_empty());
+        open.map(|lane| (lane.id, !lane.set(InLane::Begun).is_empty())).collect()
     }
 
-    /// The acknowledged appends to the sorted `lanes`, each only once. They stay provisional, since a later subscription may prove them.
-    pub(crate) fn take_unconfirmed(&mut self, lanes: &[Bytes32]) -> Vec<AppendUpdate> {
+    /// The acknowledged appends to a lane, each only once. They stay provisional, since a later subscription may prove them.
+    pub(crate) fn take_unconfirmed(&mut self, lane_id: Bytes32) -> Vec<AppendUpdate> {
         let mut updates = Vec::new();
-        for (number, entry) in
-            self.entries.iter_mut().filter(|(_, entry)| lanes.binary_search(&entry.request.lane_id).is_ok())
-        {
-            let is_provisional = entry.is_saved() && matches!(entry.state, OutboxState::Provisional(_));
-            if is_provisional && !core::mem::replace(&mut entry.is_unconfirmed, true) {
-                updates.push(AppendUpdate {
-                    number: *number,
-                    client_message_id: entry.request.client_message_id,
-                    state: entry.state.clone(),
-                });
-            }
+        for number in numbers(self.entries.lane_mut(lane_id).set(InLane::Unreported)) {
+            let Some(mut entry) = self.entries.edit(number) else { continue };
+            entry.is_unconfirmed = true;
+            let (client_message_id, state) = (entry.request.client_message_id, entry.state.clone());
+            updates.push(AppendUpdate { number, client_message_id, state });
         }
         updates
     }

@@ -8,6 +8,7 @@ use remuda_wire::record::FastRecordId;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Remedy};
 
+use super::index::Membership;
 use super::Writer;
 use crate::failure::Failure;
 
@@ -58,6 +59,18 @@ pub(super) struct Entry {
     pub(super) is_withdrawn: bool,
     /// The application was told that no checkpoint can confirm it.
     pub(super) is_unconfirmed: bool,
+    /// It was checked against the stream's rules since it was last queued.
+    pub(super) is_checked: bool,
+    /// The serial number and the time of its latest request.
+    pub(super) serial: u64,
+    pub(super) sent_at_ms: u64,
+    /// That request was pipelined behind the lane's previous one.
+    pub(super) follows: bool,
+    /// A request before it in that pipeline had no effect, so it has none either.
+    pub(super) is_doomed: bool,
+    /// The oldest entry of its lane that was unacknowledged whenever it was sent. Zero if an earlier engine sent it.
+    pub(super) oldest_peer: u64,
+    pub(super) membership: Membership,
 }
 
 impl Entry {
@@ -66,6 +79,7 @@ impl Entry {
         let seal = seal_of(&request);
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
+        let oldest_peer = if state == OutboxState::Queued { u64::MAX } else { 0 };
         Self {
             request,
             order,
@@ -86,6 +100,13 @@ impl Entry {
             writing_seal: seal,
             is_withdrawn: false,
             is_unconfirmed: false,
+            is_checked: false,
+            serial: 0,
+            sent_at_ms: 0,
+            follows: false,
+            is_doomed: false,
+            oldest_peer,
+            membership: Membership::default(),
         }
     }
 
@@ -105,19 +126,25 @@ impl Entry {
         self.state == self.saved && seal_of(&self.request) == self.saved_seal
     }
 
-    /// What is to be written of it, when something is and none is being written.
-    pub(super) fn change(&mut self, number: u64, writer: Writer) -> Option<OutboxChange> {
-        if self.writing.is_some() || self.is_saved() {
-            return None;
-        }
+    /// Whether it is saved and no write of it is under way.
+    pub(super) fn is_settled(&self) -> bool {
+        self.writing.is_none() && self.is_saved()
+    }
+
+    pub(super) const fn has_expired(&self, provider_ms: u64) -> bool {
+        self.request.expires_at_ms != 0 && self.request.expires_at_ms <= provider_ms
+    }
+
+    /// Begins to write an unsaved entry.
+    pub(super) fn change(&mut self, number: u64, writer: Writer) -> OutboxChange {
         let state = self.state.clone();
         self.writing = Some((writer, state.clone()));
         self.writing_seal = seal_of(&self.request);
-        Some(if seal_of(&self.request) != self.saved_seal {
+        if seal_of(&self.request) != self.saved_seal {
             OutboxChange::Seal { number, state, after: self.after, request: self.request.clone() }
         } else {
             OutboxChange::Become { number, state, after: self.after }
-        })
+        }
     }
 
     /// Whether it is void, and the database says so.
@@ -185,6 +212,17 @@ pub(super) fn expired() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
         meaning: "The record expired before it was sent. Append it with a later `expiresAtMs`.".into(),
+    }
+}
+
+pub(super) fn reordered() -> Failure {
+    Failure {
+        code: "outbox/reordered".into(),
+        remedy: Remedy::Surface,
+        rule: String::new(),
+        meaning:
+            "The provider stored the record out of its lane's order. Check the lane, and tell the provider's operator."
+                .into(),
     }
 }
 

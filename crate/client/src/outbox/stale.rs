@@ -6,8 +6,10 @@ use alloc::vec::Vec;
 use remuda_position::outbox::OutboxState;
 use remuda_wire::request::AppendRequest;
 
-use super::entry::Entry;
-use super::Outbox;
+use super::entry::{expired, Entry};
+use super::index::Among;
+use super::{Outbox, Sharing};
+use crate::append_check::{CLOCK_WINDOW, GENERATION_STALE};
 use crate::failure::Failure;
 
 /// How often one entry is sealed anew before it is given up: the chain that is read here may be behind that of the provider.
@@ -24,13 +26,32 @@ pub enum StalePolicy {
     Reseal,
 }
 
+/// What the checks of a queued entry depend on. All queued entries are checked again when it changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Rules {
+    /// The active generation of an encrypted stream.
+    pub generation: Option<u64>,
+    pub knows_stream: bool,
+    pub can_send: bool,
+    /// The provider's clock, in whole seconds.
+    pub second: u64,
+}
+
+/// Why entries began to wait for another seal.
+#[derive(Default)]
+pub(crate) struct Held {
+    /// They were sealed under a generation after the active one, as by a tab that had read a later chain state.
+    pub premature: bool,
+    pub stale: bool,
+}
+
 impl Entry {
     /// Has it wait for another seal. False when it may have had an effect, or was sealed too often.
     pub(super) fn hold_stale(&mut self) -> bool {
         let is_held = self.waits_since_ms.is_none() && self.seals < MAX_SEALS;
         if is_held {
             self.seals += 1;
-            self.is_stale = true;
+            (self.is_stale, self.is_checked) = (true, false);
             self.state = OutboxState::Queued;
         }
         is_held
@@ -38,17 +59,49 @@ impl Entry {
 }
 
 impl Outbox {
-    /// It was refused for its generation. False when it is not to be sealed anew.
-    pub(crate) fn refused_stale(&mut self, number: u64) -> bool {
-        self.landed(number).is_some_and(Entry::hold_stale)
+    /// It was refused for its generation or its date. False when it is not to be sealed anew.
+    pub(crate) fn refused_stale(&mut self, number: u64, is_for_generation: bool) -> bool {
+        // With pipelining, a standard stream answers a retry before it checks the generation. The refusal says that it is new.
+        let is_new = is_for_generation && self.sharing == Sharing::All;
+        let Some(mut entry) = self.rejected(number) else { return false };
+        entry.waits_since_ms.take_if(|_| is_new);
+        entry.hold_stale()
     }
 
-    /// Holds the appends that were sealed under a generation after `active`, as by a tab that had not read the chain. True if there were any.
-    pub(crate) fn hold_premature(&mut self, active: u64) -> bool {
-        let is_premature = |entry: &Entry| {
-            entry.state == OutboxState::Queued && !entry.is_stale && entry.request.encryption_generation > active
-        };
-        self.entries.values_mut().filter(|entry| is_premature(entry)).fold(false, |any, entry| entry.hold_stale() | any)
+    /// Fails the queued entries that have expired or that `check` refuses, or holds them for another seal.
+    pub(crate) fn check_queued(
+        &mut self,
+        rules: Rules,
+        check: impl Fn(&AppendRequest) -> Result<(), Failure>,
+        policy: StalePolicy,
+        provider_ms: u64,
+    ) -> Held {
+        self.provider_ms = provider_ms;
+        if self.rules.replace(rules) != Some(rules) {
+            self.entries.edit_all(&mut |_, entry| entry.is_checked = false);
+        }
+        let mut held = Held::default();
+        self.entries.edit_each(Among::Unchecked, &mut |_, entry| {
+            entry.is_checked = true;
+            if entry.has_expired(provider_ms) {
+                return entry.fail(&expired());
+            }
+            if entry.is_stale {
+                return;
+            }
+            if rules.generation.is_some_and(|it| entry.request.encryption_generation > it) && entry.hold_stale() {
+                held.premature = true;
+            } else if let Err(failure) = check(&entry.request) {
+                let is_stale =
+                    failure.code == CLOCK_WINDOW || policy == StalePolicy::Reseal && failure.code == GENERATION_STALE;
+                if is_stale && entry.hold_stale() {
+                    held.stale = true;
+                } else {
+                    entry.fail(&failure);
+                }
+            }
+        });
+        held
     }
 
     /// What is to be sealed anew.
@@ -59,8 +112,8 @@ impl Outbox {
 
     /// Takes the same message under another seal, or why there is none.
     pub(crate) fn resealed(&mut self, number: u64, sealed: Result<AppendRequest, Failure>) {
-        let Some(entry) = self.entries.get_mut(&number).filter(|entry| entry.is_stale) else { return };
-        entry.is_stale = false;
+        let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_stale) else { return };
+        (entry.is_stale, entry.is_checked) = (false, false);
         match sealed {
             Ok(request) if is_same_message(&entry.request, &request) => entry.request = request,
             Ok(_) => {}

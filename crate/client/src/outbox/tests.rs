@@ -3,11 +3,11 @@
 use alloc::string::ToString;
 use alloc::vec;
 
-use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend};
-use remuda_position::StreamPoint;
+use remuda_position::outbox::{AppendFailure, DurableAppend};
 use remuda_wire::record::RecordId;
 use remuda_wire::{Bytes, Bytes24, ProviderEpoch, Remedy};
 
+use super::entry::expired;
 use super::*;
 
 const START: StreamPoint = StreamPoint { broker_epoch: 1, next_sequence: 0 };
@@ -49,21 +49,21 @@ fn send(outbox: &mut Outbox, reconcile: impl Fn(&Bytes32) -> Option<Reconciliati
     if outbox.next_write(now_ms).is_some() {
         outbox.written(Writer::Settle);
     }
-    let due: Vec<_> = outbox.due(reconcile, now_ms).into_iter().map(|(number, _)| number).collect();
-    due.iter().for_each(|number| outbox.submitted(*number));
+    let due: Vec<_> = outbox.due(&reconcile, now_ms).into_iter().map(|(number, _)| number).collect();
+    due.iter().for_each(|number| outbox.submitted(*number, *number, now_ms));
     due
 }
 
 #[test]
 fn one_of_a_lane_is_on_its_way_and_only_after_the_database_knows() {
     let mut outbox = outbox((1..=6).map(|number| entry(number, u8::from(number > 3), OutboxState::Queued)).collect());
-    assert_eq!(outbox.due(NEVER, 1_000), [], "nothing before it is written");
+    assert_eq!(outbox.due(&NEVER, 1_000), [], "nothing before it is written");
     let changes = outbox.next_write(1_000).expect("changes").changes;
     assert_eq!(changes.iter().map(OutboxChange::number).collect::<Vec<_>>(), [1, 4]);
-    assert_eq!(outbox.due(NEVER, 1_000), [], "nor while it is");
+    assert_eq!(outbox.due(&NEVER, 1_000), [], "nor while it is");
     assert_eq!(outbox.next_write(1_000), None, "one write at a time");
     outbox.not_written(Writer::Settle, |_| 50, 1_000);
-    assert_eq!((outbox.next_write(1_049), outbox.wake_at(true, NEVER)), (None, Some(1_050)));
+    assert_eq!((outbox.next_write(1_049), outbox.wake_at(true, &NEVER)), (None, Some(1_050)));
     assert_eq!(send(&mut outbox, NEVER, 1_050), [1, 4]);
     assert_eq!(send(&mut outbox, NEVER, 1_050), [0; 0], "the next of a lane waits for the one before it");
     outbox.accepted(4, OutboxState::Provisional(id(0)), 1_050);
@@ -72,7 +72,7 @@ fn one_of_a_lane_is_on_its_way_and_only_after_the_database_knows() {
     outbox.pause(|attempt| u64::from(attempt + 1) * 100, 1_050);
     outbox.not_taken(5);
     outbox.pause(|_| panic!("the same attempt"), 1_050);
-    assert_eq!((send(&mut outbox, NEVER, 1_149), outbox.wake_at(true, NEVER)), (vec![], Some(1_150)));
+    assert_eq!((send(&mut outbox, NEVER, 1_149), outbox.wake_at(true, &NEVER)), (vec![], Some(1_150)));
     assert_eq!(send(&mut outbox, NEVER, 1_150), [1, 5], "and in the same order");
 }
 
@@ -80,17 +80,17 @@ fn one_of_a_lane_is_on_its_way_and_only_after_the_database_knows() {
 fn nobody_is_woken_for_a_place_that_waits_for_a_write() {
     let lanes = u8::try_from(MAX_IN_FLIGHT + 2).expect("few");
     let mut outbox = outbox((1..=lanes).map(|lane| entry(u64::from(lane), lane, OutboxState::Queued)).collect());
-    for _ in 0..MAX_IN_FLIGHT - 1 {
-        let sent = outbox.entries.values_mut().find(|it| !it.is_in_flight).expect("one");
+    for number in (1..).take(MAX_IN_FLIGHT - 1) {
+        let mut sent = outbox.entries.edit(number).expect("one");
         (sent.state, sent.saved, sent.is_in_flight) = (OutboxState::Sent, OutboxState::Sent, true);
     }
-    assert_eq!(outbox.wake_at(true, NEVER), Some(0), "one more may go");
-    assert_eq!(outbox.due(NEVER, 1_000), []);
+    assert_eq!(outbox.wake_at(true, &NEVER), Some(0), "one more may go");
+    assert_eq!(outbox.due(&NEVER, 1_000), []);
     assert!(outbox.next_write(1_000).is_some());
-    assert_eq!((outbox.due(NEVER, 1_000), outbox.wake_at(true, NEVER)), (vec![], None), "it has the last place");
+    assert_eq!((outbox.due(&NEVER, 1_000), outbox.wake_at(true, &NEVER)), (vec![], None), "it has the last place");
     outbox.written(Writer::Settle);
-    assert_eq!(outbox.wake_at(true, NEVER), Some(0));
-    assert_eq!(outbox.due(NEVER, 1_000).len(), 1);
+    assert_eq!(outbox.wake_at(true, &NEVER), Some(0));
+    assert_eq!(outbox.due(&NEVER, 1_000).len(), 1);
 }
 
 #[test]
@@ -103,14 +103,14 @@ fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
     };
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Sent), entry(2, 1, OutboxState::Queued)]);
     assert_eq!(send(&mut outbox, opening, 9_000), [2], "a subscription that is being opened may show it");
-    assert_eq!(outbox.wake_at(true, live), Some(7_100));
+    assert_eq!(outbox.wake_at(true, &live), Some(7_100));
     outbox.passed(id(0), 5, |_, _| true, 6_000);
-    assert_eq!(outbox.wake_at(true, live), Some(11_100), "while batches come it may be in the next one");
+    assert_eq!(outbox.wake_at(true, &live), Some(11_100), "while batches come it may be in the next one");
     assert_eq!(send(&mut outbox, live, 11_099), [0; 0]);
     let seen =
         |seen_until_ms| move |_: &Bytes32| live(&Bytes32([0; 32])).map(|it| Reconciliation { seen_until_ms, ..it });
-    assert_eq!(outbox.wake_at(true, seen(7_099)), Some(11_100));
-    assert_eq!(outbox.wake_at(true, seen(7_100)), Some(7_100), "unless all was seen that was taken until then");
+    assert_eq!(outbox.wake_at(true, &seen(7_099)), Some(11_100));
+    assert_eq!(outbox.wake_at(true, &seen(7_100)), Some(7_100), "unless all was seen that was taken until then");
     assert_eq!(send(&mut outbox, live, 20_000), [0; 0], "who slept has not looked");
     assert_eq!(send(&mut outbox, live, 25_100), [1]);
     assert_eq!(outbox.counts().sent, 2);
@@ -128,8 +128,10 @@ fn an_unanswered_append_waits_no_longer_once_the_epoch_of_its_session_has_ended(
             outbox.session_opened();
         }
         outbox.accepted(1, OutboxState::Provisional(id(8)), 1_000);
-        assert_eq!(send(&mut outbox, live, 1_000), [2]);
+        let sent = send(&mut outbox, live, 1_000);
+        assert_eq!(sent == [2], is_acknowledged_in_its_session, "an earlier session's acknowledgement may be void");
         outbox.fail(1, &expired());
+        send(&mut outbox, live, 1_000);
         outbox.unanswered(2, 8_000);
         outbox.session_opened();
         outbox.sessions_ended(0, |_| true);
@@ -167,7 +169,7 @@ fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Provisional(id(8))), entry(2, 0, OutboxState::Queued)]);
     assert_eq!(send(&mut outbox, live, 1_000), [0; 0]);
     assert_eq!(
-        (send(&mut outbox, live, 1_000_000), outbox.wake_at(true, live)),
+        (send(&mut outbox, live, 1_000_000), outbox.wake_at(true, &live)),
         (vec![], None),
         "however long it takes"
     );
@@ -182,22 +184,22 @@ fn what_was_acknowledged_before_all_that_is_verified_ends_on_a_quiet_stream_too(
         Some(Reconciliation { batch_ms: 100, live_since_ms: Some(2_000), seen_until_ms: 0, verified_to: None })
     };
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Provisional(id(8))), entry(2, 0, OutboxState::Queued)]);
-    assert_eq!(outbox.wake_at(true, beginning), Some(7_100));
+    assert_eq!(outbox.wake_at(true, &beginning), Some(7_100));
     assert_eq!(send(&mut outbox, beginning, 7_099), [0; 0], "its batch may be the first");
     assert_eq!(send(&mut outbox, beginning, 7_100), [2]);
     assert_eq!((outbox.counts().provisional, outbox.counts().failed), (0, 1));
     outbox.accepted(2, OutboxState::Provisional(id(9)), 8_000);
     assert!(outbox.next_write(8_000).is_some());
     outbox.written(Writer::Settle);
-    assert_eq!(outbox.wake_at(true, beginning), Some(13_100), "what was acknowledged since has as long");
+    assert_eq!(outbox.wake_at(true, &beginning), Some(13_100), "what was acknowledged since has as long");
     let at = |next_sequence| {
         let verified_to = Some(StreamPoint { next_sequence, ..START });
         move |_: &Bytes32| {
             Some(Reconciliation { batch_ms: 100, live_since_ms: Some(2_000), seen_until_ms: 0, verified_to })
         }
     };
-    assert_eq!(outbox.wake_at(true, at(9)), None, "its batch is still to come");
-    assert_eq!(outbox.wake_at(true, at(10)), Some(13_100), "the position went past it");
+    assert_eq!(outbox.wake_at(true, &at(9)), None, "its batch is still to come");
+    assert_eq!(outbox.wake_at(true, &at(10)), Some(13_100), "the position went past it");
 }
 
 #[test]
@@ -205,11 +207,11 @@ fn evidence_is_believed_over_answers_and_shows_what_was_not_kept() {
     let provisional = |number| entry(number, 0, OutboxState::Provisional(id(number)));
     let mut outbox = outbox(vec![provisional(1), provisional(5), provisional(9), entry(10, 1, OutboxState::Sent)]);
     let durable = OutboxState::Durable(DurableAppend { record_id: RecordId::Fast(id(4)), evidence: Bytes32([3; 32]) });
-    outbox.shown(10, durable.clone());
+    outbox.place(10, durable.clone());
     outbox.passed(id(3), 6, |_, _| true, 1_000);
     outbox.refused(10, &Failure { code: "late".into(), remedy: Remedy::Surface, rule: "".into(), meaning: "".into() });
-    let codes: Vec<_> = (outbox.entries.values())
-        .map(|entry| match &entry.state {
+    let codes: Vec<_> = (outbox.entries.iter())
+        .map(|(_, entry)| match &entry.state {
             OutboxState::Failed(failure) => failure.code.to_string(),
             other => alloc::format!("{}", *other == durable),
         })
@@ -270,4 +272,100 @@ fn unordered_entries_share_a_window_and_never_pass_an_ordered_one() {
     assert_eq!(send(&mut outbox, NEVER, 0), [3]);
     outbox.accepted(3, OutboxState::Provisional(id(2)), 0);
     assert_eq!(send(&mut outbox, NEVER, 0), (4..).take(window::MAX_ENTRIES).collect::<Vec<_>>());
+}
+
+/// An outbox of a standard stream whose session offers pipelining, with `count` queued entries in one lane.
+fn pipelined(count: u64) -> Outbox {
+    let mut outbox = outbox((1..=count).map(|number| entry(number, 0, OutboxState::Queued)).collect());
+    outbox.sharing = Sharing::All;
+    outbox
+}
+
+fn durable(sequence: u64) -> OutboxState {
+    OutboxState::Durable(DurableAppend { record_id: RecordId::Fast(id(sequence)), evidence: Bytes32([3; 32]) })
+}
+
+fn failure_of(outbox: &Outbox, number: u64) -> Option<&str> {
+    match &outbox.entries.get(number)?.state {
+        OutboxState::Failed(failure) => Some(&failure.code),
+        _ => None,
+    }
+}
+
+#[test]
+fn a_refusal_queues_the_rest_of_its_pipeline_again_and_halves_the_window() {
+    let mut outbox = pipelined(200);
+    assert_eq!(send(&mut outbox, NEVER, 0), (1..=96).collect::<Vec<_>>());
+    outbox.not_taken(1);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1], "the others have yet to be refused");
+    // The session ends before their refusals arrive.
+    (2..=96).for_each(|number| outbox.unanswered(number, 0));
+    outbox.dismiss(96);
+    assert!(outbox.entries.get(96).is_some_and(|it| it.state == OutboxState::Queued && it.waits_since_ms.is_none()));
+    assert_eq!(send(&mut outbox, NEVER, 0), (2..=48).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_pipeline_without_answers_takes_no_more_entries() {
+    let mut outbox = pipelined(1);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1]);
+    outbox.take(vec![entry(2, 0, OutboxState::Queued)]);
+    assert_eq!(send(&mut outbox, NEVER, 1_000), [2]);
+    outbox.take(vec![entry(3, 0, OutboxState::Queued)]);
+    assert_eq!((send(&mut outbox, NEVER, 1_001), outbox.counts().queued), (vec![], 1));
+    outbox.accepted(1, durable(1), 1_500);
+    assert_eq!(send(&mut outbox, NEVER, 1_500), [3]);
+}
+
+#[test]
+fn appends_that_are_stored_out_of_order_are_not_both_durable() {
+    for (first, second) in [(1, 2), (2, 1)] {
+        for restarts in [false, true] {
+            let mut outbox = pipelined(2);
+            assert_eq!(send(&mut outbox, NEVER, 0), [1, 2]);
+            outbox.accepted(first, durable(10 - first), 0);
+            if restarts {
+                let state = |number| if number == first { durable(10 - first) } else { OutboxState::Sent };
+                outbox = self::outbox((1..=2).map(|number| entry(number, 0, state(number))).collect());
+                assert_eq!(send(&mut outbox, NEVER, 0), [second]);
+            }
+            outbox.accepted(second, durable(10 - second), 0);
+            assert_eq!((failure_of(&outbox, first), failure_of(&outbox, second)), (None, Some("outbox/reordered")));
+        }
+    }
+}
+
+#[test]
+fn a_repeated_message_may_have_its_first_place() {
+    let mut outbox = pipelined(3);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1, 2, 3]);
+    for (number, sequence) in [(1, 5), (2, 6), (3, 5)] {
+        outbox.accepted(number, durable(sequence), 0);
+        assert_eq!(failure_of(&outbox, number), None);
+    }
+}
+
+#[test]
+fn an_append_before_a_durable_one_of_its_pipeline_is_not_sent_again() {
+    let live = |_: &Bytes32| {
+        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(0), seen_until_ms: 0, verified_to: Some(START) })
+    };
+    let mut outbox = pipelined(3);
+    assert_eq!(send(&mut outbox, live, 0), [1, 2, 3]);
+    (1..=3).for_each(|number| outbox.unanswered(number, 0));
+    outbox.place(2, durable(7));
+    assert_eq!(send(&mut outbox, live, 5_100), [3]);
+    assert_eq!(outbox.counts().failed, 1);
+}
+
+#[test]
+fn no_append_follows_one_of_an_earlier_session() {
+    let mut outbox = pipelined(2);
+    assert_eq!(send(&mut outbox, NEVER, 0), [1, 2]);
+    // The answer to the first one has arrived, and awaits its check.
+    outbox.unanswered(2, 0);
+    outbox.session_opened();
+    assert_eq!(send(&mut outbox, NEVER, 0), [0; 0]);
+    outbox.accepted(1, durable(1), 0);
+    assert_eq!(send(&mut outbox, NEVER, 0), [2]);
 }

@@ -122,6 +122,10 @@ impl World {
                     let [place, again @ ..] = places else { panic!("entry {entry} is lost") };
                     if !again.is_empty() {
                         repeated.push(*entry);
+                        // The copy of a refused append can lie anywhere.
+                        if self.provider.breaks_pipelines {
+                            continue;
+                        }
                     }
                     // An ordered entry follows all earlier ones, and an unordered one the earlier ordered ones.
                     let (latest, latest_ordered) = lanes.entry(appended.lane_id).or_insert((None, None));

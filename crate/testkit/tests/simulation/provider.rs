@@ -39,6 +39,7 @@ use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use super::pipelining::Unlinker;
 use super::sockets::Peer;
 
 /// A provider that can be killed, stopped and started again on the same store.
@@ -50,6 +51,8 @@ pub struct Provider {
     running: Option<Running>,
     /// Whether the chain node serves no view but its latest any more.
     pub forgets_views: bool,
+    /// Whether new WebSockets offer pipelining and accept an append whatever became of its predecessor.
+    pub breaks_pipelines: bool,
 }
 
 struct Running {
@@ -77,13 +80,21 @@ pub fn settings() -> Settings {
 
 /// A provider that implements only CIP-39.
 pub fn without_ranges() -> Settings {
-    Settings { no_ranges: true, ..settings() }
+    Settings { no_ranges: true, no_pipelining: true, ..settings() }
 }
 
 impl Provider {
     /// A running provider; `seed` makes its keys.
     pub fn start(settings: Settings, clock: Clock, seed: u64) -> Self {
-        let mut provider = Self { settings, store: new_store(seed), clock, seed, running: None, forgets_views: false };
+        let mut provider = Self {
+            settings,
+            store: new_store(seed),
+            clock,
+            seed,
+            running: None,
+            forgets_views: false,
+            breaks_pipelines: false,
+        };
         provider.restart();
         provider
     }
@@ -157,18 +168,21 @@ impl Provider {
         let wrapper = Arc::clone(&running.wrapper);
         let (sent, mut messages) = unbounded_channel::<Vec<u8>>();
         let (answers, received) = unbounded_channel();
+        let mut unlinker = self.breaks_pipelines.then(Unlinker::default);
         let task = tokio::spawn(async move {
             let mut connection = wrapper.connect();
             loop {
                 let frames = tokio::select! {
                     biased;
                     message = messages.recv() => {
-                        let Some(message) = message else { return };
+                        let Some(mut message) = message else { return };
+                        unlinker.iter_mut().for_each(|it| it.unlink(&mut message));
                         connection.take(&[message]).await.map(|taken| taken.expect("we send canonical frames"))
                     }
                     frames = connection.ready() => frames,
                 };
-                let frames = frames.expect("the provider's store works");
+                let mut frames = frames.expect("the provider's store works");
+                unlinker.iter_mut().for_each(|it| frames.iter_mut().for_each(|frame| it.restore(frame)));
                 if frames.is_empty() || frames.into_iter().any(|frame| answers.send(frame).is_err()) {
                     return;
                 }
@@ -408,6 +422,11 @@ impl Provider {
     /// The next requests are refused with this code.
     pub fn refuse(&self, code: Code, times: usize) {
         self.site().faults.refuse(code, times);
+    }
+
+    /// Cuts every WebSocket.
+    pub fn cut(&self) {
+        self.site().faults.cut();
     }
 
     fn site(&self) -> &Site {
