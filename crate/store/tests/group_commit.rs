@@ -62,6 +62,9 @@ fn concurrent_writers_lose_no_acknowledged_change_when_commits_fail() {
         writers.into_iter().map(|writer| writer.join().unwrap()).sum()
     });
     assert!(store.failed_commits() > 0);
+    // A failed checkpoint can suspend reads until the next maintenance.
+    volume.fail_after(None);
+    store.maintain().unwrap();
     assert_eq!(count(&store).map(usize::from), Some(acknowledged));
 }
 
