@@ -39,10 +39,6 @@ for (const kind of ["standard", "fast"]) {
     const [alice, bob] = await Promise.all([team.join("alice"), team.join("bob")]);
     await put(alice, "hello");
     await put(bob, "before");
-    const shown = [];
-    const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/authors"));
-    const reading = new Function("remuda", "show", `return (async () => { ${code} })()`);
-    void reading(alice, (author, text) => shown.push(`${author}: ${text}`));
 
     let mallory = await tamperer(programs, team);
     const [{ payload, messageId }] = await rawRecords(mallory);
@@ -67,7 +63,6 @@ for (const kind of ["standard", "fast"]) {
     const verdicts = ["unsigned: plain", "forged: hello", "repeated: hello", "removed: after"];
     const expected = (others) => ["alice: hello", "bob: before", ...others, "bob: back"];
     expect(await history(await team.join("carol"))).toEqual(expected(verdicts));
-    await expect.poll(() => shown).toEqual(expected(verdicts.map((it) => it.replace(/\w+/, "unknown ($&)"))));
     const resumed = await history(await team.join("dave"), { after: (await rawRecords(mallory))[3].item });
     expect(resumed[0], "a reader that resumes after the original").toBe("repeated: hello");
 
@@ -79,6 +74,18 @@ for (const kind of ["standard", "fast"]) {
     expect([await history(await team.join("erin")), team.errors]).toEqual([expected(relayed), []]);
   });
 }
+
+test("the manual's sample names each message's author", async ({ programs }) => {
+  const team = await startOwned(programs, { class: "fast", encrypted: true, authors: true });
+  team.class = "fast";
+  const [alice, shown] = [await team.join("alice"), []];
+  const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/authors"));
+  const reading = new Function("remuda", "console", `return (async () => { ${code} })()`);
+  void reading(alice, { log: (author, text) => shown.push(`${author}: ${text}`) });
+  await put(alice, '"hello"');
+  await put(await tamperer(programs, team), '"plain"');
+  await expect.poll(() => shown).toEqual(["alice: hello", "unknown (unsigned): plain"]);
+});
 
 test("jobs and dead letters have authors, and a worker waits for the endpoint", async ({ programs }) => {
   const team = await startOwned(programs, { class: "standard", authors: true });
