@@ -77,6 +77,7 @@ export class Renewal {
     for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
     remuda.setup.undo = remuda.worker.gate = undefined;
+    remuda.setup.confirmedAtMs = Date.now();
     await this.cache?.put("current", answer).catch((thrown: unknown) => remuda.report(thrown));
     return answer;
   }

@@ -17,6 +17,8 @@ export class Setup {
   readonly user: string;
   /** Until the endpoint has confirmed the user: how to take back each change, oldest first. */
   undo: (() => Promise<unknown>)[] | undefined;
+  /** When the client opened, or the endpoint last named its user. */
+  confirmedAtMs: number = Date.now();
   readonly #class: ConnectOptions["class"];
   readonly #renewGrant: ConnectOptions["renewGrant"];
 

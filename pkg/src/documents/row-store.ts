@@ -33,7 +33,12 @@ export interface Row {
   isUnprovable?: boolean;
 }
 
-type StoredRow = Omit<Row, "bytes"> & { version: 1; bytes: Uint8Array | Wrapped };
+interface StoredRow extends Omit<Row, "bytes"> {
+  version: 1;
+  bytes: Uint8Array | Wrapped;
+  /** When a page wrote this edit, if the access endpoint had not confirmed that page's user. */
+  unconfirmedAtMs?: number;
+}
 
 let lastTime = 0;
 const cachedKeys = new WeakMap<Table, { generation: number; key: Promise<CryptoKey> }>();
@@ -83,11 +88,11 @@ export class RowStore {
     const prefixes = kinds.map((kind) => [this.owner, kind, lane]);
     // The key is fetched even without rows, so that the first edit need not wait for it.
     const [rows, key] = await Promise.all([this.table.values<StoredRow>(...prefixes), this.#key()]);
-    const open = async ({ bytes, ...row }: StoredRow): Promise<Row> => ({
+    const open = async ({ bytes, unconfirmedAtMs: _, ...row }: StoredRow): Promise<Row> => ({
       ...row,
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
     });
-    return Promise.all(rows.map(open)).catch((thrown: unknown) => {
+    return Promise.all(rows.filter((row) => !this.#mayBeForeign(row)).map(open)).catch((thrown: unknown) => {
       const meaning = "The key of the stored document is gone. Call signOut() to start afresh.";
       throw new RemudaError({ code: "client/document-store", remedy: "fix-request", meaning }, { cause: thrown });
     });
@@ -104,7 +109,8 @@ export class RowStore {
     const key = (added.length > 0 || this.remuda?.setup.undo) && (await this.#key());
     const put = async (row: Row): Promise<Change> => {
       const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
-      return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
+      const mark = this.remuda?.setup.undo && row.kind === "edit" && { unconfirmedAtMs: Date.now() };
+      return [rowKey(row), { ...row, ...mark, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
     if (this.hasEnded) throw RemudaError.client("client/signed-out");
@@ -132,6 +138,14 @@ export class RowStore {
 
   async nameLane(nonce: string, lane: string): Promise<void> {
     if (!this.hasEnded) await this.table.write([[[this.owner, "name", nonce, lane], { version: 1 }]]);
+  }
+
+  /** Another person may have signed in since the endpoint confirmed this client's user. Its next answer decides. */
+  #mayBeForeign({ unconfirmedAtMs = 0 }: StoredRow): boolean {
+    const setup = this.remuda?.setup;
+    if (!setup || setup.undo) return false;
+    // A time in the future means that the clock was set back.
+    return unconfirmedAtMs > setup.confirmedAtMs && unconfirmedAtMs <= Date.now();
   }
 
   /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */

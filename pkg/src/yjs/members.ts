@@ -19,6 +19,9 @@ const FEW_DOCUMENTS = 8;
 /** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
 const EXPECTED = /^(provider|transport|command|encryption|session)\/|no-session|closed|owner-|suspended/;
 
+/** A confirmed tab ignores the edits of an unconfirmed one. It would send them as its own user's. */
+type TabMessage = Uint8Array | { unconfirmed: Uint8Array };
+
 /** The open exchanges of each `Y.Doc`. An editor may make its next provider before it destroys the last. */
 const exchanges = new WeakMap<Y.Doc, Set<Members>>();
 
@@ -53,7 +56,10 @@ export class Members {
     const { storage, streamId } = remuda.setup.options;
     const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
     this.#tabs = storage === "memory" ? null : new BroadcastChannel(name);
-    this.#tabs?.addEventListener("message", ({ data }) => this.hear(data, true));
+    this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
+      if (!("unconfirmed" in data)) this.hear(data, true);
+      else if (remuda.setup.undo) this.hear(data.unconfirmed, true);
+    });
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
     this.#shared = new SharedAwareness(awareness, () => this.#announce());
@@ -96,7 +102,8 @@ export class Members {
   }
 
   shareWithTabs(update: Uint8Array): void {
-    this.#tabs?.postMessage(encode(UPDATE, [], update));
+    const message = encode(UPDATE, [], update);
+    this.#tabs?.postMessage((this.hub.remuda.setup.undo ? { unconfirmed: message } : message) satisfies TabMessage);
   }
 
   hear(payload: Uint8Array, isTab = false): void {

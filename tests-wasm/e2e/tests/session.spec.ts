@@ -35,6 +35,13 @@ const open = (page: Page, options = {}) =>
     window.connecting = team.connect("/access", options);
     window.provider = new team.RemudaProvider(connecting, "page", new team.Y.Doc());
   }, options);
+/** Opens the document again on the same client, and waits for its stored rows. */
+const reopen = (page: Page) =>
+  page.evaluate(async () => {
+    provider.destroy();
+    window.provider = new team.RemudaProvider(await connecting, "page", new team.Y.Doc());
+    await provider.whenLoaded;
+  });
 const text = (page: Page) => page.evaluate(() => provider.doc.getText().toJSON());
 const type = (page: Page, words: string, until = "whenDurable") =>
   page.evaluate(
@@ -96,6 +103,11 @@ for (const hasOpenTab of [false, true]) {
     await bob.evaluate(() => void provider.remuda.append({ lane: "chat", payload: "by Bob" }).catch(() => null));
     const asked = team.requests;
     await expect.poll(() => team.requests).toBeGreaterThan(asked);
+    if (hasOpenTab) {
+      expect(await text(alice), "through the channel between tabs").toBe("Alice.");
+      await reopen(alice);
+      expect(await text(alice), "through the database").toBe("Alice.");
+    }
     team.portal = 0;
     await expect.poll(() => halted(bob)).toBe("client/user-changed");
     await expect.poll(() => text(bob)).toBe("");
