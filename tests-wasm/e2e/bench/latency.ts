@@ -18,7 +18,7 @@ async function slowNode(to: string, latencyMs: number): Promise<{ url: string; c
     const [answer] = await Promise.all([fetch(to + url), sleep(latencyMs)]);
     response.writeHead(answer.status, {
       "access-control-allow-origin": "*",
-      "content-type": answer.headers.get("content-type"),
+      "content-type": answer.headers.get("content-type") ?? "text/plain",
     });
     response.end(Buffer.from(await answer.arrayBuffer()));
   });
