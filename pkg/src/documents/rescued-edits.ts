@@ -4,18 +4,26 @@ const PREFIX = "remuda/edits/";
 /** localStorage holds about five million characters. */
 const MAX_BYTES = 2_000_000;
 
+interface Rescued {
+  bytes: Uint8Array;
+  /** When the page closed, if the access endpoint had not confirmed its user. Otherwise 0. */
+  unconfirmedAtMs: number;
+  remove(): void;
+}
+
 /** `name` starts with the owner. Throws if localStorage is full or denied. */
-export function rescue(name: string, update: Uint8Array): void {
+export function rescue(name: string, update: Uint8Array, unconfirmedAtMs: number): void {
   if (update.length > MAX_BYTES) return;
   const text = Array.from(update, (byte) => String.fromCharCode(byte)).join("");
-  localStorage.setItem(PREFIX + name + crypto.randomUUID(), text);
+  localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}@${unconfirmedAtMs}`, text);
 }
 
 /** The rescued updates whose name starts with `name`. */
-export function rescued(name: string): { bytes: Uint8Array; remove(): void }[] {
+export function rescued(name: string): Rescued[] {
   const keys = Object.keys(globalThis.window?.localStorage ?? {}).filter((key) => key.startsWith(PREFIX + name));
   return keys.map((key) => ({
     bytes: Uint8Array.from(localStorage.getItem(key) ?? "", (character) => character.charCodeAt(0)),
+    unconfirmedAtMs: Number(/@(\d+)$/.exec(key)?.[1] ?? 0),
     remove: () => localStorage.removeItem(key),
   }));
 }

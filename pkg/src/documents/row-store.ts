@@ -5,7 +5,7 @@ import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
-import { ownerKey } from "./database.js";
+import { ownerKey, UNCLAIMED } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -84,6 +84,19 @@ export class RowStore {
     return Boolean(this.remuda?.hasLostUser);
   }
 
+  /** The time to mark a new edit with, or 0 if the endpoint has confirmed this client's user. */
+  get unconfirmedAtMs(): number {
+    return this.owner === UNCLAIMED || this.remuda?.setup.undo ? Date.now() : 0;
+  }
+
+  /** Another person may have signed in since the endpoint confirmed this client's user. Its next answer decides. */
+  mayBeForeign({ unconfirmedAtMs = 0 }: { unconfirmedAtMs?: number }): boolean {
+    const setup = this.remuda?.setup;
+    if (!setup || setup.undo) return false;
+    // A time in the future means that the clock was set back.
+    return unconfirmedAtMs > setup.confirmedAtMs && unconfirmedAtMs <= Date.now();
+  }
+
   async read(lane: string, ...kinds: Row["kind"][]): Promise<Row[]> {
     const prefixes = kinds.map((kind) => [this.owner, kind, lane]);
     // The key is fetched even without rows, so that the first edit need not wait for it.
@@ -92,7 +105,7 @@ export class RowStore {
       ...row,
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
     });
-    return Promise.all(rows.filter((row) => !this.#mayBeForeign(row)).map(open)).catch((thrown: unknown) => {
+    return Promise.all(rows.filter((row) => !this.mayBeForeign(row)).map(open)).catch((thrown: unknown) => {
       const meaning = "The key of the stored document is gone. Call signOut() to start afresh.";
       throw new RemudaError({ code: "client/document-store", remedy: "fix-request", meaning }, { cause: thrown });
     });
@@ -109,7 +122,8 @@ export class RowStore {
     const key = (added.length > 0 || this.remuda?.setup.undo) && (await this.#key());
     const put = async (row: Row): Promise<Change> => {
       const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
-      const mark = this.remuda?.setup.undo && row.kind === "edit" && { unconfirmedAtMs: Date.now() };
+      const { unconfirmedAtMs } = this;
+      const mark = unconfirmedAtMs > 0 && row.kind === "edit" && { unconfirmedAtMs };
       return [rowKey(row), { ...row, ...mark, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
@@ -138,14 +152,6 @@ export class RowStore {
 
   async nameLane(nonce: string, lane: string): Promise<void> {
     if (!this.hasEnded) await this.table.write([[[this.owner, "name", nonce, lane], { version: 1 }]]);
-  }
-
-  /** Another person may have signed in since the endpoint confirmed this client's user. Its next answer decides. */
-  #mayBeForeign({ unconfirmedAtMs = 0 }: StoredRow): boolean {
-    const setup = this.remuda?.setup;
-    if (!setup || setup.undo) return false;
-    // A time in the future means that the clock was set back.
-    return unconfirmedAtMs > setup.confirmedAtMs && unconfirmedAtMs <= Date.now();
   }
 
   /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */

@@ -48,14 +48,15 @@ export class SafetyNet {
   }
 
   /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
-  async recover({ owner, table }: RowStore): Promise<void> {
+  async recover(store: RowStore): Promise<void> {
     const { document } = this;
-    const [found, early] =
-      table === documentTable ? [rescued(owner + document.lane), rescued(UNCLAIMED + this.#name)] : [];
+    const { owner, table } = store;
+    const own = (name: string): ReturnType<typeof rescued> => rescued(name).filter((it) => !store.mayBeForeign(it));
+    const [found, early] = table === documentTable ? [own(owner + document.lane), own(UNCLAIMED + this.#name)] : [];
     const isOnlyOwner = async (): Promise<boolean> =>
       (await table.keys([])).every(([other]) => other === owner || other === UNCLAIMED);
     if (early && (early.length > 0 || (await this.#mayHaveRows)) && (await isOnlyOwner())) {
-      const rows = await unclaimed.read(this.#name, "edit");
+      const rows = await new RowStore(table, UNCLAIMED, true, document.hub?.remuda).read(this.#name, "edit");
       const { held = [] } = await navigator.locks.query();
       for (const row of rows.filter(({ id }) => !held.some(({ name }) => id.startsWith(`${name} `))))
         early.push({ bytes: row.bytes, remove: () => this.#rows.push(row) });
@@ -93,6 +94,7 @@ export class SafetyNet {
     // WebCrypto is asynchronous, so nothing can be encrypted now.
     if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.hasEnded))) return;
     const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
-    rescue(hub ? hub.store.owner + lane : UNCLAIMED + this.#name, merge(updates));
+    const store = hub?.store ?? unclaimed;
+    rescue(store.owner + (hub ? lane : this.#name), merge(updates), store.unconfirmedAtMs);
   }
 }

@@ -11,9 +11,10 @@ import { test as base, expect } from "../support/programs.js";
 const KIND = { encrypted: true, authors: true };
 const jwt = (sub: string, iat: number) => `e30.${Buffer.from(JSON.stringify({ sub, iat })).toString("base64url")}.x`;
 
-const test = base.extend<{ device: { team; tab(cookie?: string): Promise<Page> } }>({
-  device: async ({ programs, playwright, browserName, launchOptions }, use) => {
-    const team = await startHosted(programs, KIND);
+const test = base.extend<{ kind: object; device: { team; tab(cookie?: string): Promise<Page> } }>({
+  kind: [KIND, { option: true }],
+  device: async ({ kind, programs, playwright, browserName, launchOptions }, use) => {
+    const team = await startHosted(programs, kind);
     const context = await playwright[browserName].launchPersistentContext(
       join(programs.folder, "profile"),
       launchOptions,
@@ -124,6 +125,42 @@ for (const hasOpenTab of [false, true]) {
     await expect.poll(() => texts).toEqual(["last"]);
   });
 }
+
+test.describe("on an unencrypted stream", () => {
+  test.use({ kind: {} });
+
+  test("an open tab does not take the edits that an unconfirmed or connecting page left", async ({ device }) => {
+    const typeAndUnload = (page: Page, words: string) =>
+      page.evaluate(async (words) => {
+        const before = localStorage.length;
+        provider.doc.getText().insert(0, words);
+        await null;
+        dispatchEvent(new Event("pagehide"));
+        return localStorage.length - before;
+      }, words);
+    const alice = await device.tab("alice");
+    await open(alice);
+    await type(alice, "Alice.");
+
+    device.team.portal = 503;
+    const unconfirmed = await device.tab("bob");
+    await open(unconfirmed);
+    await unconfirmed.evaluate(() => provider.whenLoaded);
+    expect(await typeAndUnload(unconfirmed, "Unconfirmed. ")).toBe(1);
+    await unconfirmed.close();
+
+    device.team.delay = new Promise(() => null);
+    const connecting = await device.tab();
+    await open(connecting);
+    expect(await typeAndUnload(connecting, "Connecting. ")).toBe(1);
+    await expect.poll(() => connecting.evaluate(() => team.stored())).toContain("remuda/yjs/");
+    await connecting.close();
+
+    await reopen(alice);
+    expect(await text(alice)).toBe("Alice.");
+    expect(await alice.evaluate(() => localStorage.length), "nothing is deleted").toBeGreaterThanOrEqual(2);
+  });
+});
 
 for (const isOwn of FULL ? [false, true] : [false]) {
   test(`the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`, async ({
