@@ -12,6 +12,7 @@ import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { pack } from "../documents/content.js";
+import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { markEntries } from "../documents/proof-mark.js";
 import { LaneArchive } from "./archive.js";
@@ -121,7 +122,7 @@ async function republish(archive: LaneArchive, snapshot: OpenedSnapshot): Promis
   }
   if (!isWhole || !end) {
     const fix = "restore that document first, or rotate with `now`";
-    throw RemudaError.client("client/history-missing", `lane ${archive.lane} needs a new snapshot; ${fix}`);
+    throw documentError("client/history-missing", `lane ${archive.lane} needs a new snapshot; ${fix}`);
   }
   // Only the provider's index lists the later records.
   const mark = markEntries({ unproven: { after: snapshot.end }, isUnprovable: false });

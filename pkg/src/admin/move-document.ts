@@ -3,8 +3,8 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { PlaceKey } from "../cbqs/store/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
 import { later } from "../common/place.js";
+import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
 import { laneNonce, lanesOf } from "../yjs/lanes.js";
@@ -57,7 +57,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       await retained.requireWhole(oldLane, content);
       const { entries, hasGap } = content;
       if (hasGap && !include)
-        throw RemudaError.client("client/history-missing", "restore the document first, or pass a copy as `include`");
+        throw documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
       const marks = markEntries(retained.proves(content) ? PROVEN : UNPROVABLE);
       return { entries: include ? [...entries, updateEntry(include)] : entries, marks };
     };

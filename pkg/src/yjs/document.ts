@@ -3,6 +3,7 @@ import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
+import { documentError } from "../documents/error.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row, RowStore } from "../documents/row-store.js";
 import type { EarlyBundle } from "./bundle.js";
@@ -195,7 +196,7 @@ export class Document {
 
   addVerified(entries: Entry[], end: Checkpoint | null): void {
     const { updates, malformed } = this.replica.add(entries, end);
-    if (malformed > 0) this.report(RemudaError.client("client/not-an-update", `${malformed} in lane ${this.lane}`));
+    if (malformed > 0) this.report(documentError("client/not-an-update", `${malformed} in lane ${this.lane}`));
     this.showVerified(updates);
   }
 

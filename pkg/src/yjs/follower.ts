@@ -11,6 +11,7 @@ import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER, placeKey } from "../common/place.js";
+import { documentError } from "../documents/error.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
@@ -279,7 +280,7 @@ export class Follower {
   #rollBack(document: Document): void {
     this.#rolledBack.add(document);
     document.rebase();
-    document.report(RemudaError.client("client/stream-rolled-back"));
+    document.report(documentError("client/stream-rolled-back"));
   }
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */

@@ -5,6 +5,7 @@ import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later } from "../common/place.js";
 import { unpack } from "../documents/content.js";
+import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { Contents } from "./bundle.js";
@@ -68,7 +69,7 @@ export class History {
     if (!this.synced) return;
     if (replica.unproven) this.document.hub?.prover?.wake();
     if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) {
-      this.fail(RemudaError.client("client/history-missing", "some updates build on others that are not there"));
+      this.fail(documentError("client/history-missing", "some updates build on others that are not there"));
     } else {
       this.#attempts = 0;
       this.error = null;
@@ -120,7 +121,7 @@ export class History {
     let problem: RemudaError | null = null;
     let after = replica.place;
     if (isMissing(head.expired)) {
-      problem = unusable ?? RemudaError.client("client/history-missing", "records expired before a snapshot had them");
+      problem = unusable ?? documentError("client/history-missing", "records expired before a snapshot had them");
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {

@@ -4,9 +4,10 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { documentItem } from "../cbqs/snapshots.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
+import type { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import { page } from "../documents/database.js";
+import { documentError } from "../documents/error.js";
 import { Announcer } from "./announcer.js";
 import { clear } from "./clear.js";
 import { Diagnosis } from "./diagnosis.js";
@@ -24,7 +25,7 @@ import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
 
-const ROLLED_BACK = /* @__PURE__ */ RemudaError.client("client/stream-rolled-back");
+const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 
 /**
  * Keeps a Yjs document in IndexedDB and in a lane of a fast stream, and its awareness in another lane. It replaces
