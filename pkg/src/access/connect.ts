@@ -71,6 +71,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     const remuda = await (isApart ? openApart() : isDurable && endpoint ? openShared() : api.connect(base));
     // Every lock name includes the empty part, so a later worker of this client finds no conflict.
     remuda.setup.options.route?.push("");
+    remuda.setup.options.isRestart = true;
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
     return remuda;
   };
@@ -104,8 +105,9 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const user = options.user ?? answer.user ?? keyName;
   const cache = isDurable ? cacheOf(user) : null;
   // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
-  if (!isConfirmed && !options.token && !options.user && globalThis.navigator?.onLine !== false)
-    await cache?.put("current", { unconfirmedAtMs: Date.now(), ...answer });
+  const usesCookie = cache && !options.token && !options.user;
+  if (!isConfirmed && usesCookie && globalThis.navigator?.onLine !== false)
+    await cache.put("current", { unconfirmedAtMs: Date.now(), ...answer });
   const renewal = new Renewal(answer, request, cache);
   let known = answer;
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
@@ -118,6 +120,12 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     answer,
     {
       renewGrant: renewed("grant"),
+      ...(usesCookie && {
+        async confirmUser() {
+          // The endpoint also decides if the cache cannot be read.
+          if (await cache.get("current").then((it) => it?.unconfirmedAtMs, Boolean)) await renewal.renew(await opening);
+        },
+      }),
       ...(answer.keyGrant &&
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },

@@ -5,7 +5,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { rescued } from "../documents/rescued-edits.js";
+import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
 import { unsentAppends } from "./carry-appends.js";
@@ -113,7 +113,7 @@ async function release(remuda: Remuda, { appends, lanes }: Dispute, isOwn: boole
 async function editsSince(
   store: RowStore,
   sinceMs: number,
-): Promise<{ lane: string; rows: Row[]; unloaded: ReturnType<typeof rescued> }[]> {
+): Promise<{ lane: string; rows: Row[]; unloaded: Rescued[] }[]> {
   const keys = await store.table.keys([store.owner]);
   const lanes = new Set(keys.map(([, kind, lane = "", named = ""]) => (kind === "name" ? named : lane)));
   const isRecent = ({ id }: Row): boolean => Number(id.slice(0, String(sinceMs).length)) >= sinceMs;

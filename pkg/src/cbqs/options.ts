@@ -24,6 +24,10 @@ export interface WorkerOptions extends ServiceOptions {
   /** See `ConnectOptions`. */
   readsEarly?: boolean | undefined;
   facts?: OwnerFacts | undefined;
+  /** Whether a cookie names the user. Another person may then sign in while this client is open. */
+  usesCookie?: boolean;
+  /** Set once the client's first worker has opened. */
+  isRestart?: boolean;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;

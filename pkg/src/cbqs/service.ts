@@ -27,9 +27,16 @@ export function streamService(environment: Environment): OpenService {
     const renewal = (isRenewed: boolean, name: string): (() => Promise<Uint8Array>) | null =>
       isRenewed ? () => context.callPage(name) : null;
     let vault = FORGETFUL;
+    let service: StreamService | undefined;
+    const sign = (digest: Uint8Array): Promise<Uint8Array> =>
+      key ? environment.sign(key, digest) : context.callPage("sign", digest);
     const client = await (await environment.load(context)).open({
       ...options,
-      sign: (digest: Uint8Array) => (key ? environment.sign(key, digest) : context.callPage("sign", digest)),
+      sign: async (digest: Uint8Array) => {
+        // The outbox is shared, so the session would also send the appends of an unconfirmed tab.
+        if (options.usesCookie && service?.isReconnecting) await context.callPage("confirmUser");
+        return sign(digest);
+      },
       renewGrant: renewal(options.renewsGrant, "renewGrant"),
       readChain: options.readsChain ? pageReader(context, "readChain") : null,
       members: keyStream && {
@@ -42,9 +49,9 @@ export function streamService(environment: Environment): OpenService {
           if (await vault.keep(secret)) context.broadcast({ type: "keys-stored" } satisfies TabMessage);
         },
       },
-      onEvent: (event: ClientEvent) => service.handleEvent(event),
+      onEvent: (event: ClientEvent) => service?.handleEvent(event),
     });
-    const service = new StreamService(client, context, options, environment);
+    service = new StreamService(client, context, options, environment, sign);
     if (keyStream && options.storage !== "memory") {
       vault = await environment.vault(vaultName(options, client.isAdopted), context);
       await client.restoreKeys();
@@ -65,16 +72,20 @@ export class StreamService implements Service {
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
   #status: Status;
+  /** False until the client's first connection has opened or failed. The endpoint has just named the user then. */
+  #isResuming: boolean | undefined;
 
   constructor(
     readonly client: Client,
     readonly context: ServiceContext,
     options: WorkerOptions,
     environment: Environment,
+    sign: StoreAccess["sign"],
   ) {
     const isShared = options.storage !== "memory";
     this.key = `${options.context}:${options.streamId}`;
     this.#environment = environment;
+    this.#isResuming = options.isRestart;
     this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
     this.names = new Names(client, context, options);
@@ -85,11 +96,16 @@ export class StreamService implements Service {
     this.storeAccess = {
       nodes: options.nodes,
       streamId: options.streamId,
-      sign: (digest) => (options.key ? environment.sign(options.key, digest) : context.callPage("sign", digest)),
+      sign,
       nowMs: () => Date.now() + this.#status.clockOffsetMs,
       relearnClock: () => client.readChain(),
     };
     this.methods = streamMethods(this);
+  }
+
+  /** Whether the client is about to open a session other than its first. */
+  get isReconnecting(): boolean | undefined {
+    return this.#isResuming && this.#status.connection !== "open";
   }
 
   async lead(): Promise<void> {
@@ -230,6 +246,7 @@ export class StreamService implements Service {
 
   #show(event: ClientEvent): void {
     if (event.type === "status") this.#status = event.status;
+    this.#isResuming ||= /open|waiting/.test(this.#status.connection);
     if (event.type === "append") this.appends.update(event);
     else this.context.emit(event);
   }

@@ -23,7 +23,7 @@ export class Setup {
   readonly #renewGrant: ConnectOptions["renewGrant"];
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
-    const { signer, renewGrant, keyStream, readChain } = given;
+    const { signer, renewGrant, keyStream, readChain, confirmUser } = given;
     this.profile = given.profile ?? globalThis;
     this.#class = given.class;
     this.#renewGrant = renewGrant;
@@ -53,6 +53,7 @@ export class Setup {
       facts: given.facts,
       keyName: given.keyName,
       route: given.route,
+      usesCookie: Boolean(confirmUser),
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,
@@ -73,6 +74,7 @@ export class Setup {
     options.user += given.partition ?? "";
     this.methods = {
       wasm,
+      ...(confirmUser && { confirmUser }),
       transferKey: () => transferKey(this.profile),
       keyStore: (method: "get" | "put" | "names", name: string, value: unknown) =>
         withVaultStore<unknown>((store) => store[method](name, value), this.profile),

@@ -466,6 +466,8 @@ export interface ConnectOptions {
   partition?: string;
   /** @internal Present until the endpoint has confirmed the user. */
   undo?: (() => Promise<unknown>)[];
+  /** @internal Resolves once the shared outbox holds no other person's appends. */
+  confirmUser?(): Promise<void>;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** @internal The worker starts once the result has resolved. */

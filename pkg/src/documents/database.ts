@@ -1,7 +1,7 @@
 /** The IndexedDB database of Yjs documents, and whose rows it holds. */
 import { Database } from "../common/database.js";
 import { RemudaError } from "../common/error.js";
-import { rescued } from "./rescued-edits.js";
+import { rescuedKeys } from "./rescued-edits.js";
 
 /** The owner of edits that were made before their connection said whose they are. */
 export const UNCLAIMED = "?";
@@ -17,7 +17,7 @@ export function ownerKey(database: string, user: string, stream = ""): string {
 
 /** Deletes a user's documents, and all unclaimed edits. */
 export function deleteDocuments(database: string, user: string): Promise<void> {
-  for (const { remove } of [ownerKey(database, user), UNCLAIMED].flatMap(rescued)) remove();
+  for (const key of [ownerKey(database, user), UNCLAIMED].flatMap(rescuedKeys)) localStorage.removeItem(key);
   return transact(documents, "readwrite", (store) => {
     store.delete(IDBKeyRange.bound([ownerKey(database, user)], [ownerKey(database, user, "\uffff")]));
     store.delete(IDBKeyRange.bound([UNCLAIMED], [UNCLAIMED, []]));

@@ -4,10 +4,10 @@ const PREFIX = "remuda/edits/";
 /** localStorage holds about five million characters. */
 const MAX_BYTES = 2_000_000;
 
-interface Rescued {
+export interface Rescued {
   bytes: Uint8Array;
-  /** When the page closed, if the access endpoint had not confirmed its user. Otherwise 0. */
-  unconfirmedAtMs: number;
+  /** When the page closed, if the access endpoint had not confirmed its user. Otherwise 0, as for the keys of earlier releases. */
+  unconfirmedAtMs?: number;
   remove(): void;
 }
 
@@ -18,12 +18,16 @@ export function rescue(name: string, update: Uint8Array, unconfirmedAtMs: number
   localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}@${unconfirmedAtMs}`, text);
 }
 
+/** The keys in localStorage of the rescued updates whose name starts with `name`. */
+export function rescuedKeys(name: string): string[] {
+  return Object.keys(globalThis.window?.localStorage ?? {}).filter((key) => key.startsWith(PREFIX + name));
+}
+
 /** The rescued updates whose name starts with `name`. */
 export function rescued(name: string): Rescued[] {
-  const keys = Object.keys(globalThis.window?.localStorage ?? {}).filter((key) => key.startsWith(PREFIX + name));
-  return keys.map((key) => ({
+  return rescuedKeys(name).map((key) => ({
     bytes: Uint8Array.from(localStorage.getItem(key) ?? "", (character) => character.charCodeAt(0)),
-    unconfirmedAtMs: Number(/@(\d+)$/.exec(key)?.[1] ?? 0),
+    unconfirmedAtMs: Number(key.split("@").pop()) || 0,
     remove: () => localStorage.removeItem(key),
   }));
 }

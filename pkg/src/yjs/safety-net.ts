@@ -1,5 +1,5 @@
 import { UNCLAIMED } from "../documents/database.js";
-import { rescue, rescued } from "../documents/rescued-edits.js";
+import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
@@ -51,7 +51,7 @@ export class SafetyNet {
   async recover(store: RowStore): Promise<void> {
     const { document } = this;
     const { owner, table } = store;
-    const own = (name: string): ReturnType<typeof rescued> => rescued(name).filter((it) => !store.mayBeForeign(it));
+    const own = (name: string): Rescued[] => rescued(name).filter((it) => !store.mayBeForeign(it));
     const [found, early] = table === documentTable ? [own(owner + document.lane), own(UNCLAIMED + this.#name)] : [];
     const isOnlyOwner = async (): Promise<boolean> =>
       (await table.keys([])).every(([other]) => other === owner || other === UNCLAIMED);

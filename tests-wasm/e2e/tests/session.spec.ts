@@ -126,6 +126,36 @@ for (const hasOpenTab of [false, true]) {
   });
 }
 
+for (const [user, expected] of [
+  ["bob", ["last"]],
+  ["alice", ["unconfirmed", "last"]],
+] as const) {
+  test(`after an outage, Alice's open tab asks who is signed in before it sends appends by ${user}`, async ({
+    device: { team, tab },
+  }) => {
+    const alice = await tab("alice");
+    await open(alice);
+    await type(alice, "Alice.");
+    team.portal = 503;
+    await team.host.end();
+    const unconfirmed = await tab(user);
+    await unconfirmed.evaluate(async () => {
+      await (await team.connect("/access")).append({ lane: "chat", payload: "unconfirmed" });
+    });
+    await unconfirmed.close();
+    await team.host.start();
+    team.portal = 0;
+    if (user === "bob") await expect.poll(() => halted(alice)).toBe("client/user-changed");
+    else await expect.poll(() => alice.evaluate(() => provider.remuda.status.connection)).toBe("open");
+
+    const carol = await team.join("carol");
+    const { texts } = follow(carol, "chat", { from: "start" });
+    await expect.poll(() => texts).toEqual(expected.slice(0, -1));
+    await put(carol, "last");
+    await expect.poll(() => texts).toEqual(expected);
+  });
+}
+
 test.describe("on an unencrypted stream", () => {
   test.use({ kind: {} });
 
