@@ -166,7 +166,7 @@ test("a newcomer finds everything behind the provider's floor, with nobody there
   await joan.write("Joan can write.");
   await joan.verified();
   const remuda = await joinWithoutBrowser(provider);
-  for await (const item of remuda.subscribe({ lanes: "all", verification: "full-stream" })) {
+  for await (const item of remuda.subscribe({ lanes: "all", verification: "full-stream", from: "start" })) {
     if (item.kind !== "record") continue;
     expect(item.sequence, "the first record that anybody is served").toBeGreaterThan(0n);
     break;
