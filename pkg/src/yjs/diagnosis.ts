@@ -7,12 +7,15 @@ const PROBE_MS = 3_000;
 /** These say that there is no connection, and not why. */
 const VAGUE = /^(transport|session|close)\/|key-unresolved/;
 
+/** What a document can wait for. */
+export type Stage = "connect" | "load" | "sync" | "save";
+
 const diagnoses = new WeakMap<Remuda, Diagnosis>();
 
 /** Names the likely reason why one client makes no progress. */
 export class Diagnosis {
   /** When a document of the client last made progress in each stage, by `performance.now()`. */
-  readonly progressMs: Record<string, number> = {};
+  readonly progressMs: Partial<Record<Stage, number>> = {};
   #failure: Dated<RemudaError> | null = null;
   #probe: Dated<Promise<RemudaError | null>> | null = null;
 

@@ -1,5 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { Diagnosis } from "./diagnosis.js";
 import { limited } from "./scheduling.js";
 
 const RETRY_MS = 1_000;
@@ -31,6 +32,8 @@ export class LaneCreator {
     try {
       await this.remuda.createLane({ laneNonce });
       this.#limitedSinceMs = null;
+      // In a burst of new documents, none is saved until the provider has created many lanes.
+      Diagnosis.of(this.remuda).progressMs.save = performance.now();
       return true;
     } catch (thrown) {
       if (RemudaError.from(thrown).code !== "provider/rate-limited") throw thrown;

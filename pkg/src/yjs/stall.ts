@@ -1,6 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { Diagnosis } from "./diagnosis.js";
+import { Diagnosis, type Stage } from "./diagnosis.js";
 import { Alarm } from "./scheduling.js";
 
 /** Seconds are counted one by one, so that the time a page was frozen or busy is not taken for a stall. */
@@ -8,7 +8,7 @@ const TICK_MS = 1_000;
 const OFFLINE_TICKS = 4;
 const SILENT_TICKS = 8;
 
-const AWAITED = {
+const AWAITED: Record<Stage, string> = {
   connect: "the access endpoint, the worker, the WebAssembly file or the browser's storage",
   load: "the worker or the browser's storage",
   sync: "the provider to send the document",
@@ -16,7 +16,7 @@ const AWAITED = {
 };
 
 /** A stage of a document, and a value that changes when it makes progress there. */
-export type Wait = [stage: keyof typeof AWAITED, progress?: unknown];
+export type Wait = [stage: Stage, progress?: unknown];
 
 export interface StallOwner {
   /** Ends the watch. */
