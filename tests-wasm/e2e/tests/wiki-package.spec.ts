@@ -25,15 +25,16 @@ test("npx starts the wiki from its tarball, and exports it", async ({ programs, 
 
   const env = { npm_config_cache: join(programs.folder, "cache"), npm_config_offline: "true" };
   const flags = ["--data", "team", "--port", String(await freePort()), "--provider-port", String(await freePort())];
-  const npx = ["npx", "--yes", `./${basename(tarball)}`];
-  expect(await succeed([...npx, "--help"], env)).toContain("Usage: remuda-wiki");
   // A killed npx would leave its child running, so the test starts the installed program itself.
   const program = await succeed(["npx", "--yes", "--package", tarball, "-c", "command -v remuda-wiki"], env);
+  expect(await succeed([program, "--help"])).toContain("Usage: remuda-wiki");
   const server = await programs.start([program, ...flags], /The wiki is at/);
   const ada = await visit(/\S+#invite=\S+/.exec(server.output)?.[0] ?? "");
   await ada.part("my-name").fill("Ada");
   await ada.page.keyboard.press("Enter");
   await ada.addPage("Plans", "From the tarball.");
   await ada.verified();
+  // Each call of npx unpacks the tarball again, which takes up to a minute.
+  const npx = ["npx", "--yes", `./${basename(tarball)}`];
   expect(await succeed([...npx, ...flags, "--export", "a.zip"], env)).toBe("Saved a.zip. Pages: 1.");
 });
