@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,8 +19,7 @@ export async function bundledServer(folder, tool) {
 /** @type {(folder: string, tool: Tool) => Promise<void>} */
 export async function standaloneServer(folder, tool) {
   await tool("next", ["build", "standalone"]);
-  const built = join(folder, "standalone/.next/standalone");
-  await deploy(built, readdirSync(built).includes("server.js") ? "server.js" : "standalone/server.js");
+  await deploy(join(folder, "standalone/.next/standalone"), "standalone/server.js");
 }
 
 /** @type {(built: string, main: string) => Promise<void>} */
