@@ -301,6 +301,8 @@ async fn settle(world: &mut World, class: Class, members: &mut [&mut Member]) {
     let all_settled = |world: &mut World| world.appended.keys().all(|entry| world.has_ended(*entry));
     assert!(world.run_until(300_000, all_settled).await, "{:?}", world.failures(MAIN));
     world.run_for(20_000).await;
+    // After repeated aborts, one that was written after all shows as a conflict only now, and ends the subscription.
+    world.with_engine(KEYS, |engine, _| engine.subscribe(EVERYTHING));
     for member in members {
         let newest = |world: &mut World| {
             member.follow(world);
