@@ -46,8 +46,11 @@ const CLIENT_CODES = {
 
 Object.assign(MESSAGES, COMMON, CLIENT_CODES);
 
+/** The codes whose messages come with `remuda/yjs`. */
+export type DocumentCode = "client/not-an-update" | "client/history-missing" | "client/stream-rolled-back";
+
 /** The codes that begin with `client/`. */
-export type ClientCode = keyof typeof CLIENT_CODES | Parameters<typeof CommonError.client>[0];
+export type ClientCode = keyof typeof CLIENT_CODES | DocumentCode | Parameters<typeof CommonError.client>[0];
 
 /** Every error that this package throws, abortion by the caller's own signal aside. */
 export class RemudaError extends WorkerError {

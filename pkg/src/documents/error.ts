@@ -1,15 +1,15 @@
 /** The errors that only documents have. A page without documents does not download their messages. */
-import { RemudaError } from "../common/error.js";
+import { type DocumentCode, RemudaError } from "../common/error.js";
 
-const MEANINGS = {
+const MEANINGS: Record<DocumentCode, string> = {
   "client/not-an-update":
     "A record in the document's lane is not a Yjs update, and was skipped. Use another lane for other data.",
   "client/history-missing":
     "Part of the document is missing. A member who has it must come online, or call `acceptGap()` to continue without it.",
   "client/stream-rolled-back":
     "The provider has lost durable records, for example by restoring a backup. A writer appends its copy of the document again.",
-} as const;
+};
 
-export function documentError(code: keyof typeof MEANINGS, details = ""): RemudaError {
+export function documentError(code: DocumentCode, details = ""): RemudaError {
   return new RemudaError({ code, remedy: "surface", meaning: MEANINGS[code], details });
 }
