@@ -176,7 +176,7 @@ test("`sync-status` fires when only `synced` changes", async () => {
 
 describe("new lanes above the rate limit", () => {
   /** A provider that creates `limit` lanes in each minute. */
-  function limited(limit: number): { creator: LaneCreator; refusals: () => number } {
+  function limited(limit: number, onCreated = () => undefined): { creator: LaneCreator; refusals: () => number } {
     let [created, refusals] = [[] as number[], 0];
     const createLane = async (): Promise<void> => {
       created = created.filter((atMs) => atMs > performance.now() - 60_000);
@@ -185,16 +185,17 @@ describe("new lanes above the rate limit", () => {
       throw { code: "provider/rate-limited" };
     };
     const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-    return { creator: new LaneCreator({ createLane, wait } as never), refusals: () => refusals };
+    return { creator: new LaneCreator({ createLane, wait } as never, onCreated), refusals: () => refusals };
   }
 
   test("wait for their turn, and only the first of them asks", async () => {
     const pass = fastClock();
-    const { creator, refusals } = limited(256);
+    let progress = 0;
+    const { creator, refusals } = limited(256, () => void progress++);
     const all = Promise.all(Array.from({ length: 600 }, (_, nonce) => creator.create(`${nonce}`)));
     await pass(130_000);
     await all;
-    expect([creator.waiting.size, refusals() < 600]).toEqual([0, true]);
+    expect([creator.waiting.size, refusals() < 600, progress]).toEqual([0, true, 600]);
   });
 
   test("fail if the limit never lifts", async () => {

@@ -4,6 +4,7 @@ import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { RowStore } from "../documents/row-store.js";
+import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
@@ -45,7 +46,10 @@ export class Hub {
 
   private constructor(readonly remuda: Remuda) {
     this.store = RowStore.of(remuda);
-    this.lanes = new LaneCreator(remuda);
+    // In a burst of new documents, none is saved until the provider has created many lanes.
+    this.lanes = new LaneCreator(remuda, () => {
+      Diagnosis.of(remuda).progressMs.save = performance.now();
+    });
     remuda.addEventListener("status", () => this.#onStatus());
     remuda.addEventListener("followed", (event) => {
       for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);

@@ -1,6 +1,5 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { Diagnosis } from "./diagnosis.js";
 import { limited } from "./scheduling.js";
 
 const RETRY_MS = 1_000;
@@ -15,7 +14,10 @@ export class LaneCreator {
   #queue: Promise<unknown> = Promise.resolve();
   #limitedSinceMs: number | null = null;
 
-  constructor(private readonly remuda: Remuda) {}
+  constructor(
+    private readonly remuda: Remuda,
+    private readonly onCreated: () => void,
+  ) {}
 
   async create(laneNonce: string): Promise<void> {
     if (await this.#creating(async () => this.waiting.size === 0 && this.#try(laneNonce))) return;
@@ -32,8 +34,7 @@ export class LaneCreator {
     try {
       await this.remuda.createLane({ laneNonce });
       this.#limitedSinceMs = null;
-      // In a burst of new documents, none is saved until the provider has created many lanes.
-      Diagnosis.of(this.remuda).progressMs.save = performance.now();
+      this.onCreated();
       return true;
     } catch (thrown) {
       if (RemudaError.from(thrown).code !== "provider/rate-limited") throw thrown;
