@@ -107,6 +107,7 @@ pub fn set_environment(
     setup: &Setup,
     selection: &Selection,
 ) -> Result<()> {
+    setup.sqlite()?;
     command.env("CHROMIUM", setup.chromium()?).envs(setup.headless_shell()?.map(|shell| ("HEADLESS_SHELL", shell)));
     for engine in selection.engines() {
         let (browser, program, driver) = match engine {

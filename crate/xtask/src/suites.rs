@@ -94,6 +94,7 @@ impl Suite {
             }
             Self::Check => check::run(workspace, setup, filters, tally),
             Self::Npm => {
+                setup.sqlite()?;
                 let mut npm = pages::build_package(workspace, setup, Modules::Release)?.npm();
                 npm.args(["test", "-w", "pkg", "-w", "www", "--"]).args(filters);
                 // A filter usually matches in only one of the two workspaces.

@@ -10,6 +10,7 @@ mod nats;
 mod nginx;
 mod node;
 mod postgres;
+mod sqlite;
 mod systemd;
 mod wasm_target;
 mod zig;
@@ -57,7 +58,7 @@ impl<'a> Setup<'a> {
     /// Makes every tool available, with the browsers of these engines.
     pub fn everything(&self, engines: &[Engine]) -> Result<()> {
         self.wasm_toolchain()?;
-        self.node()?;
+        self.sqlite()?;
         self.postgres()?;
         engines.iter().try_for_each(|engine| match engine {
             Engine::Chromium => self.chromium().map(drop),
@@ -86,6 +87,11 @@ impl<'a> Setup<'a> {
     /// Node.js and the installed npm packages.
     pub fn node(&self) -> Result<NodeTools> {
         ready(&node::NodePackages { root: &self.workspace.root })
+    }
+
+    /// Makes `better-sqlite3` loadable.
+    pub fn sqlite(&self) -> Result<()> {
+        ready(&sqlite::Sqlite { root: &self.workspace.root, node: self.node()? })
     }
 
     /// The path of a Chrome-family browser.

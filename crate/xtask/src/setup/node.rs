@@ -61,7 +61,7 @@ impl NodePackages<'_> {
 impl Step for NodePackages<'_> {
     type Tool = NodeTools;
     const NAME: &'static str = "npm packages";
-    const WORK: &'static str = "npm ci (about a minute)";
+    const WORK: &'static str = "npm ci (about 20 seconds)";
 
     fn find(&self) -> Result<Option<NodeTools>> {
         Ok(self.stamp()?.is_current().then(|| self.tools()))
@@ -79,8 +79,8 @@ impl Step for NodePackages<'_> {
         let stamp = self.stamp()?;
         stamp.clear()?;
         let tools = self.tools();
-        // better-sqlite3 compiles itself where it cannot download its binary. Tests do not need that optimised.
-        process::run(tools.npm().arg("ci").envs([("CFLAGS", "-O0"), ("CXXFLAGS", "-O0")]))
+        // Only tests need an install script, and `Sqlite` runs it.
+        process::run(tools.npm().args(["ci", "--ignore-scripts"]))
             .context("npm ci (if package.json changed: `npm install`, and commit package-lock.json)")?;
         stamp.write()?;
         Ok(tools)
