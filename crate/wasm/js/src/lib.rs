@@ -2,6 +2,7 @@
 
 pub mod object;
 pub mod options;
+mod property;
 pub mod source;
 pub mod storage;
 pub mod thrown;

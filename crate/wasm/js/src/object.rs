@@ -3,6 +3,8 @@
 use js_sys::{BigInt, Object, Reflect, Uint8Array};
 use wasm_bindgen::{JsCast, JsValue};
 
+use crate::property::with_name;
+
 /// A value that has one JavaScript form.
 pub trait ToJs {
     /// Converts.
@@ -100,7 +102,7 @@ impl Builder {
     /// Adds a member that is a JavaScript value already.
     pub fn with_value(self, name: &str, value: &JsValue) -> Self {
         // Setting a member of a plain object of our own cannot fail.
-        drop(Reflect::set(&self.0, &JsValue::from_str(name), value));
+        drop(with_name(name, |name| Reflect::set(&self.0, name, value)));
         self
     }
 

@@ -5,11 +5,12 @@ use remuda_client::Failure;
 use remuda_wire::{Address, Bytes32, Canonical, Refusal};
 use wasm_bindgen::{JsCast, JsValue};
 
+use crate::property::with_name;
 use crate::thrown::{bad_argument, thrown};
 
 /// A member of an options object; `undefined` when absent.
 pub fn member(options: &JsValue, name: &str) -> JsValue {
-    Reflect::get(options, &JsValue::from_str(name)).unwrap_or(JsValue::UNDEFINED)
+    with_name(name, |name| Reflect::get(options, name)).unwrap_or(JsValue::UNDEFINED)
 }
 
 /// The error for a value of the wrong type. It shows only the type, because the value may be a secret.
