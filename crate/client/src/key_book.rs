@@ -4,18 +4,18 @@
 //! never guessed: until then its receipt waits.
 
 use alloc::string::ToString;
-use alloc::vec::Vec;
 
 use remuda_position::RotationKeyAt;
 use remuda_verify::authentic::KeySource;
 use remuda_verify::chain_view::ChainView;
-use remuda_verify::signature::{verify_signature, PublicKey, ValidSignature};
+use remuda_verify::receipt_batch::ReceiptBatch;
+use remuda_verify::signature::{verify_signature, PublicKey};
 use remuda_wire::chain::{BrokerState, StreamRecord};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical, Signature, Signed};
+use remuda_wire::{Bytes32, Canonical, Signed};
 use vecmap::VecMap;
 
 use crate::failure::Failure;
@@ -46,9 +46,8 @@ pub struct KeyBook {
     pub(crate) activated_generation: u64,
     /// Oldest read first.
     keys: VecMap<(u64, Bytes32), KeysAt>,
-    /// The last group of signatures that was checked together, and the valid ones among them.
-    pub(crate) tried_ahead: Vec<Signature>,
-    pub(crate) verified_ahead: Vec<ValidSignature>,
+    /// The last receipts that were checked together.
+    pub(crate) receipt_batch: ReceiptBatch,
 }
 
 impl KeyBook {
@@ -62,8 +61,7 @@ impl KeyBook {
             owner: None,
             activated_generation: 0,
             keys: VecMap::new(),
-            tried_ahead: Vec::new(),
-            verified_ahead: Vec::new(),
+            receipt_batch: ReceiptBatch::EMPTY,
         }
     }
 
@@ -180,8 +178,8 @@ const fn name(view: &FinalizedView) -> (u64, Bytes32) {
 }
 
 impl KeySource for KeyBook {
-    fn verified_ahead(&self) -> &[ValidSignature] {
-        &self.verified_ahead
+    fn receipt_batch(&self) -> Option<&ReceiptBatch> {
+        Some(&self.receipt_batch)
     }
 
     fn key_at(&self, view: &FinalizedView) -> Option<&PublicKey> {

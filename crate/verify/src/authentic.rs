@@ -6,11 +6,13 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::key_batch::KeyBatchReceipt;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::signed::{digest, ProviderSigned};
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
+use crate::receipt_batch::ReceiptBatch;
 use crate::signature::{PublicKey, ValidSignature};
 
 /// Where provider keys come from: the stream record read at a receipt's own `served_at`.
@@ -27,6 +29,11 @@ pub trait KeySource {
     /// Signatures that need no second check. Each counts only for its own key and digest.
     fn verified_ahead(&self) -> &[ValidSignature] {
         &[]
+    }
+
+    /// Append receipts that need no second hash or check.
+    fn receipt_batch(&self) -> Option<&ReceiptBatch> {
+        None
     }
 }
 
@@ -121,6 +128,20 @@ impl<K: KeySource + ?Sized> Authority<'_, K> {
         self.authenticate_if(object, is_ours)
     }
 
+    /// Gives the verdict of [`Authority::authenticate`], and uses the work of [`KeySource::receipt_batch`].
+    ///
+    /// # Errors
+    /// As [`Authority::authenticate`].
+    pub fn authenticate_append(&self, receipt: AppendReceipt) -> Result<Verified<AppendReceipt>, VerifyError> {
+        if let Some(batch) = self.keys.receipt_batch() {
+            let key = self.signer(&receipt, receipt.stream_id == *self.stream_id)?;
+            if let Some(digest) = batch.signed_digest(&receipt, key) {
+                return Ok(Verified { object: receipt, digest });
+            }
+        }
+        self.authenticate(receipt)
+    }
+
     /// Authenticates a key-batch receipt, which is of a stream when either of its stream ids is.
     ///
     /// # Errors
@@ -149,8 +170,8 @@ impl<K: KeySource + ?Sized> Authority<'_, K> {
         Ok(Verified { object, digest })
     }
 
-    /// Answers the signing digest of an object that is authentic once it is ours.
-    fn check(&self, object: &dyn ProviderSigned, is_ours: bool) -> Result<Bytes32, VerifyError> {
+    /// Checks context, stream and view, and returns the key that must have signed the object.
+    fn signer(&self, object: &dyn ProviderSigned, is_ours: bool) -> Result<&PublicKey, VerifyError> {
         let served_at = object.served_at();
         if object.context() != self.context {
             return Err(VerifyError::ContextMismatch);
@@ -163,7 +184,12 @@ impl<K: KeySource + ?Sized> Authority<'_, K> {
         }
         let unusable =
             if self.keys.is_read_at(served_at) { VerifyError::Signature } else { VerifyError::KeyUnresolved };
-        let key = self.keys.key_at(served_at).ok_or(unusable)?;
+        self.keys.key_at(served_at).ok_or(unusable)
+    }
+
+    /// Answers the signing digest of an object that is authentic once it is ours.
+    fn check(&self, object: &dyn ProviderSigned, is_ours: bool) -> Result<Bytes32, VerifyError> {
+        let key = self.signer(object, is_ours)?;
         let digest = digest(object);
         if !self.keys.verified_ahead().contains(&ValidSignature {
             digest,

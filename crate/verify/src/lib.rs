@@ -54,6 +54,7 @@ pub mod open;
 #[cfg(feature = "payload")]
 pub mod payload;
 pub mod price_quote;
+pub mod receipt_batch;
 pub mod record_shape;
 pub mod response;
 pub mod retention;

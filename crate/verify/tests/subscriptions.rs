@@ -1,17 +1,21 @@
 //! What subscriptions remember between frames.
 
 use remuda_testkit::builder::{GroupReceipts, Provider};
-use remuda_verify::authentic::Authority;
+use remuda_verify::authentic::{Authority, KeySource};
 use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
 use remuda_verify::group::{DeadLetterSubscription, GroupChain, GroupName};
+use remuda_verify::receipt_batch::ReceiptBatch;
 use remuda_verify::record_shape::StreamShape;
+use remuda_verify::signature::PublicKey;
 use remuda_verify::standard::{StandardReplayConfig, StandardState, StandardSubscription};
 use remuda_wire::chain::Purpose;
+use remuda_wire::context::FinalizedView;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::{ProviderEpoch, Signature};
+use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};
 
 use crate::support::{bytes, code, object, own_key, vector, OTHER};
 
@@ -42,6 +46,40 @@ fn signed(mut record: RecordDelivery) -> RecordDelivery {
     let receipt = record.append_receipt.as_mut().expect("a receipt");
     receipt.signature = Provider::new().sign(receipt);
     record
+}
+
+struct Batched(PublicKey, ReceiptBatch);
+
+impl KeySource for Batched {
+    fn key_at(&self, _: &FinalizedView) -> Option<&PublicKey> {
+        Some(&self.0)
+    }
+
+    fn receipt_batch(&self) -> Option<&ReceiptBatch> {
+        Some(&self.1)
+    }
+}
+
+#[test]
+fn a_batch_vouches_only_for_its_own_receipts_key_and_stream() {
+    let (config, records) = replay();
+    let [good, second] = records.map(|record| signed(record).append_receipt.unwrap());
+    let forged = AppendReceipt { payload_hash: OTHER, ..second };
+    let key = own_key().0.unwrap();
+    key.prepare();
+    let keys = Batched(key.clone(), ReceiptBatch::check(&[&good, &forged], &key));
+    let authority = Authority { context: &config.context, stream_id: &config.stream_id, keys: &keys };
+    let judged = key.judged();
+    assert_eq!(authority.authenticate_append(good).unwrap().digest(), good.digest());
+    assert_eq!(key.judged(), judged, "the signature is not checked again");
+
+    assert_eq!(code(authority.authenticate_append(forged)), "verify/signature");
+    assert_eq!(code(authority.authenticate_append(second)), "ok");
+    assert_eq!(code(authority.authenticate_append(AppendReceipt { payload_hash: OTHER, ..good })), "verify/signature");
+    assert_eq!(code(Authority { stream_id: &OTHER, ..authority }.authenticate_append(good)), "verify/stream-mismatch");
+    let stranger = Bytes32(ed25519_dalek::SigningKey::from_bytes(&[201; 32]).verifying_key().to_bytes());
+    let rotated = Batched(PublicKey::parse(&stranger).unwrap(), keys.1.clone());
+    assert_eq!(code(Authority { keys: &rotated, ..authority }.authenticate_append(good)), "verify/signature");
 }
 
 #[test]

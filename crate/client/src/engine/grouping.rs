@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use remuda_position::{Admission, PositionKey};
 use remuda_verify::authentic::KeySource;
-use remuda_wire::Signed;
+use remuda_verify::receipt_batch::ReceiptBatch;
 
 use super::Engine;
 use crate::work::Work;
@@ -33,14 +33,13 @@ impl Engine {
             Work::Delivery(delivery) => delivery.append_receipt.as_ref(),
             _ => None,
         });
-        let Some(first) = receipts.clone().next().filter(|it| !self.keys.tried_ahead.contains(&it.signature)) else {
+        let Some(first) = receipts.clone().next().filter(|it| !self.keys.receipt_batch.has_tried(it)) else {
             return;
         };
         let Some(key) = self.keys.key_at(&first.served_at) else { return };
-        let signed: Vec<_> = receipts.map(|receipt| (receipt.digest(), receipt.signature)).collect();
-        if signed.len() > 1 {
-            self.keys.verified_ahead = key.verify_ahead(&signed).into_iter().flatten().collect();
-            self.keys.tried_ahead = signed.into_iter().map(|(_, signature)| signature).collect();
+        let receipts: Vec<_> = receipts.collect();
+        if receipts.len() > 1 {
+            self.keys.receipt_batch = ReceiptBatch::check(&receipts, key);
         }
     }
 }

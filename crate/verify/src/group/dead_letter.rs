@@ -36,7 +36,7 @@ impl DeadLetterSubscription {
         }
         let GroupName { context, stream_id, lane_id, .. } = &self.group;
         let receipt = admit_dead_letter(delivery, lane_id)?;
-        let receipt = Authority { context, stream_id, keys }.authenticate(receipt.clone())?;
+        let receipt = Authority { context, stream_id, keys }.authenticate_append(*receipt)?;
         check_record(self.shape, &delivery.header, &delivery.payload)?;
         Ok(receipt)
     }

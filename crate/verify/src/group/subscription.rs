@@ -82,7 +82,7 @@ impl GroupSubscription {
     pub fn handle_delivery(&mut self, delivery: &RecordDelivery, keys: &impl KeySource) -> Result<Applied, Refusal> {
         let leased = self.config.admit(&self.chain, delivery)?;
         let authority = self.authority(keys);
-        authority.authenticate(leased.append_receipt.clone())?;
+        authority.authenticate_append(*leased.append_receipt)?;
         let receipt = authority.authenticate(leased.state_receipt.clone())?;
         Ok(self.config.apply(&mut self.chain, delivery, leased.lease, &receipt)?)
     }

@@ -118,7 +118,7 @@ impl StandardReplay {
     ) -> Result<Verified<AppendReceipt>, Refusal> {
         let receipt = self.admit(delivery)?.clone();
         let authority = Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys };
-        let receipt = authority.authenticate(receipt)?;
+        let receipt = authority.authenticate_append(receipt)?;
         self.link(delivery, &receipt)?;
         Ok(receipt)
     }

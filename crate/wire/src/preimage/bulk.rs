@@ -57,6 +57,13 @@ impl Messages {
     }
 }
 
+/// The [`keccak256`] of each message.
+pub fn hash_all(messages: impl Iterator<Item = Vec<u8>>) -> Vec<Bytes32> {
+    let mut all = Messages::default();
+    messages.for_each(|message| all.push(&message, &[]));
+    all.hash()
+}
+
 /// Computes [`super::lane_leaf_digest`] of [`super::fast_record_digest`] for many records.
 #[derive(Clone, Debug, Default)]
 pub struct LeafHasher {
