@@ -1,6 +1,7 @@
 /** History and paging as `pkg/docs/history.md` describes them, on `remuda-provider` with default options. */
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
+import { startVisitors } from "../support/visitors.js";
 
 const texts = (items) =>
   items.filter((item) => item.record === "application").map((item) => new TextDecoder().decode(item.payload));
@@ -117,3 +118,24 @@ test("a page gives its stored history offline after a reload", async ({ programs
   await team.host.end();
   expect(await open([5, 7])).toEqual(range(16, 30));
 });
+
+for (const hasRanges of [true, false]) {
+  const source = hasRanges ? "in pages" : "from the session if range reads fail";
+  test(`a new standard subscription takes its history ${source}`, async ({ programs, context }) => {
+    const { hosted, visit } = await startVisitors(programs, context, { class: "standard" });
+    await write(await hosted.join("writer"), range(0, 200));
+    if (!hasRanges) await context.route(/range/, (route) => route.abort());
+    const { page, run } = await visit({ page: "team.html" });
+    let frames = 0;
+    page.on("websocket", (socket) => socket.on("framereceived", () => frames++));
+    const read = await run(async () => {
+      const [remuda, found] = [await team.connection(), []];
+      await team.until(() => remuda.status.connection === "open");
+      for await (const { payload } of remuda.subscribe({ lanes: ["chat"] }))
+        if (found.push(new TextDecoder().decode(payload)) === 200) return found;
+    });
+    expect(read).toEqual(range(0, 200));
+    if (hasRanges) expect(frames).toBeLessThan(20);
+    else await expect.poll(() => frames).toBeGreaterThan(200);
+  });
+}

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! far behind, refused cursor, or a start that CIP-39 lacks ─▶ pages ─▶ head ─▶ OpenSubscription at the position
-//! the first session is still opening ─▶ pages ─▶ the same
+//! the first session is still opening, or a standard subscription is new ─▶ pages ─▶ the same
 //! live without a range ─▶ one probe for the head: caught up, far behind, or rolled back
 //! ```
 //! The frames of a page go through the same queue, verifier and commits as those of a session.
@@ -176,6 +176,8 @@ impl Engine {
             Reason::Skipped => None,
             Reason::Speed | Reason::Position if !is_new || !spec.is_fast() => Some(resume(subscription)),
             _ if !self.in_session && (!is_new || !spec.is_fast()) => Some(resume(subscription)),
+            // The session would push the history one message at a time, until a probe has found the backlog.
+            _ if is_new && !spec.is_fast() && !subscription.is_internal() && !is_recorded => Some(resume(subscription)),
             _ if boundary.is_unanchored() => Some(resume(subscription)),
             // No cursor precedes an epoch's first batch, and the append may be in it.
             _ if is_new && subscription.is_internal() => unconfirmed()
