@@ -85,7 +85,12 @@ impl Host {
 /// LLVM has already inlined what pays, so only tiny functions are inlined here.
 /// Ordering by name puts the copies of a generic function next to each other, where gzip finds their repeats.
 const FAST: &[&[&str]] = &[&[
+    "--inlining",
     "-O1",
+    // Its output compresses worse.
+    "--skip-pass=simplify-locals",
+    "--rse",
+    "--dae-optimizing",
     "--one-caller-inline-max-function-size=1",
     "--flexible-inline-max-function-size=0",
     "--always-inline-max-function-size=6",

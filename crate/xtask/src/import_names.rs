@@ -1,4 +1,4 @@
-//! Minifies the names of a module's imports and closure exports, in the module and in its glue. Each has a hash,
+//! Minifies the names of a module's imports and internal exports, in the module and in its glue. Most have a hash,
 //! which gzip cannot compress. wasm-opt minifies imports only from `env`, or together with all exports.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,8 @@ use crate::stamp;
 const HEADER_BYTES: usize = 8;
 const IMPORT_SECTION: u8 = 2;
 const EXPORT_SECTION: u8 = 7;
-const CLOSURE_EXPORT: &str = "wasm_bindgen__convert__closures_";
+/// The starts of the exports that only the glue calls.
+const INTERNAL_EXPORTS: [&str; 3] = ["wasm_bindgen__convert__closures_", "__wbindgen_", "__externref_"];
 
 /// The new name of each old one.
 type Names = BTreeMap<String, String>;
@@ -30,12 +31,13 @@ pub fn minify(wasm: &Path, script: &Path) -> Result<()> {
 
 /// Every 64th new name has a hash of all old ones, so a module still refuses the glue of a build with other imports.
 fn new_names(script: &str) -> Names {
-    let has_hash = |word: &&str| {
+    let is_renamed = |word: &&str| {
         let hash = word.rsplit('_').next().unwrap_or_default();
         let is_import = word.starts_with("__wb") && hash.len() == 16 && hash.bytes().all(|it| it.is_ascii_hexdigit());
-        is_import || word.starts_with(CLOSURE_EXPORT)
+        is_import || INTERNAL_EXPORTS.iter().any(|start| word.starts_with(start))
     };
-    let old: BTreeSet<_> = script.split(|it: char| !it.is_ascii_alphanumeric() && it != '_').filter(has_hash).collect();
+    let old: BTreeSet<_> =
+        script.split(|it: char| !it.is_ascii_alphanumeric() && it != '_').filter(is_renamed).collect();
     let mut hasher = DefaultHasher::new();
     old.hash(&mut hasher);
     let build = hasher.finish() >> 32;
