@@ -109,6 +109,22 @@ describe("iterating", () => {
     expect(p.reads).toEqual([0n, 4n]);
   });
 
+  test("a backlog is read one page ahead, and an empty early read hides no later item", async () => {
+    const p = await page();
+    const numbers = Array.from({ length: 1_536 }, (_, index) => BigInt(index + 1));
+    p.origin.commit(KEY, numbers.map((number) => record(number, PAGE_BYTES / 512)));
+    const items = p.remuda.subscribe(SPEC)[Symbol.asyncIterator]();
+    expect(await take(items, 1)).toEqual([1n]);
+    await settle();
+    expect(p.reads).toEqual([0n, 512n]);
+    expect(await take(items, 1_535)).toEqual(numbers.slice(1));
+    await settle();
+    expect(p.reads).toEqual([0n, 512n, 1_024n, 1_536n]);
+    p.commit(record(1_537n));
+    await settle();
+    expect(await take(items, 1)).toEqual([1_537n]);
+  });
+
   test("several at once, each with its own place; the last one to end unsubscribes", async () => {
     const p = await page();
     p.origin.commit(KEY, [record(1n), record(2n), record(3n)]);

@@ -11,6 +11,9 @@ import type { Pager } from "./pager.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
 
+/** A page of more items means a catch-up, so the iterator reads ahead. */
+const BACKLOG_ITEMS = 256;
+
 /** What a subscription needs of its client. */
 export interface SubscriptionOwner {
   spec: SubscriptionSpec;
@@ -48,7 +51,7 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   [Symbol.asyncIterator](): ItemIterator {
-    return new ItemIterator(this.#source, this.#after, this.#signal);
+    return new ItemIterator(this.#source, this.#after, this.#signal, BACKLOG_ITEMS);
   }
 
   /** What iterating gives, as a stream: it reads from the database as it is read. */

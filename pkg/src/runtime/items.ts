@@ -31,16 +31,18 @@ export interface ItemSource<T extends Numbered = Item> {
 /**
  * The committed items of a subscription, one after the other.
  *
- * It holds one page of rows at most, and reads the next one when that is used up: a slow consumer costs no memory, since what it has not
+ * It holds two pages of rows at most: a slow consumer costs no memory, since what it has not
  * taken yet is in the database. It ends when the client is closed. It throws what ended its subscription, after the last stored item, and
  * the reason of its signal when that is aborted.
  */
 export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T> {
   readonly #source: ItemSource<T>;
   readonly #signal: AbortSignal | undefined;
+  readonly #backlog: number;
   #key: string | null = null;
   #after: bigint;
   #page: T[] = [];
+  #ahead: Promise<T[]> | undefined;
   #next = 0;
   #isDone = false;
   #isHeld = false;
@@ -50,8 +52,10 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
   #unwatch: (() => void) | null = null;
   readonly #onAbort = () => this.#changed();
 
-  constructor(source: ItemSource<T>, after: bigint | number, signal?: AbortSignal) {
+  /** While the consumer takes a page of more than `backlog` items, the next one is read. That needs reads without side effects. */
+  constructor(source: ItemSource<T>, after: bigint | number, signal?: AbortSignal, backlog: number = Infinity) {
     super();
+    this.#backlog = backlog;
     this.#source = source;
     this.#after = toU64(after, "after");
     this.#signal = signal;
@@ -91,9 +95,14 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
 
   async #turnPage(): Promise<void> {
     const key = this.#key ?? (await this.#begin());
+    const read = (after: bigint): Promise<T[]> => this.#source.read(key, after, PAGE_BYTES);
+    const ahead = await this.#ahead;
     const failure = this.#source.failure(key);
     const changes = this.#changes;
-    this.#page = await this.#source.read(key, this.#after, PAGE_BYTES);
+    // An early read that was empty or failed may be out of date. It is repeated, and then throws its error.
+    const page = ahead?.length && !failure ? ahead : await read(this.#after);
+    this.#page = page;
+    this.#ahead = page[this.#backlog] && read((page.at(-1) as T).item).catch(() => []);
     this.#next = 0;
     const first = this.#page[0]?.item ?? 0n;
     // Other high bits mean a successor stream, whose numbers start higher.
@@ -124,6 +133,7 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
   #finish(): void {
     this.#isDone = true;
     this.#page = [];
+    this.#ahead = undefined;
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#release();
     this.#changed();

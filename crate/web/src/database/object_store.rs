@@ -18,7 +18,8 @@ use super::transaction::error;
 type Values = Vec<Option<Vec<u8>>>;
 
 /// Rows in the first step of a read by size. Later steps adapt to the average row size.
-const FIRST_ROWS: usize = 16;
+/// 17 full rows exceed 1 MiB, so an iterator's page needs one step.
+const FIRST_ROWS: usize = 17;
 const MAX_ROWS: usize = 1_024;
 
 /// An object store inside a transaction. Ranges include both ends. A write has succeeded only when the transaction completes.
