@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { RemudaError } from "../src/common/error.js";
 import { LEASE_MS, POLL_MS, TAKE_MS } from "../src/runtime/leader.js";
-import { DURABLE, FAILED, LANE, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
+import { DURABLE, FAILED, FakeChannel, LANE, Origin, PROVISIONAL, SPEC, Tab, record, settle, status } from "./fakes.js";
 
 const RECORD = { lane: LANE, payload: new Uint8Array([1]) };
 
@@ -19,6 +19,25 @@ describe("ownership", () => {
     const { tabs: [first, second] } = await tabs(2);
     expect(first!.client.isRunning).toBe(true);
     expect(second!.client.isRunning).toBe(false);
+  });
+
+  test("an owner broadcasts its events only once it has a follower, even one whose greeting was lost", async () => {
+    vi.useFakeTimers();
+    const { origin, tabs: [owner] } = await tabs(1);
+    const heard: string[] = [];
+    new FakeChannel(origin).onmessage = ({ data }) => heard.push(data.type);
+    owner!.client.emit({ type: "status", status: status({ clockOffsetMs: 1 }) });
+    await vi.advanceTimersByTimeAsync(LEASE_MS);
+    expect(new Set(heard)).toEqual(new Set(["alive"]));
+
+    origin.loses = "hello";
+    const follower = new Tab(origin);
+    await follower.open();
+    origin.loses = null;
+    await vi.advanceTimersByTimeAsync(LEASE_MS / 2);
+    owner!.client.emit({ type: "status", status: status({ clockOffsetMs: 2 }) });
+    await vi.advanceTimersByTimeAsync(1);
+    expect(follower.events("status").at(-1)).toMatchObject({ status: { clockOffsetMs: 2 } });
   });
 
   test("the lock passes when the owner closes", async () => {

@@ -65,6 +65,8 @@ export class Election {
   /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
   #silentMs = 0;
   #isPolling = false;
+  /** Whether any other tab was heard. A follower greets each leader, so a leader that has heard nobody has no listener. */
+  #hasHeard = false;
   #timer: ReturnType<typeof setInterval> | undefined;
 
   constructor(origin: Origin, name: string, candidate: Candidate) {
@@ -95,7 +97,7 @@ export class Election {
   }
 
   broadcast(message: object, to?: string): void {
-    this.#post({ type: "service", message }, to);
+    if (this.#hasHeard || !this.#isLeader) this.#post({ type: "service", message }, to);
   }
 
   /** Throws `client/owner-unreachable` if no leader took the call, and `client/owner-lost` if one ended before it replied. */
@@ -174,6 +176,7 @@ export class Election {
   async #receive(message: BetweenTabs): Promise<void> {
     const { from, to } = message;
     const { tab, service } = this.#candidate;
+    this.#hasHeard = true;
     if (to !== undefined && to !== tab) return;
     switch (message.type) {
       case "hello":
@@ -183,6 +186,7 @@ export class Election {
       case "alive":
         this.#silentMs = 0;
         if (this.#isLeader || this.#leader === from) return;
+        this.#post({ type: "hello" });
         this.#setLeader(from);
         return service.leaderChanged?.();
       case "service":
