@@ -13,6 +13,7 @@ import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
 import { keepRequestsAbortable } from "../node/fetch.js";
+import { CAN_SIGN_INLINE, signInline } from "../node/sign.js";
 import type { ToThread } from "../node/spawn.js";
 import type { Location } from "../node/storage/sqlite.js";
 import { currentOrigin, Host } from "../runtime/host.js";
@@ -43,6 +44,7 @@ class BoundedWebSocket extends WebSocket {
 Object.assign(globalThis, { WebSocket: BoundedWebSocket });
 keepRequestsAbortable();
 
+const sign: Environment["sign"] = CAN_SIGN_INLINE ? signInline : workerEnvironment.sign;
 const storage = workerData ? new ThreadStorage(workerData as Location) : null;
 
 // Two loads at once would make two instances behind one set of bindings, so they take turns.
@@ -74,7 +76,7 @@ function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
   const closed = new Promise<void>((resolve) => port.once("close", resolve));
   const openService = feeds
     ? feedsService(() => loadFeeds(feeds))
-    : streamService({ ...workerEnvironment, load: (context) => inTurn(() => loadClient(context), closed) });
+    : streamService({ ...workerEnvironment, sign, load: (context) => inTurn(() => loadClient(context), closed) });
   const open = async (options: WorkerOptions, context: ServiceContext): Promise<Service> => {
     const service = await openService(options as never, context);
     // A browser ends a broken client with its worker. This thread lives on.
