@@ -1,7 +1,7 @@
 /** Stores an append across a lost connection to the database. */
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import { bytesToHex } from "../common/hex.js";
+import { randomId } from "../common/hex.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { Enqueued } from "./events.js";
 import type { StreamMethods } from "./methods.js";
@@ -15,7 +15,7 @@ export async function enqueue(
   given: AppendRecord,
   signal?: AbortSignal,
 ): Promise<Enqueued> {
-  const messageId = toId(given.messageId ?? bytesToHex(crypto.getRandomValues(new Uint8Array(32))), "messageId");
+  const messageId = toId(given.messageId ?? randomId(), "messageId");
   for (let retries = 0; ; retries++) {
     try {
       return await worker.call("append", [{ ...given, messageId }, retries > 0], signal);

@@ -17,6 +17,8 @@ export class Names {
   /** Where the names of appended lanes are stored, for a leader that starts later. */
   readonly #prefix: string | null;
   readonly #stored = new Set<string>();
+  /** A burst of appends names one lane, and deriving its id takes three hashes. */
+  #last: [name: string, id: string] | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -29,19 +31,20 @@ export class Names {
   }
 
   lane(lane: string): string {
-    return this.options.laneNames && isName(lane) ? this.client.namedLane(lane.normalize()) : lane;
+    if (!this.options.laneNames || !isName(lane)) return lane;
+    if (this.#last?.[0] !== lane) this.#last = [lane, this.client.namedLane(lane.normalize())];
+    return this.#last[1];
   }
 
   /** Replaces the names in an argument by ids. */
   resolve<T extends Target>(target: T): T {
     if (!this.options.laneNames || !target) return target;
     const { lane, lanes, group } = target;
-    return {
-      ...target,
-      ...(lane && { lane: this.lane(lane) }),
-      ...(Array.isArray(lanes) && { lanes: lanes.map((one: string) => this.lane(one)) }),
-      ...(isName(group) && { group: this.client.namedGroup(group.normalize()) }),
-    };
+    const resolved = { ...target };
+    if (lane) resolved.lane = this.lane(lane);
+    if (Array.isArray(lanes)) resolved.lanes = lanes.map((one: string) => this.lane(one));
+    if (isName(group)) resolved.group = this.client.namedGroup(group.normalize());
+    return resolved;
   }
 
   /** Runs `append` once every present and future leader can create the lane. Calls keep their order. */

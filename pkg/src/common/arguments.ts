@@ -83,9 +83,11 @@ export function toUrl(value: string | URL, name: string, scheme: "http" | "ws" =
 export function plain<T>(value: T, depth = 8): T {
   if (typeof value !== "object" || value === null || depth === 0) return value;
   if (value instanceof ArrayBuffer) return new Uint8Array(value) as T;
-  if (Array.isArray(value) || value instanceof Set) return Array.from(value, (item) => plain(item, depth - 1)) as T;
+  if (Array.isArray(value) || value instanceof Set) return [...value].map((item) => plain(item, depth - 1)) as T;
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item, depth - 1)])) as T;
+  const copy = { ...value };
+  for (const key in copy) copy[key] = plain(copy[key], depth - 1);
+  return copy;
 }
 
 /** Whether a string names a lane or group. A long run of hex digits is an id, so a mistyped id is still refused. */

@@ -8,3 +8,8 @@ export function hexToBytes(hex: string): Uint8Array<ArrayBuffer> {
   const digit = (at: number): number => (hex.charCodeAt(at) & 15) + 9 * (hex.charCodeAt(at) >> 6);
   return new Uint8Array(hex.length >> 1).map((_, at) => (digit(2 * at) << 4) | digit(2 * at + 1));
 }
+
+/** A unique id of 64 hex digits, with 244 random bits. Engines buffer the entropy of UUIDs, so it is cheap. */
+export function randomId(): string {
+  return (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
+}
