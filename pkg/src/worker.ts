@@ -1,6 +1,9 @@
 /** The client's dedicated worker. */
 import { streamService } from "./cbqs/service.js";
 import { workerEnvironment } from "./cbqs/environment.js";
+import { loadKernels } from "./common/simd.js";
 import { serve } from "./runtime/host.js";
 
 serve(streamService(workerEnvironment));
+// The page still waits for access. The first client reports a failure.
+void Promise.allSettled([loadKernels()]);

@@ -104,10 +104,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
 
   const user = options.user ?? answer.user ?? keyName;
   const cache = isDurable ? cacheOf(user) : null;
-  // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
   const usesCookie = cache && !options.token && !options.user;
-  if (!isConfirmed && usesCookie && globalThis.navigator?.onLine !== false)
-    await cache.put("current", { unconfirmedAtMs: Date.now(), ...answer });
   const renewal = new Renewal(answer, request, cache);
   let known = answer;
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
@@ -132,6 +129,13 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         }),
       ...(!isConfirmed && {
         undo: [],
+        async delay() {
+          const marked = { unconfirmedAtMs: Date.now(), ...answer };
+          // A stored document is shown first. The client changes nothing before it opens.
+          await (options as Partial<ConnectOptions>).delay?.();
+          // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
+          if (usesCookie && globalThis.navigator?.onLine !== false) await cache.put("current", marked);
+        },
         signer: async (message: Uint8Array) => {
           await opening;
           await confirming;

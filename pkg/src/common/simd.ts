@@ -12,10 +12,15 @@ let loading: Promise<Kernels | null> | undefined;
 
 /** Returns false in an engine without SIMD. The module then computes the same results with its libraries. */
 export async function accelerate(install: (kernels: Kernels) => void): Promise<boolean> {
-  loading ??= load();
-  const kernels = await loading;
+  const kernels = await loadKernels();
   if (kernels) install(kernels);
   return kernels !== null;
+}
+
+/** Compiles the kernels once. */
+export function loadKernels(): Promise<Kernels | null> {
+  loading ??= load();
+  return loading;
 }
 
 async function load(): Promise<Kernels | null> {

@@ -10,6 +10,7 @@ import type {
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
+import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
@@ -47,6 +48,8 @@ export class Follower {
   readonly #tail: Tail;
   readonly #alarm: Alarm;
   #subscription: Subscription | null = null;
+  /** True from before the first session opens until the first subscription ends or goes live. */
+  #isEarly: boolean;
   #heads: Heads | null = null;
   /** The code that ended the last subscription. */
   #refusal = "";
@@ -61,6 +64,7 @@ export class Follower {
     private readonly hub: Hub,
     private readonly signal: AbortSignal,
   ) {
+    this.#isEarly = !hub.isOpen;
     this.#tail = new Tail(hub.remuda, this.documents, signal);
     this.#alarm = new Alarm(signal, this.wake);
     signal.addEventListener("abort", () => this.#unsubscribe());
@@ -118,7 +122,7 @@ export class Follower {
     const wasLive = subscription.isLive ?? false;
     subscription.isLive = isLive;
     if (isLive === wasLive) return;
-    subscription.isConfirmed = false;
+    subscription.isConfirmed = this.#isEarly = false;
     for (const { history } of this.documents) {
       if (isLive) history.retryAtMs = 0;
       else history.reset();
@@ -142,7 +146,7 @@ export class Follower {
     const subscription = this.#subscription;
     // A subscription from a checkpoint misses nothing, so a document need not wait for the first session.
     const isFollowing = subscription?.isAnchored
-      ? subscription.isLive || !this.hub.isOpen
+      ? subscription.isLive || this.#isEarly || !this.hub.isOpen
       : subscription?.isLive && subscription.isConfirmed;
     for (const document of this.#followed()) {
       if (isFollowing) document.history.evaluate();
@@ -302,11 +306,12 @@ export class Follower {
     // The provider accepts no cursor from before the previous epoch (CIP-39 §12.2.2), and none without REPLAY.
     const after =
       start && start.brokerEpoch + 1n >= (heads?.epoch ?? 0) && this.#refusal !== "provider/verb-denied" ? start : null;
-    const id = (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
+    const id = randomId();
     const spec: SubscriptionSpec = lanes
       ? { lanes: [...lanes], verification: "scoped-proofs" }
       : { lanes: "all", verification: "full-stream" };
     this.#subscription = { id, lanes, place, cursor: after, isAnchored: after !== null, isConfirmed: false };
+    this.#evaluate();
     await this.hub.remuda.worker.call("subscribe", [{ ...spec, id, after }]);
   }
 
@@ -314,6 +319,7 @@ export class Follower {
     const { hub } = this;
     if (this.#subscription && hub.remuda.status.connection !== "closed")
       hub.remuda.worker.call("unsubscribe", [this.#subscription.id]).catch((thrown: unknown) => hub.report(thrown));
+    if (this.#subscription) this.#isEarly = false;
     this.#subscription = null;
   }
 
