@@ -9,6 +9,9 @@ use crate::setup::Setup;
 use crate::step::timed;
 use crate::workspace::Workspace;
 
+/// Selecting this crate lets separate builds share their macros and `js-sys`.
+pub const WORKSPACE_HACK: &str = "remuda-workspace-hack";
+
 /// How wasm is compiled and post-processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Build {
@@ -56,6 +59,9 @@ pub fn compile(
 ) -> Result<Compiled> {
     let mut cargo = setup.wasm_toolchain()?.cargo(workspace, "build");
     cargo.arg("--lib").args(targets).args(build.arguments()).args(packages.iter().flat_map(|package| ["-p", package]));
+    cargo
+        .args(["-p", WORKSPACE_HACK])
+        .args((build != Build::Small).then(|| format!("--features={WORKSPACE_HACK}/std")));
     timed(&format!("wasm, {build:?}"), || artifact::build(&mut cargo).map(Compiled))
 }
 

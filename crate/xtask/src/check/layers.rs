@@ -16,7 +16,7 @@ use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 35] = [
+const MAY_NAME: [(&str, &[&str]); 36] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
@@ -54,6 +54,7 @@ const MAY_NAME: [(&str, &[&str]); 35] = [
     ),
     ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
     ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
+    ("workspace-hack", &[]),
     ("xtask", &[]),
     ("codegen", &[]),
     ("compile-fail", &["wire", "verify", "position", "session", "streaming"]),

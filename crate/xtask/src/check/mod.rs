@@ -16,7 +16,7 @@ use crate::artefacts::Modules;
 use crate::setup::Setup;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{codegen, native, pages, process, validation, version};
+use crate::{codegen, native, pages, process, validation, version, wasm};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
 const PURE: [&str; 8] = [
@@ -77,7 +77,7 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
 fn wasm_cargo(workspace: &Workspace, setup: &Setup, subcommand: &str) -> Result<Command> {
     let mut cargo = setup.wasm_toolchain()?.cargo(workspace, subcommand);
     let packages = workspace.packages.iter().filter(|package| package.is_for_wasm());
-    cargo.args(packages.flat_map(|package| ["-p", &package.name]));
+    cargo.args(packages.flat_map(|package| ["-p", &package.name])).args(["-p", wasm::WORKSPACE_HACK]);
     Ok(cargo)
 }
 
