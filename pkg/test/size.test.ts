@@ -19,8 +19,8 @@ async function script(entry: string): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("the client's WebAssembly is at most 490 KB", () => {
-  expect(wasm("client/remuda_client")).toBeLessThan(490_000);
+test("the client's WebAssembly is at most 470 KB", () => {
+  expect(wasm("client/remuda_client")).toBeLessThan(470_000);
 });
 
 test("the client's JavaScript is at most 48 KB, its worker and the SIMD kernels included", async () => {

@@ -41,7 +41,7 @@ const CLEAN_UP: [&str; 4] =
     ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)", "{ wasm.__wbindgen_free(ptr"];
 
 /// Replacements that shorten the glue, or after which a bundler drops parts that the package never needs.
-const UNUSED: [(&str, &str); 19] = [
+const UNUSED: [(&str, &str); 20] = [
     // Only the messages of libraries format a `JsValue`.
     ("= debugString(arg1);", "= String(arg1);"),
     ("if (!('encodeInto' in cachedTextEncoder))", "if (false)"),
@@ -49,6 +49,8 @@ const UNUSED: [(&str, &str); 19] = [
     // Every supported engine has it. The small modules, which are built without it, have neither constant.
     ("CLOSURE_DTORS = (typeof FinalizationRegistry === 'undefined')", "CLOSURE_DTORS = false"),
     ("ClientFinalization = (typeof FinalizationRegistry === 'undefined')", "ClientFinalization = false"),
+    // Only the worker holds a `Client`, and it has no `using`.
+    ("if (Symbol.dispose) Client.", "if (false) Client."),
     // Every string is passed with the same two functions.
     (", wasm.__wbindgen_malloc, wasm.__wbindgen_realloc)", ")"),
     ("(arg, malloc, realloc) {", "(arg, malloc = wasm.__wbindgen_malloc, realloc = wasm.__wbindgen_realloc) {"),
@@ -91,6 +93,9 @@ const FAST: &[&[&str]] = &[&[
     "--skip-pass=simplify-locals",
     "--rse",
     "--dae-optimizing",
+    "--precompute-propagate",
+    "--optimize-instructions",
+    "--vacuum",
     "--one-caller-inline-max-function-size=1",
     "--flexible-inline-max-function-size=0",
     "--always-inline-max-function-size=6",
