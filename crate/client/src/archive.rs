@@ -36,6 +36,7 @@ object! {
         earlier_admin_key: Option<SigningPublicKey>,
         encrypted: bool,
         generation: u64,
+        retention_ms: u64,
     }
 }
 

@@ -10,6 +10,9 @@ import { request, type StoreAccess } from "./store/http.js";
 /** The provider's answer also has the settings of the group's creation, and the digest of that receipt. */
 type Answer = GroupStatus & { created: NewGroup; receipt: string };
 
+/** A null `deadLetterTtlMs` stands for the default, which depends on the stream's retention. */
+type Asked<T> = Omit<T, "deadLetterTtlMs"> & { deadLetterTtlMs: bigint | null };
+
 const LAST_DELAY_MS = 4_000;
 
 /** Repeats an idempotent call for eight seconds, while the client starts or reconnects. */
@@ -34,7 +37,7 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
   }
 
   return {
-    async createGroup(named: NewGroup): Promise<GroupMutation> {
+    async createGroup(named: Asked<NewGroup>): Promise<GroupMutation> {
       const asked = names.resolve(named);
       try {
         return await retrying(() => client.createGroup(asked));
@@ -42,9 +45,12 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
         if (WorkerError.from(thrown).code !== "provider/idempotency-conflict") throw thrown;
         // The conflict stands if the group cannot be read.
         const found = await read(asked).catch(() => null);
+        // Any `deadLetterTtlMs` matches the default, because the retention may have changed since.
         const isAsked = (config: NewGroup): boolean =>
           Object.entries(config).every(
-            ([key, value]) => /^(lane|group)$/.test(key) || `${value}` === `${asked[key as keyof NewGroup] ?? null}`,
+            ([key, value]) =>
+              /^(lane|group)$/.test(key) ||
+              `${value}` === `${asked[key as keyof NewGroup] ?? (key === "start" ? null : value)}`,
           );
         if (!found || ![found.created, found.config].some(isAsked)) throw thrown;
         return { config: found.config, receipt: found.receipt };
@@ -54,6 +60,7 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
       const found = await read(names.resolve(named));
       return found && { config: found.config, waiting: found.waiting, leased: found.leased, dead: found.dead };
     },
-    updateGroup: (group: GroupName & GroupSettings): Promise<GroupMutation> => client.updateGroup(names.resolve(group)),
+    updateGroup: (group: Asked<GroupName & GroupSettings>): Promise<GroupMutation> =>
+      client.updateGroup(names.resolve(group)),
   };
 }

@@ -244,14 +244,14 @@ export class Groups {
 }
 
 
-/** The settings that `createGroup` uses unless it is given others. They fit a stream's default configuration. */
-export const DEFAULT_GROUP: GroupSettings = {
+/** The settings that `createGroup` uses unless it is given others. The worker fits a null `deadLetterTtlMs` to the stream's retention. */
+export const DEFAULT_GROUP: Omit<GroupSettings, "deadLetterTtlMs"> & { deadLetterTtlMs: null } = {
   mode: "concurrent",
   visibilityTimeoutMs: 30_000n,
   maxVisibilityMs: 900_000n,
   maxInFlight: 64,
   maxAttempts: 10,
   recordDeadlineMs: 86_400_000n,
-  deadLetterTtlMs: 86_400_000n,
+  deadLetterTtlMs: null,
   retentionPinUntilMs: 0n,
 };

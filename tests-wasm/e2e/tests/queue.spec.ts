@@ -43,6 +43,19 @@ test("each worker leases only what it asks for, and leaving costs no attempt", a
   await expect.poll(depth).toEqual({ waiting: 1, leased: 2, dead: 0 });
 });
 
+test("a default group fits a short retention, and still exists after that has changed", async ({ programs }) => {
+  const team = await startHosted(programs, { class: "standard", config: { retentionMs: 3_600_000 } });
+  team.rights.operator = { verbs: VERBS };
+  const operator = await team.join("operator");
+  const tooLong = { ...GROUP, deadLetterTtlMs: 86_400_000n };
+  expect(await refusal(operator.createGroup(tooLong))).toMatch(/group-config/);
+  expect((await operator.createGroup(GROUP)).config.deadLetterTtlMs).toBe(3_600_000n);
+  await team.admin.configure({ retentionMs: 7_200_000 });
+  const later = await team.join("operator");
+  expect((await later.createGroup(GROUP)).config.deadLetterTtlMs).toBe(3_600_000n);
+  expect(await refusal(later.createGroup({ ...GROUP, deadLetterTtlMs: 1_000n }))).toMatch(/idempotency-conflict/);
+});
+
 test("a request that was given up leases nothing", async ({ programs }) => {
   const { team, add, depth } = await startQueue(programs, 1);
   const worker = await team.join("a");

@@ -38,6 +38,7 @@ impl Engine {
             earlier_admin_key: view.as_ref().and_then(|view| self.keys.admin_key_at(view)).filter(is_admin_key),
             encrypted: stream.encrypted,
             generation: self.keys.encryption_generation(),
+            retention_ms: stream.config.retention_ms,
         });
         if view.as_ref().is_some_and(|view| !self.keys.knows(view)) {
             self.outputs.push_back(Output::ReadChain { view });

@@ -184,7 +184,7 @@ impl Client {
 }
 
 impl Client {
-    async fn archive(&self, view: Option<FinalizedView>) -> Result<Archive, JsValue> {
+    pub(crate) async fn archive(&self, view: Option<FinalizedView>) -> Result<Archive, JsValue> {
         object(&Uint8Array::from(self.settled(|id| Command::Archive(id, view)).await?).to_vec())
     }
 

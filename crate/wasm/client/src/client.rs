@@ -337,7 +337,12 @@ impl Client {
     /// Throws `misuse/argument`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = createGroup)]
     pub async fn create_group(&self, config: JsValue) -> Result<JsValue, JsValue> {
-        let config = group::config(&config)?;
+        let has_default_ttl = options::optional(&config, "deadLetterTtlMs").is_none();
+        let mut config = group::config(&config)?;
+        if has_default_ttl {
+            // The provider refuses dead letters that outlast the stream's retention.
+            config.dead_letter_ttl_ms = config.dead_letter_ttl_ms.min(self.archive(None).await?.retention_ms);
+        }
         self.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
     }
 

@@ -15,6 +15,8 @@ use crate::options::{count, group, optional, text, unsigned};
 use crate::thrown::bad_argument;
 use crate::to_js::{header_members, payload_members, standard_record_members};
 
+const DEFAULT_DEAD_LETTER_TTL_MS: u64 = 86_400_000;
+
 /// What of a configuration can change.
 pub fn mutable_config(config: &JsValue) -> Result<GroupMutableConfig, JsValue> {
     Ok(GroupMutableConfig {
@@ -28,7 +30,10 @@ pub fn mutable_config(config: &JsValue) -> Result<GroupMutableConfig, JsValue> {
         max_in_flight: count(config, "maxInFlight")?,
         max_attempts: count(config, "maxAttempts")?,
         record_deadline_ms: unsigned(config, "recordDeadlineMs")?,
-        dead_letter_ttl_ms: unsigned(config, "deadLetterTtlMs")?,
+        dead_letter_ttl_ms: match optional(config, "deadLetterTtlMs") {
+            Some(_) => unsigned(config, "deadLetterTtlMs")?,
+            None => DEFAULT_DEAD_LETTER_TTL_MS,
+        },
         retention_pin_until_ms: unsigned(config, "retentionPinUntilMs")?,
     })
 }
