@@ -275,7 +275,7 @@ async function bundleOwnCode() {
 }
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {
-  expect((await bundleOwnCode()).imports.filter((id) => !/^(cbqs|common|documents|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
 });
 
 test("`remuda/yjs` has the size that docs/performance.md states", async () => {

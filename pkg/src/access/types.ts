@@ -34,6 +34,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    * `"previous"` opens the stream that the endpoint named before it changed.
    */
   offline?: boolean | "previous";
+  /** @internal Gets the token of the first access request. */
+  onToken?(token: string | null | undefined): void;
 }
 
 /** The JSON that an access endpoint answers. Bytes are hexadecimal, and URLs may be relative to the endpoint. */

@@ -116,7 +116,10 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     let onCreated: (remuda: Remuda) => void;
     // `remuda/yjs` reads the stored documents of this client before it has opened, and sets `delay` to show them first.
     const created = new Promise<Remuda>((resolve) => (onCreated = resolve));
-    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, delay: () => connection.delay } as AccessOptions)), { created });
+    let onToken: (token: unknown) => void;
+    // It also files the edits of a page that is still connecting under this token.
+    const token = new Promise((resolve) => (onToken = resolve));
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, delay: () => connection.delay } as AccessOptions)), { created, token, options });
     return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };

@@ -15,6 +15,11 @@ export function ownerKey(database: string, user: string, stream = ""): string {
   return JSON.stringify([database, user]) + stream;
 }
 
+/** Whether two keys of `ownerKey` differ at most in their stream. */
+export function isSameUser(one: string, other: string): boolean {
+  return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));
+}
+
 /** Deletes a user's documents, and all unclaimed edits. */
 export function deleteDocuments(database: string, user: string): Promise<void> {
   for (const key of [ownerKey(database, user), UNCLAIMED].flatMap(rescuedKeys)) localStorage.removeItem(key);

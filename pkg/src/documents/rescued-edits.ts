@@ -8,7 +8,7 @@ export interface Rescued {
   bytes: Uint8Array;
   /** When the page closed, if the access endpoint had not confirmed its user. Otherwise 0, as for the keys of earlier releases. */
   unconfirmedAtMs?: number;
-  remove(): void;
+  remove(): Promise<void> | void;
 }
 
 /** `name` starts with the owner. Throws if localStorage is full or denied. */

@@ -24,6 +24,7 @@ import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
+import { typistOf } from "./typist.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 
@@ -87,8 +88,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     });
     this.#document = document;
     const isMemory = "setup" in remuda ? remuda.setup.options.storage === "memory" : page.usesMemory;
-    this.#safetyNet =
-      globalThis.indexedDB && globalThis.navigator?.locks && !isMemory ? new SafetyNet(document, room) : null;
+    const usesDisk = globalThis.indexedDB && globalThis.navigator?.locks && !isMemory;
+    this.#safetyNet = usesDisk ? new SafetyNet(document, room, typistOf(remuda)) : null;
     this.#preview = new Preview(remuda, room);
     const preview = (): void => this.#preview.run(document, () => this.shouldConnect, this.#safetyNet !== null);
     this.#held.signal.addEventListener("abort", preview);

@@ -1,4 +1,4 @@
-import { UNCLAIMED } from "../documents/database.js";
+import { isSameUser, UNCLAIMED } from "../documents/database.js";
 import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
@@ -6,35 +6,55 @@ import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document } from "./document.js";
 import { Alarm } from "./scheduling.js";
 import type { Room } from "./types.js";
+import type { Typist } from "./typist.js";
 import { isUpdate, merge } from "./updates.js";
 
 const RETRY_MS = 2_000;
 const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
 
+interface Source {
+  name: string;
+  mayHaveRows: boolean;
+}
+
 /**
  * Stores the edits that the journal cannot: those of an unloading page, and those made before the connection has said
- * whose they are. The latter are filed under the page's path and the room, and a Web Lock marks them as in use.
+ * whose they are. The latter are filed under the page's path, the room and the typist. A Web Lock marks them as in use.
  */
 export class SafetyNet {
   readonly #lock = `remuda/yjs/${rowId()}`;
   readonly #released = new AbortController();
-  readonly #name: string;
+  /** The name of edits whose typist is unknown. Null if those may not be adopted. */
+  readonly #anonymous: string | null;
+  /** The name of this page's edits. It is final once `#named` has resolved. */
+  #name: string | null;
+  readonly #named: Promise<void>;
   readonly #rows: Row[] = [];
   /** The rows whose write failed. */
   readonly #unwritten: Row[] = [];
   readonly #retry = new Alarm(this.#released.signal, () => this.#write(this.#unwritten.splice(0)));
   #hasFailed = false;
   readonly #writes: Promise<unknown>[] = [];
-  /** Read while the worker starts, which also opens the database. */
-  readonly #mayHaveRows: Promise<unknown>;
+  /** The names whose edits this page may adopt. They are looked up while the worker starts. */
+  readonly #sources: Promise<Source[]>;
 
   constructor(
     private readonly document: Document,
     room: Room,
+    typist: Typist,
   ) {
-    this.#name = JSON.stringify([globalThis.location?.pathname, room]);
-    // After an error, `recover` reads again and reports it.
-    this.#mayHaveRows = documentTable.keys([UNCLAIMED, "edit", this.#name]).then(({ length }) => length, Boolean);
+    const place = [globalThis.location?.pathname, room];
+    this.#name = this.#anonymous = typist.guesses ? JSON.stringify(place) : null;
+    this.#named = typist.id.then((id) => {
+      if (id) this.#name = JSON.stringify([...place, id]);
+    });
+    const lookUp = async (name: string): Promise<Source> => ({
+      name,
+      // After an error, `recover` reads again and reports it.
+      mayHaveRows: await documentTable.keys([UNCLAIMED, "edit", name], 1).then(({ length }) => length > 0, Boolean),
+    });
+    const names = (): string[] => [...new Set([this.#name, this.#anonymous])].filter((name) => name !== null);
+    this.#sources = this.#named.then(() => Promise.all(names().map(lookUp)));
     globalThis.addEventListener?.("pagehide", () => this.#rescue(), { signal: document.signal });
   }
 
@@ -50,23 +70,12 @@ export class SafetyNet {
   /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
   async recover(store: RowStore): Promise<void> {
     const { document } = this;
-    const { owner, table } = store;
-    const own = (name: string): Rescued[] => rescued(name).filter((it) => !store.mayBeForeign(it));
-    const [found, early] = table === documentTable ? [own(owner + document.lane), own(UNCLAIMED + this.#name)] : [];
-    const isOnlyOwner = async (): Promise<boolean> =>
-      (await table.keys([])).every(([other]) => other === owner || other === UNCLAIMED);
-    if (early && (early.length > 0 || (await this.#mayHaveRows)) && (await isOnlyOwner())) {
-      const rows = await new RowStore(table, UNCLAIMED, true, document.hub?.remuda).read(this.#name, "edit");
-      const { held = [] } = await navigator.locks.query();
-      for (const row of rows.filter(({ id }) => !held.some(({ name }) => id.startsWith(`${name} `))))
-        early.push({ bytes: row.bytes, remove: () => this.#rows.push(row) });
-      found?.push(...early);
-    }
-    for (const { bytes } of found ?? []) if (isUpdate(bytes)) document.adopt(bytes);
+    const found = store.table === documentTable ? await this.#find(store) : [];
+    for (const { bytes } of found) if (isUpdate(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
-      for (const { remove } of found ?? []) remove();
-      if (this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
+      await Promise.all(found.map(({ remove }) => remove()));
+      if (this.#name && this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
       this.release();
     };
     clear().catch((thrown: unknown) => document.report(thrown));
@@ -75,6 +84,26 @@ export class SafetyNet {
   /** Lets another provider claim the edits. */
   release(): void {
     this.#released.abort();
+  }
+
+  async #find(store: RowStore): Promise<Rescued[]> {
+    const { owner, table } = store;
+    const own = (name: string): Rescued[] => rescued(name).filter((it) => !store.mayBeForeign(it));
+    const found = own(owner + this.document.lane);
+    for (const { name, mayHaveRows } of await this.#sources) {
+      const early = own(UNCLAIMED + name);
+      if (early.length === 0 && !mayHaveRows) continue;
+      // An edit may be of any stream on this device, and without a typist also of any user.
+      const isRival = ([other = ""]: string[]): boolean =>
+        other !== owner && other !== UNCLAIMED && (name === this.#anonymous || isSameUser(other, owner));
+      if ((await table.keys([])).some(isRival)) continue;
+      const rows = await new RowStore(table, UNCLAIMED, true, this.document.hub?.remuda).read(name, "edit");
+      const { held = [] } = await navigator.locks.query();
+      for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `))))
+        early.push({ bytes: row.bytes, remove: () => unclaimed.write(name, [], [row]) });
+      found.push(...early);
+    }
+    return found;
   }
 
   /** A failed write is repeated until the journal takes over. */
@@ -86,7 +115,9 @@ export class SafetyNet {
       this.#unwritten.push(...rows);
       this.#retry.within(RETRY_MS);
     };
-    this.#writes.push(unclaimed.write(this.#name, rows).catch(failed));
+    // Later edits build on earlier ones, so all of them need the same name.
+    const written = this.#named.then(() => (this.#name ? unclaimed.write(this.#name, rows) : undefined));
+    this.#writes.push(written.catch(failed));
   }
 
   #rescue(): void {
@@ -95,6 +126,7 @@ export class SafetyNet {
     if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.hasEnded))) return;
     const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
     const store = hub?.store ?? unclaimed;
-    rescue(store.owner + (hub ? lane : this.#name), merge(updates), store.unconfirmedAtMs);
+    const name = hub ? lane : this.#name;
+    if (name) rescue(store.owner + name, merge(updates), store.unconfirmedAtMs);
   }
 }

@@ -192,6 +192,46 @@ test.describe("on an unencrypted stream", () => {
   });
 });
 
+async function typeWhileConnecting(team, page: Page, words: string, options = {}) {
+  const requests = team.requests;
+  team.delay = new Promise(() => null);
+  await page.evaluate(({ token, ...options }) => {
+    window.connecting = team.connect("/access", { ...options, ...(token && { token: async () => token }) });
+    window.provider = new team.RemudaProvider(connecting, "page", new team.Y.Doc());
+    provider.doc.getText().insert(0, "Early ");
+  }, options);
+  await expect.poll(() => team.requests).toBeGreaterThan(requests);
+  await page.evaluate((words) => {
+    provider.doc.getText().insert(6, words);
+    dispatchEvent(new Event("pagehide"));
+  }, words);
+  if (options.unconfirmed !== "hide")
+    await expect.poll(() => page.evaluate(() => team.stored())).toContain("remuda/yjs/");
+  await page.close();
+  team.delay = null;
+}
+
+async function syncedText(page: Page, options = {}) {
+  await open(page, options);
+  await page.evaluate(() => provider.whenSynced.then(() => provider.whenDurable()));
+  return text(page).finally(() => page.close());
+}
+
+test("the edits of a page that never connected go to the user of its token", async ({ device: { team, tab } }) => {
+  team.userOf = (token: string) => JSON.parse(Buffer.from(token.split(".")[1], "base64url").toString()).sub;
+  await visit(await tab(), "Alice.", { token: jwt("alice", 1) });
+  await typeWhileConnecting(team, await tab(), "Bob.", { token: jwt("bob", 1) });
+  expect(await syncedText(await tab(), { token: jwt("alice", 2) })).toBe("Alice.");
+  expect(await syncedText(await tab(), { token: jwt("bob", 2) })).toMatch(/^(Early Bob.Alice.|Alice.Early Bob.)$/);
+});
+
+test("with `hide`, nobody adopts the edits of a page with a cookie that never connected", async ({ device }) => {
+  const options = { unconfirmed: "hide" };
+  await visit(await device.tab("alice"), "Alice.", options);
+  await typeWhileConnecting(device.team, await device.tab("bob"), "Bob.", options);
+  expect(await syncedText(await device.tab("alice"), options)).toBe("Alice.");
+});
+
 for (const isOwn of FULL ? [false, true] : [false]) {
   test(`the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`, async ({
     device: { team, tab },

@@ -1,0 +1,40 @@
+/** Who makes the edits of a page that has not connected yet, as far as the options of `connect(url)` say. */
+import { credentialOf } from "../access/credential.js";
+import type { AccessOptions } from "../access/types.js";
+
+export interface Typist {
+  /** Equal for the same `user` option, or else for the same subject of the token. Undefined with a cookie. It never rejects. */
+  id: Promise<string | undefined>;
+  /** Whether edits without an id count as the device's only user's. */
+  guesses: boolean;
+}
+
+/** The members of a promise of `connect(url)`. */
+interface EarlyConnection {
+  options?: AccessOptions;
+  /** The token of the first access request. */
+  token?: Promise<string | null | undefined>;
+  created?: Promise<object>;
+}
+
+/** A document that is given the open client must find the edits that were made with its promise. */
+const typists = new WeakMap<object, Typist>();
+
+export function typistOf(connection: object & EarlyConnection): Typist {
+  const typist = typists.get(connection) ?? {
+    id: identify(connection),
+    guesses: connection.options?.unconfirmed !== "hide",
+  };
+  typists.set(connection, typist);
+  void connection.created?.then((client) => typists.set(client, typist));
+  return typist;
+}
+
+async function identify(connection: EarlyConnection): Promise<string | undefined> {
+  const { user, token } = connection.options ?? {};
+  if (user !== undefined) return `user ${user}`;
+  // A start can end before it has asked for the token. The provider reports its failure.
+  const ended = Promise.allSettled([connection]).then(() => undefined);
+  const sent = typeof token === "function" ? await Promise.race([connection.token, ended]) : token;
+  return (await credentialOf(sent))?.[1];
+}
