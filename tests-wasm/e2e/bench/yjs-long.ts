@@ -8,13 +8,13 @@ import { gunzipSync } from "node:zlib";
 import { median } from "../support/measuring.js";
 import { test } from "../support/programs.js";
 import { randomness } from "../support/random.js";
-import { compareYjs, type Figures, type Join } from "../support/yjs-peers.js";
+import { compareYjs, type Figures, type Join, type Rounds } from "../support/yjs-peers.js";
 
 declare const compare: typeof import("../pages/compare.js").compare;
 type Patch = [at: number, deleted: number, inserted: string];
 
 const UPDATES = 50_000;
-const ROUNDS = 5;
+const ROUNDS = 15;
 
 function trace(): Patch[] {
   if (process.env.REMUDA_TRACE) {
@@ -62,7 +62,7 @@ async function timeOpening([expected, isOnline, isStored]: readonly [string, boo
   return performance.now() - startMs;
 }
 
-async function longDocument(join: Join): Promise<Figures> {
+async function* longDocument(join: Join): Rounds<Figures> {
   const [reader, writer] = [await join(), await join()];
   // Remuda's reader stores every update as it comes. y-indexeddb compacts to one row either way, so it starts afterwards.
   await reader.run(async () => {
@@ -80,6 +80,7 @@ async function longDocument(join: Join): Promise<Figures> {
   await reader.page.reload();
   const [reopening, joining]: number[][] = [[], []];
   for (let round = 0; round < ROUNDS; round++) {
+    yield;
     for (const member of [await reader.newTab(), await join()]) {
       await sleep(500);
       (member.line.isCut ? reopening : joining).push(

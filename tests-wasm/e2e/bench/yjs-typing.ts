@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { median } from "../support/measuring.js";
 import { test } from "../support/programs.js";
-import { compareYjs, type Figures, type Join } from "../support/yjs-peers.js";
+import { compareYjs, type Figures, type Join, type Rounds } from "../support/yjs-peers.js";
 
 declare const compare: typeof import("../pages/compare.js").compare;
 declare const arrivals: number[];
@@ -12,7 +12,7 @@ const ROUNDS = 5;
 const IDLE_MS = 45_000;
 
 /** Types one key into each of `count` documents, `rounds` times. The first round creates the lanes and is not counted. */
-async function typing(join: Join, count: number, rounds: number, idleMs = 0): Promise<Record<string, number>> {
+async function* typing(join: Join, count: number, rounds: number, idleMs = 0): Rounds<Record<string, number>> {
   const [writer, reader] = [await join(), await join()];
   for (const { run } of [writer, reader]) {
     await run(async (count) => {
@@ -32,6 +32,7 @@ async function typing(join: Join, count: number, rounds: number, idleMs = 0): Pr
   const [sent, bytes]: number[][] = [[], []];
   const traffic = (): number => reader.line.bytesDown + reader.line.bytesUp;
   for (let round = 1; round <= rounds + 1; round++) {
+    yield;
     const before = traffic();
     const type = async (): Promise<number> => {
       const atMs = compare.now();
@@ -51,14 +52,19 @@ async function typing(join: Join, count: number, rounds: number, idleMs = 0): Pr
     return ((traffic() - before) * 1e3) / idleMs;
   };
   // The first while includes the reader's check that the edits have a snapshot.
-  const [afterTyping, idle] = [await idleRate(), await idleRate()];
+  const rates = idleRate().then(async (first) => [first, await idleRate()]);
+  // Both sides are idle at the same time.
+  yield;
+  const [afterTyping, idle] = await rates;
   for (const { page } of [writer, reader]) await page.close();
+  yield;
   const delays = sent.map((atMs, round) => (arrived[(round + 1) * count - 1] as number) - atMs);
   return { ms: median(delays.slice(1)), bytes: median(bytes.slice(1)), afterTyping, idle };
 }
 
-async function scenario(join: Join): Promise<Figures> {
-  const [one, many] = [await typing(join, 1, 100, IDLE_MS), await typing(join, 100, ROUNDS)];
+async function* scenario(join: Join): Rounds<Figures> {
+  const one = yield* typing(join, 1, 100, IDLE_MS);
+  const many = yield* typing(join, 100, ROUNDS);
   return {
     "edit to remote screen": [one.ms, "ms"],
     "reader's traffic per keystroke": [one.bytes, "B"],

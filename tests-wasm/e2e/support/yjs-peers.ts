@@ -1,5 +1,5 @@
 /**
- * Runs a benchmark with `remuda/yjs` and then with y-websocket and y-indexeddb, each member with a profile on the disk.
+ * Runs a benchmark with `remuda/yjs` and with y-websocket and y-indexeddb, each member with a profile on the disk.
  * Remuda uses `connect(url)` on an encrypted stream of `remuda-provider`.
  */
 import { join } from "node:path";
@@ -14,11 +14,24 @@ import { startVisitors } from "./visitors.js";
 
 export type Join = () => Promise<Teammate>;
 export type Figures = Record<string, [value: number, unit: string]>;
+/** It yields before each round. The two sides take turns, so that a change in the machine's speed affects both. */
+export type Rounds<T> = AsyncGenerator<void, T>;
+
+async function alternate(sides: Rounds<Figures>[]): Promise<Figures[]> {
+  const results = new Map<Rounds<Figures>, Figures>();
+  while (results.size < sides.length) {
+    for (const side of sides.filter((side) => !results.has(side))) {
+      const step = await side.next();
+      if (step.done) results.set(side, step.value);
+    }
+  }
+  return sides.map((side) => results.get(side));
+}
 
 export async function compareYjs(
   programs: Programs,
   info: TestInfo,
-  scenario: (join: Join) => Promise<Figures>,
+  scenario: (join: Join) => Rounds<Figures>,
 ): Promise<void> {
   const rollupOptions = { input: { compare: "compare.html" } };
   await build({ configFile: join(PAGES, "../vite.config.ts"), build: { rollupOptions, emptyOutDir: false } });
@@ -30,9 +43,9 @@ export async function compareYjs(
     /running/,
     env,
   );
-  const measure = (kind: string, server?: string): Promise<Figures> =>
+  const measure = (kind: string, server?: string): Rounds<Figures> =>
     scenario(() => visit({ page: "compare.html", parameters: { kind }, server }));
-  const [ours, theirs] = [await measure("remuda"), await measure("y-websocket", `http://${env.HOST}:${env.PORT}`)];
+  const [ours, theirs] = await alternate([measure("remuda"), measure("y-websocket", `http://${env.HOST}:${env.PORT}`)]);
   for (const [name, [value, unit]] of Object.entries(ours)) {
     console.log(`bench: Yjs, ${name} = ${value.toFixed(1)} ${unit}`);
     console.log(`bench: Yjs, ${name}, y-websocket = ${theirs[name][0].toFixed(1)} ${unit}`);
