@@ -70,7 +70,9 @@ for (const streamClass of ["standard", "fast"]) {
     const [behind, latest] = [new Reader({ from: "start" }), new Reader({ from: { last: 1 } })];
     const [now, idle] = [new Reader({ from: "now" }), new Reader({ from: "now", lanes: ["quiet"] })];
     await put(writer, "too early", "quiet");
-    await Promise.all([latest, now, idle].map((reader) => reader.open(client)));
+    // Without an `after`, this reader would start at the latest stored record, which may already be "d".
+    await latest.read(client, "before the readers");
+    await Promise.all([now, idle].map((reader) => reader.open(client)));
     for (const text of "abcd") await send(writer, text, text === "b" ? "side" : "chat");
     await behind.read(client, "a");
     await latest.read(client, "c");
