@@ -38,7 +38,7 @@ const RENEW: &str = "
     WHERE remuda_server() = $6";
 const FORGET_PROCESSES: &str = "DELETE FROM remuda_processes WHERE expires_at < now() - interval '1 hour'";
 
-/// The right to write one store. It is renewed until it is released or dropped.
+/// The right to write one store. It is renewed until it is released, dropped or lost. A lease that has run out stays lost.
 #[derive(Debug)]
 pub(crate) struct Lease {
     pub seen: Arc<Seen>,
@@ -133,6 +133,10 @@ impl Leases {
     /// Fails with [`Error::InUse`] while another lease is valid, or while another process may still report a loss.
     pub fn acquire(&self, pool: &Pool, name: &str, store: i64) -> Result<Arc<Lease>> {
         self.witness.compare(pool, name)?;
+        // A delayed renewal can extend a lease that this process has lost. Nobody could open the store until it expires.
+        if let Some(lost) = self.witness.seen(name).filter(|_| !self.holds(name)) {
+            self.delete(pool, &lost)?;
+        }
         let valid_until = Mutex::new(Some(Instant::now() + self.length));
         let sql = "SELECT new_fence, last_commit FROM remuda_acquire($1, $2, $3, $4)";
         let rows = pool.query(sql, &[&store, &self.process, &self.address, &self.length_ms()], TIMEOUT)?;
@@ -142,11 +146,11 @@ impl Leases {
         // A loss that is recorded after this query ends the lease.
         let losses = pool.query("SELECT cause FROM remuda_losses WHERE name = $1", &[&name], TIMEOUT)?;
         let seen = Arc::new(Seen { store, fence: row.get(0), commits: AtomicI64::new(row.get(1)) });
-        self.witness.remember(name, &seen);
         let lease = Arc::new(Lease { seen, loss: losses.first().map(|row| row.get(0)), valid_until });
         if let Some(earlier) = lock(&self.held).insert(name.to_owned(), Arc::downgrade(&lease)) {
             earlier.upgrade().inspect(|earlier| earlier.lose());
         }
+        self.witness.remember(name, &lease.seen);
         Ok(lease)
     }
 
@@ -157,8 +161,12 @@ impl Leases {
         if self.failure().is_some() {
             return Ok(());
         }
+        self.delete(pool, &lease.seen)
+    }
+
+    fn delete(&self, pool: &Pool, seen: &Seen) -> Result<()> {
         let sql = "DELETE FROM remuda_leases WHERE store = $1 AND fence = $2 AND process = $3";
-        pool.query(sql, &[&lease.seen.store, &lease.seen.fence, &self.process], TIMEOUT)?;
+        pool.query(sql, &[&seen.store, &seen.fence, &self.process], TIMEOUT)?;
         Ok(())
     }
 
@@ -175,7 +183,7 @@ impl Leases {
     fn renew(&self) -> Result<()> {
         let mut leases = Vec::new();
         lock(&self.held).retain(|_, lease| {
-            let lease = lease.upgrade().filter(|lease| lock(&lease.valid_until).is_some());
+            let lease = lease.upgrade().filter(|lease| lease.is_valid());
             lease.map(|lease| leases.push(lease)).is_some()
         });
         let (stores, fences): (Vec<_>, Vec<_>) =
@@ -191,7 +199,8 @@ impl Leases {
         let renewed: HashSet<i64> = row.get::<_, Vec<i64>>(0).into_iter().collect();
         for lease in leases {
             let mut valid_until = lock(&lease.valid_until);
-            *valid_until = valid_until.filter(|_| renewed.contains(&lease.seen.store)).map(|_| until);
+            let is_in_time = valid_until.is_some_and(|earlier| Instant::now() < earlier);
+            *valid_until = (is_in_time && renewed.contains(&lease.seen.store)).then_some(until);
         }
         let now = Renewed { others: row.get(1), losses: row.get(2), is_replicated: Some(row.get(3)) };
         warn_of_replication(std::mem::replace(&mut *lock(&self.renewed), now).is_replicated, row.get(3));

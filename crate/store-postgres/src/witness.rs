@@ -33,10 +33,13 @@ impl Witness {
         lock(&self.0).insert(name.to_owned(), Arc::clone(seen));
     }
 
+    pub fn seen(&self, name: &str) -> Option<Arc<Seen>> {
+        lock(&self.0).get(name).cloned()
+    }
+
     /// Records a loss in the database if the store lacks a commit that this process has seen.
     pub fn compare(&self, pool: &Pool, name: &str) -> Result<()> {
-        let seen = lock(&self.0).get(name).cloned();
-        seen.map_or(Ok(()), |seen| self.compare_batch(pool, &[(name.to_owned(), seen)]))
+        self.seen(name).map_or(Ok(()), |seen| self.compare_batch(pool, &[(name.to_owned(), seen)]))
     }
 
     /// The same for every store that this process has opened.

@@ -21,6 +21,8 @@ fn a_store_has_one_writer() {
     one_of_several_processes_gets_the_lease(&server);
     a_commit_whose_answer_is_lost_succeeds(&server);
     a_commit_in_doubt_ends_the_lease(&server);
+    a_lease_that_ran_out_stays_lost(&server);
+    a_process_does_not_wait_for_its_own_lost_lease(&server);
     a_database_that_lost_commits_ends_the_lease(&server);
     the_size_follows_the_commits(&server);
 }
@@ -77,6 +79,27 @@ fn a_commit_in_doubt_ends_the_lease(server: &Server) {
     assert!(!cut_off.holds("doubt") && engine.get(&[1]).is_err());
     until(|| owner(&other, "doubt").is_none() && cut_off.failure().is_some());
     assert_eq!(other.open("doubt").unwrap().unwrap().get(&[1]).unwrap(), Some("stored".into()));
+}
+
+fn a_lease_that_ran_out_stays_lost(server: &Server) {
+    let late = Settings { lease: Duration::from_secs(2), ..settings(&server.url(), "late") };
+    let late = Database::connect(&late).unwrap();
+    let engine = late.create("expired").unwrap();
+    server.sql("LOCK remuda_leases; SELECT pg_sleep(2)");
+    let renewals = || server.sql("SELECT renewal FROM remuda_processes WHERE address = 'late'").parse::<u32>().unwrap();
+    let before = renewals();
+    until(|| renewals() > before + 1);
+    assert!(!late.holds("expired") && engine.commit(&put(1, "late")).is_err());
+}
+
+fn a_process_does_not_wait_for_its_own_lost_lease(server: &Server) {
+    let (database, other) = (connect(&server.url(), "node"), connect(&server.url(), "other"));
+    let engine = database.create("retaken").unwrap();
+    engine.commit(&put(1, "kept")).unwrap();
+    assert_eq!(database.open("retaken").err(), Some(Error::InUse));
+    drop(engine);
+    assert_eq!(other.open("retaken").err(), Some(Error::InUse));
+    assert_eq!(database.open("retaken").unwrap().unwrap().get(&[1]).unwrap(), Some("kept".into()));
 }
 
 fn a_database_that_lost_commits_ends_the_lease(server: &Server) {

@@ -63,9 +63,13 @@ impl Owners {
     /// Records what the database has said. An answer that is older than the known one changes nothing.
     pub fn learn(&self, unit: Unit, name: String, owner: Owner) -> Route {
         let mut known = self.known();
-        match known.get_mut(&unit).filter(|known| known.owner.fence >= owner.fence) {
-            Some(current) => current.route(),
-            None => {
+        match known.get_mut(&unit) {
+            Some(current) if current.owner.fence >= owner.fence => current.route(),
+            Some(current) if current.owner.address == owner.address => {
+                current.owner = owner;
+                current.route()
+            }
+            _ => {
                 let learnt = Known { name, owner, lease: watch::Sender::new(()), used_at: Instant::now() };
                 known.entry(unit).insert_entry(learnt).into_mut().route()
             }
@@ -73,6 +77,8 @@ impl Owners {
     }
 
     /// Ends the routes whose lease has ended, and forgets unused ones. It blocks on the database.
+    ///
+    /// A node that takes a lease again keeps its routes. It has ended its earlier connections itself.
     pub fn refresh(&self, database: &Database) -> remuda_store::Result<()> {
         let asked: Vec<_> = {
             let mut known = self.known();
@@ -85,7 +91,8 @@ impl Owners {
         let owners = database.owners(&asked.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>())?;
         let mut known = self.known();
         for (unit, name, owner) in asked {
-            if owners.get(&name) != Some(&owner) && known.get(&unit).is_some_and(|it| it.owner == owner) {
+            let has_moved = owners.get(&name).is_none_or(|now| now.address != owner.address);
+            if has_moved && known.get(&unit).is_some_and(|it| it.owner == owner) {
                 known.remove(&unit);
             }
         }
