@@ -40,7 +40,8 @@ export class Line {
   /** Delays all bytes without closing anything, as a network that drops packets does. */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
-    for (const socket of this.#sockets) socket[isHeld ? "cork" : "uncork"]();
+    // Corking would not do: a socket that is ended sends what it has buffered.
+    for (const socket of this.#sockets) socket[isHeld ? "pause" : "resume"]();
   }
 
   /** Delays new WebSockets, and lets HTTP requests pass. */
@@ -59,7 +60,6 @@ export class Line {
     for (const [one, other] of [[near, far], [far, near]] as const) {
       this.#sockets.add(one);
       one.setNoDelay();
-      if (this.#isHeld) one.cork();
       one.on("error", () => undefined);
       one.on("close", () => {
         this.#sockets.delete(one);
@@ -72,5 +72,6 @@ export class Line {
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
     else for (const [from, to] of [[near, far], [far, near]] as const) from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.latencyMs / 2));
+    if (this.#isHeld) for (const socket of [near, far]) socket.pause();
   }
 }
