@@ -262,7 +262,7 @@ export class Document {
       const { last } = replica;
       publisher.waiters += 1;
       this.changed();
-      await this.until(() => publisher.covers(last) || !this.hub?.canAppend || isOver());
+      await this.until(() => publisher.isFinished(last) || !this.hub?.canAppend || isOver());
     }
     if (this.pending === 0) this.#outbox.write();
     if (replica.rows.length > 1) replica.compact(0.8);

@@ -70,12 +70,7 @@ export class Prover {
       }
     }
     for (const document of documents.filter(({ isAttached }) => isAttached)) {
-      const { replica, publisher } = document;
-      replica.compact();
-      if (publisher.awaitsProof && !replica.unproven) {
-        publisher.awaitsProof = false;
-        publisher.replace();
-      }
+      document.replica.compact();
       document.showVerified([]);
     }
     this.wake();

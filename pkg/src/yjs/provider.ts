@@ -302,7 +302,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const { last, rollbacks } = replica;
     publisher.waiters += 1;
     this.#document.changed();
-    const isOver = (): boolean => publisher.covers(last) || replica.rollbacks !== rollbacks;
+    const isOver = (): boolean => publisher.isFinished(last) || replica.rollbacks !== rollbacks;
     await this.#until(options, isOver, obstacle).finally(() => publisher.waiters--);
     if (replica.rollbacks !== rollbacks || edits.lost.length > 0) await this.whenArchived(options);
   }

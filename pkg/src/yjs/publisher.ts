@@ -49,6 +49,11 @@ export class Publisher {
     return place === "" || (this.covered >= place && this.#generation >= (this.document.hub?.generation ?? 0));
   }
 
+  /** Whether such a snapshot is stored, and this writer has no finished proof to add to it. */
+  isFinished(place: PlaceKey): boolean {
+    return this.covers(place) && (place === "" || !this.#lacksProof);
+  }
+
   noteIndex({ snapshot, generation }: LaneHead): void {
     if (this.document.options.snapshots || this.#mustReplace) return;
     // A restored provider may have the records, and lack their snapshot.
@@ -91,6 +96,7 @@ export class Publisher {
     const isUrgent =
       this.waiters > 0 ||
       this.#mustReplace ||
+      this.#lacksProof ||
       this.#generation < (hub?.generation ?? 0) ||
       this.covered < this.lastOutdated;
     // A proxy may cut a large upload off instead of refusing it, so each megabyte lengthens the back-off.
@@ -113,7 +119,12 @@ export class Publisher {
   /** A synced replica has no gap and no unreadable record. */
   get #isDue(): boolean {
     const { history, replica } = this.document;
-    return history.synced && replica.isExact && !this.covers(replica.last);
+    return history.synced && replica.isExact && !this.isFinished(replica.last);
+  }
+
+  get #lacksProof(): boolean {
+    const { replica, hub } = this.document;
+    return this.awaitsProof && !replica.unproven && Boolean(hub?.canAppend);
   }
 
   async #run(): Promise<void> {
@@ -152,13 +163,14 @@ export class Publisher {
     for (const head of heads.lanes) this.noteIndex(head);
     const [{ end }, { generation }] = [replica, hub];
     // The store ignores a snapshot that is older than its own.
-    if (end && this.covered > end.place && this.#isDue)
+    if (end && this.covered > end.place && this.#isDue && !this.covers(replica.last))
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
     if (!end || !this.#isDue || !hub.canAppend) return;
-    this.awaitsProof = replica.unproven !== null;
+    const awaitsProof = replica.unproven !== null;
     const file = await worker.call("sealSnapshot", [lane, end.receipt, replica.encode(), generation]);
     await this.withStore(hub, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
     this.noteSnapshot(end.place, generation);
+    this.awaitsProof = awaitsProof;
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });
   }
 

@@ -75,6 +75,41 @@ test("a batch that the index leaves out is found by the proof", async ({ program
   expect([other.doc.getText().toJSON(), codes.length]).toEqual(["left out", 1]);
 });
 
+test("a document stays archived while its snapshot is replaced by a proven one", async ({ programs }) => {
+  const team = await startHosted(programs);
+  const open = (remuda: Remuda): RemudaProvider => {
+    const doc = new Y.Doc();
+    programs.cleanups.push(() => doc.destroy());
+    return new RemudaProvider(remuda, "page", doc);
+  };
+  const author = await team.join("author");
+  const filler = Array.from({ length: 300 }, () => author.append({ lane: "other", payload: "x", ordered: false }));
+  await Promise.all((await Promise.all(filler)).map((ticket) => ticket.durable));
+  const written = open(author);
+  await written.whenSynced;
+
+  let allowProof: () => void;
+  const allowed = new Promise<void>((resolve) => (allowProof = resolve));
+  const call = author.worker.call.bind(author.worker);
+  author.worker.call = async (method, ...rest) => {
+    if (method === "subscribe" && rest[0][0].after === null) await allowed;
+    return call(method, ...rest);
+  };
+  written.doc.getText().insert(0, "text");
+  await written.whenArchived();
+  expect(written.completeness).toBe("indexed");
+
+  const states = new Set<boolean>();
+  written.on("sync-status", () => states.add(written.archived));
+  const replaced = new Promise((resolve) => written.once("snapshot", resolve));
+  allowProof();
+  await replaced;
+  expect([written.archived, states.has(false)]).toEqual([true, false]);
+  const newcomer = open(await team.join("newcomer"));
+  await newcomer.whenSynced;
+  expect([newcomer.doc.getText().toJSON(), newcomer.completeness]).toEqual(["text", "proven"]);
+});
+
 test("an open client gets a document that its user was invited to since", async ({ programs }) => {
   const team = await startHosted(programs);
   team.rights.guest = { documents: ["first"] };
