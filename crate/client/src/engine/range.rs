@@ -170,7 +170,6 @@ impl Engine {
                 Start::Last(count) => Ok(Some(RangeStart::Last(*count))),
             };
         }
-        let unconfirmed = || self.outbox.first_provisional(|lane| spec.scope().contains(lane));
         Ok(match catch_up.reason {
             _ if !has_ranges => None,
             Reason::Skipped => None,
@@ -179,9 +178,7 @@ impl Engine {
             // The session would push the history one message at a time, until a probe has found the backlog.
             _ if is_new && !spec.is_fast() && !subscription.is_internal() && !is_recorded => Some(resume(subscription)),
             _ if boundary.is_unanchored() => Some(resume(subscription)),
-            // No cursor precedes an epoch's first batch, and the append may be in it.
-            _ if is_new && subscription.is_internal() => unconfirmed()
-                .map(|id| RangeStart::Continue(StreamPoint { broker_epoch: id.broker_epoch, next_sequence: 0 })),
+            _ if is_new && subscription.is_internal() => self.outbox.search_start(&spec.scope()),
             // A position at the head lets a reader resume even if it leaves before the next batch.
             _ if is_new && spec.is_fast() && !subscription.is_transient && !is_recorded => Some(RangeStart::Last(0)),
             _ => None,

@@ -3,13 +3,19 @@
 use alloc::vec::Vec;
 
 use remuda_position::outbox::OutboxState;
-use remuda_position::CheckpointEnd;
+use remuda_position::{CheckpointEnd, StreamPoint};
+use remuda_wire::range::RangeStart;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::response::DurableWatermark;
+use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
+use super::entry::Entry;
 use super::index::{numbers, InLane};
 use super::{AppendUpdate, Outbox};
+
+/// How many of a lane's latest records are searched for an unanswered append that has no earlier checkpoint.
+const SEARCHED_RECORDS: u32 = 1_000;
 
 const fn place(checkpoint: &CheckpointEnd) -> (u64, u64) {
     (checkpoint.broker_epoch, checkpoint.last_sequence)
@@ -49,6 +55,16 @@ impl Outbox {
             _ => None,
         });
         ids.min_by_key(|id| (id.broker_epoch, id.sequence))
+    }
+
+    /// Where to look for the sent appends to these lanes if no checkpoint is known to precede them. `None` is the live head.
+    pub(crate) fn search_start(&self, scope: &LaneScope) -> Option<RangeStart> {
+        // No cursor precedes an epoch's first batch, and an acknowledged append may be in it.
+        if let Some(FastRecordId { broker_epoch, .. }) = self.first_provisional(|lane| scope.contains(lane)) {
+            return Some(RangeStart::Continue(StreamPoint { broker_epoch, next_sequence: 0 }));
+        }
+        let is_unanswered = |entry: &Entry| entry.state == OutboxState::Sent && scope.contains(&entry.request.lane_id);
+        self.entries.unproven().any(|(_, entry)| is_unanswered(entry)).then_some(RangeStart::Last(SEARCHED_RECORDS))
     }
 
     /// The provider refused a cursor of this epoch, so the checkpoints up to its end are not tried again.

@@ -39,6 +39,29 @@ fn a_writer_that_reloads_before_the_checkpoint_confirms_its_first_append() {
     }
 }
 
+#[test]
+fn a_writer_that_reloads_before_any_answer_does_not_repeat_its_first_appends() {
+    for (seed, earlier) in (0..24).flat_map(|seed| [(seed, 0), (seed, 3)]) {
+        simulate(of(Class::Fast), seed, async |world| {
+            world.transports = transports_of(seed);
+            world.write_some(earlier).await;
+            let client = world.open_client(Vec::new());
+            world.run_for(2_000).await;
+            let first = world.append(client, world.lanes[0]);
+            append(world, client, Ordered, 2);
+            while world.state(first) != Some(OutboxState::Sent) {
+                assert!(!world.has_ended(first));
+                world.run_for(1).await;
+            }
+            world.run_for(seed * 2).await;
+            world.crash(client);
+            world.clients[client].frozen_until_ms = world.now_ms() + 3_000;
+            all_end(world, client).await;
+            assert_eq!(world.check_appends(), Vec::<String>::new(), "seed {seed}, {earlier} earlier records");
+        });
+    }
+}
+
 /// Without range reads a provider serves only the preceding epoch (§12.2.2), so two restarts halt the subscription until it accepts the gap.
 #[test]
 fn appends_settle_while_the_subscription_is_halted_at_a_gap() {
