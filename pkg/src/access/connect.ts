@@ -35,6 +35,7 @@ interface Client {
 }
 
 export async function connectThrough(api: Client, given: string | URL, options: AccessOptions): Promise<Remuda> {
+  const startedAtMs = Date.now();
   const url = secureUrl(given, "url");
   if (url.pathname === "/") url.pathname = "/access";
   const { database = "remuda", user: keyName = "default", profile } = options;
@@ -78,8 +79,14 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const openOffline = (answer: AccessAnswer): Promise<Remuda> =>
     open(answer, { readChain: () => Promise.reject(new Error("This client was opened with `offline`.")) });
 
-  const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
+  const follow = async (
+    remuda: Remuda,
+    answer: AccessAnswer,
+    cache: AccessCache | null,
+    marking?: Promise<unknown>,
+  ): Promise<Remuda> => {
     try {
+      await marking;
       const report = reporter(remuda);
       const has = (slot: "previous" | "disputed"): unknown => cache?.get(slot).catch(report);
       if (answer.redirection || (await has("previous")) || (await has("disputed")))
@@ -120,7 +127,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
       ...(usesCookie && {
         async confirmUser() {
           // The endpoint also decides if the cache cannot be read.
-          if (await cache.get("current").then((it) => it?.unconfirmedAtMs, Boolean)) await renewal.renew(await opening);
+          if (await cache.get("current").then((it) => it?.unconfirmed, Boolean)) await renewal.renew(await opening);
         },
       }),
       ...(answer.keyGrant &&
@@ -129,13 +136,6 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         }),
       ...(!isConfirmed && {
         undo: [],
-        async delay() {
-          const marked = { unconfirmedAtMs: Date.now(), ...answer };
-          // A stored document is shown first. The client changes nothing before it opens.
-          await (options as Partial<ConnectOptions>).delay?.();
-          // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
-          if (usesCookie && globalThis.navigator?.onLine !== false) await cache.put("current", marked);
-        },
         signer: async (message: Uint8Array) => {
           await opening;
           await confirming;
@@ -151,20 +151,27 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const early: Event[] = [];
   const keep = (event: Event): number => early.push(event);
   remuda.addEventListener("failure", keep);
-  const confirming = answer === cached && renewal.renew(remuda);
+  const mark = async (cache: AccessCache): Promise<void> => {
+    let lastEntry = 0;
+    for await (const { entry } of remuda.outbox()) lastEntry = Number(entry);
+    await cache.put("current", { unconfirmed: [startedAtMs, lastEntry], ...answer });
+  };
+  // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
+  const marking = Promise.resolve(!isConfirmed && usesCookie && globalThis.navigator?.onLine !== false && mark(cache));
+  const confirming = answer === cached && marking.then(() => renewal.renew(remuda));
   // This client cannot sign yet, but another tab of the cached user would send for it.
   if (!isConfirmed)
     remuda.worker.gate = () => remuda.role === "owner" || remuda.status.connection === "waiting" || confirming;
   watchForMove(remuda, answer, request);
   if (confirming) confirming.catch(report);
   else if (cache) {
-    if (cached?.unconfirmedAtMs && cached.user !== answer.user)
+    if (cached?.unconfirmed && cached.user !== answer.user)
       await (await import("./follow.js")).setAside(cached, cacheOf(cached.user ?? keyName), openOffline).catch(report);
     await setLastUser(database, keyName, user, profile)
       .then(() => remember(cache, answer))
       .catch(report);
   }
-  await follow(remuda, answer, cache);
+  await follow(remuda, answer, cache, marking);
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
   return remuda;
@@ -206,9 +213,8 @@ async function firstAnswer(
     const owner = await ownership(cached, token, options);
     return owner === "own" || (owner === "unconfirmed" && mayShow) ? [cached, owner === "own"] : asked;
   };
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const slow = new Promise((resolve) => (timer = setTimeout(resolve, CACHED_TIMEOUT_MS)));
-  const isEnded = await Promise.race([Promise.allSettled([asked]), slow]).finally(() => clearTimeout(timer));
+  const signal = AbortSignal.timeout(CACHED_TIMEOUT_MS);
+  const isEnded = await abortable({ signal }, () => Promise.allSettled([asked])).catch(() => false);
   return (isEnded ? asked : cachedOrAsked(unconfirmed === "show")).catch(({ code }: RemudaError) =>
     code === "client/access-denied" || code === "client/invalid-argument"
       ? asked

@@ -24,12 +24,12 @@ const WITHDRAWAL_MS = 30_000;
 
 type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
 
-/** Takes the changes since `unconfirmedAtMs` from the user of `cached`. An interrupted run is repeated at the next start. */
+/** Takes the changes since `unconfirmed` from the user of `cached`. An interrupted run is repeated at the next start. */
 export async function setAside(cached: AccessAnswer, cache: AccessCache, openOffline: OpenOffline): Promise<void> {
-  const { unconfirmedAtMs = 0, ...confirmed } = cached;
+  const { unconfirmed: [unconfirmedAtMs, lastEntry] = [0, 0], ...confirmed } = cached;
   const source = await openOffline(confirmed);
   try {
-    const entries = (await unsentAppends(source)).filter((it) => it.payload && it.createdAtMs >= unconfirmedAtMs);
+    const entries = (await unsentAppends(source)).filter((it) => it.payload && it.entry > lastEntry);
     const store = RowStore.of(source);
     const edits = await editsSince(store, unconfirmedAtMs);
     if (entries.length + edits.length > 0) {
@@ -71,10 +71,13 @@ export async function settle(
     ];
     throw new RemudaError({ code, remedy: "surface", meaning });
   }
+  const documents = new Set(disputes.flatMap(({ lanes }) => lanes));
+  // A document copies its offline edits to the outbox. They count as the document's.
+  const appends = disputes.flatMap((it) => it.appends).filter(({ lane }) => !documents.has(lane));
   const isOwn = await onDisputed({
     sinceMs: disputes[0]?.unconfirmedAtMs ?? 0,
-    appends: new Set(disputes.flatMap(({ appends }) => appends.map(({ messageId }) => messageId))).size,
-    documents: new Set(disputes.flatMap(({ lanes }) => lanes)).size,
+    appends: new Set(appends.map(({ messageId }) => messageId)).size,
+    documents: documents.size,
   });
   if (typeof isOwn !== "boolean") return;
   for (const dispute of disputes) {

@@ -65,8 +65,11 @@ export interface AccessAnswer {
   facts?: OwnerFacts;
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
-  /** @internal When a page first used this cached answer without knowing who is signed in. The next answer replaces it. */
-  unconfirmedAtMs?: number;
+  /**
+   * @internal When a page first used this cached answer without knowing who is signed in, and the outbox's last entry then.
+   * An append's date cannot serve, because it follows the provider's clock. The next answer replaces this.
+   */
+  unconfirmed?: [sinceMs: number, lastEntry: number];
 }
 
 /** @internal The digests of a token and of the user whom it names. */

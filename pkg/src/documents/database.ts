@@ -22,10 +22,10 @@ export function isSameUser(one: string, other: string): boolean {
 
 /** Deletes a user's documents, and all unclaimed edits. */
 export function deleteDocuments(database: string, user: string): Promise<void> {
-  for (const key of [ownerKey(database, user), UNCLAIMED].flatMap(rescuedKeys)) localStorage.removeItem(key);
+  const prefixes = [ownerKey(database, user), UNCLAIMED];
+  for (const key of prefixes.flatMap(rescuedKeys)) localStorage.removeItem(key);
   return transact(documents, "readwrite", (store) => {
-    store.delete(IDBKeyRange.bound([ownerKey(database, user)], [ownerKey(database, user, "\uffff")]));
-    store.delete(IDBKeyRange.bound([UNCLAIMED], [UNCLAIMED, []]));
+    for (const prefix of prefixes) store.delete(IDBKeyRange.bound([prefix], [`${prefix}\uffff`]));
   });
 }
 

@@ -11,10 +11,11 @@ import { test as base, expect } from "../support/programs.js";
 const KIND = { encrypted: true, authors: true };
 const jwt = (sub: string, iat: number) => `e30.${Buffer.from(JSON.stringify({ sub, iat })).toString("base64url")}.x`;
 
-const test = base.extend<{ kind: object; device: { team; tab(cookie?: string): Promise<Page> } }>({
+const test = base.extend<{ kind: object; flags: string; device: { team; tab(cookie?: string): Promise<Page> } }>({
   kind: [KIND, { option: true }],
-  device: async ({ kind, programs, playwright, browserName, launchOptions }, use) => {
-    const team = await startHosted(programs, kind);
+  flags: ["", { option: true }],
+  device: async ({ kind, flags, programs, playwright, browserName, launchOptions }, use) => {
+    const team = await startHosted(programs, kind, flags.match(/\S+/g) ?? []);
     const context = await playwright[browserName].launchPersistentContext(
       join(programs.folder, "profile"),
       launchOptions,
@@ -233,49 +234,55 @@ test("with `hide`, nobody adopts the edits of a page with a cookie that never co
 });
 
 for (const isOwn of FULL ? [false, true] : [false]) {
-  test(`the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`, async ({
-    device: { team, tab },
-  }) => {
-    await visit(await tab("alice"), "Alice.");
-    team.portal = 503;
-    const unknown = await tab(isOwn ? "alice" : "bob");
-    await open(unknown);
-    await type(unknown, " Unknown.", "whenStored");
-    await unknown.evaluate(async () => void (await provider.remuda.append({ lane: "chat", payload: "unknown" })));
-    await unknown.close();
-    team.portal = 0;
-    await visit(await tab("bob"), " Bob.");
-
-    const alice = await tab("alice");
-    const reported = await alice.evaluate(async () => {
-      const remuda = await team.connect("/access");
-      const code = await new Promise((go) =>
-        remuda.addEventListener("failure", ({ detail }) => go(detail.failure.code)),
+  const skewed = test.extend({ flags: `--clock-ahead-ms ${isOwn ? 600_000 : -600_000}` });
+  skewed(
+    `the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`,
+    async ({ device: { team, tab } }) => {
+      await visit(await tab("alice"), "Alice.");
+      team.portal = 503;
+      const unknown = await tab(isOwn ? "alice" : "bob");
+      await open(unknown);
+      await type(unknown, " Unknown.", "whenStored");
+      // The outbox gets a copy of the edit. The client dates its appends by the provider's clock.
+      await unknown.waitForFunction(
+        () => provider.remuda.status.outbox.queued > 0 && provider.remuda.status.clockOffsetMs,
       );
-      await (await remuda.append({ lane: "chat", payload: "first" })).durable;
-      await remuda.close();
-      return code;
-    });
-    const asked = await alice.evaluate(async (isOwn) => {
-      const asked = [];
-      const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
-      const remuda = await team.connect("/access", { onDisputed });
-      // A fast stream may repeat an append that is in flight when its client closes.
-      await (await remuda.append({ lane: "chat", payload: "last" })).durable;
-      await remuda.close();
-      window.provider = new team.RemudaProvider(team.connect("/access", { onDisputed }), "page", new team.Y.Doc());
-      await provider.whenSynced;
-      await provider.whenDurable();
-      return asked;
-    }, isOwn);
-    expect([reported, asked, (await text(alice)).includes("Unknown")]).toEqual([
-      "client/changes-disputed",
-      [[1, 1]],
-      isOwn,
-    ]);
-    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
-    await expect.poll(() => texts).toEqual(isOwn ? ["first", "unknown", "last"] : ["first", "last"]);
-  });
+      await unknown.evaluate(async () => void (await provider.remuda.append({ lane: "chat", payload: "unknown" })));
+      await unknown.close();
+      team.portal = 0;
+      await visit(await tab("bob"), " Bob.");
+
+      const alice = await tab("alice");
+      const reported = await alice.evaluate(async () => {
+        const remuda = await team.connect("/access");
+        const code = await new Promise((go) =>
+          remuda.addEventListener("failure", ({ detail }) => go(detail.failure.code)),
+        );
+        await (await remuda.append({ lane: "chat", payload: "first" })).durable;
+        await remuda.close();
+        return code;
+      });
+      const asked = await alice.evaluate(async (isOwn) => {
+        const asked = [];
+        const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
+        const remuda = await team.connect("/access", { onDisputed });
+        // A fast stream may repeat an append that is in flight when its client closes.
+        await (await remuda.append({ lane: "chat", payload: "last" })).durable;
+        await remuda.close();
+        window.provider = new team.RemudaProvider(team.connect("/access", { onDisputed }), "page", new team.Y.Doc());
+        await provider.whenSynced;
+        await provider.whenDurable();
+        return asked;
+      }, isOwn);
+      expect([reported, asked, (await text(alice)).includes("Unknown")]).toEqual([
+        "client/changes-disputed",
+        [[1, 1]],
+        isOwn,
+      ]);
+      const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+      await expect.poll(() => texts).toEqual(isOwn ? ["first", "unknown", "last"] : ["first", "last"]);
+    },
+  );
 }
 
 test("the same user's unconfirmed edits are sent once the endpoint answers", async ({ device: { team, tab } }) => {
