@@ -36,12 +36,18 @@ pub enum Part {
     Lies,
     /// 200 soak seeds.
     Soak,
-    /// The first half of the lifecycle seeds.
+    /// The first quarter of the lifecycle seeds.
     #[value(name = "lifecycle-1")]
     Lifecycle1,
-    /// The second half of the lifecycle seeds.
+    /// The second quarter of the lifecycle seeds.
     #[value(name = "lifecycle-2")]
     Lifecycle2,
+    /// The third quarter of the lifecycle seeds.
+    #[value(name = "lifecycle-3")]
+    Lifecycle3,
+    /// The last quarter of the lifecycle seeds.
+    #[value(name = "lifecycle-4")]
+    Lifecycle4,
 }
 
 impl Part {
@@ -59,6 +65,7 @@ impl Part {
     /// The arguments for the suites' runner. Playwright reads a file filter as a regular expression.
     pub fn filters(self) -> Vec<String> {
         let files = |names: &str| format!("e2e/tests/({names})");
+        let lifecycle = |quarter: u8| vec![files(LIFECYCLE), format!("--shard={quarter}/4")];
         match self {
             Self::Units | Self::Simulate | Self::Pack | Self::Engines => Vec::new(),
             Self::Documents => vec![files(DOCUMENTS)],
@@ -69,8 +76,10 @@ impl Part {
             }
             Self::Lies => vec![files(LIES)],
             Self::Soak => vec![files(SOAK)],
-            Self::Lifecycle1 => vec![files(LIFECYCLE), "--shard=1/2".into()],
-            Self::Lifecycle2 => vec![files(LIFECYCLE), "--shard=2/2".into()],
+            Self::Lifecycle1 => lifecycle(1),
+            Self::Lifecycle2 => lifecycle(2),
+            Self::Lifecycle3 => lifecycle(3),
+            Self::Lifecycle4 => lifecycle(4),
         }
     }
 }
