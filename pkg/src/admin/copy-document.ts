@@ -65,36 +65,47 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
   return content;
 }
 
-/** Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`. */
+/**
+ * Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`.
+ * Records with authors follow that snapshot, as in the source. Only a client with Yjs can add them to its table of authors.
+ */
 export async function copyDocument(
   entries: Entry[],
   target: LaneReader,
   { partBytes, marks }: { partBytes?: number; marks: Entry[] },
 ): Promise<void> {
-  const wanted = await updatesOf(entries);
-  const lacking = async ({ entries }: LaneContent): Promise<Uint8Array[]> => {
-    const present = await updatesOf(entries);
-    return [...wanted].flatMap(([digest, update]) => (present.has(digest) ? [] : [update]));
-  };
+  const { remuda, lane } = target;
+  const all = [...(await updatesOf(entries))];
+  const firstChecked = remuda.worker.layer ? all.findIndex(([, { isChecked }]) => isChecked) : -1;
+  const [base, later] = firstChecked > 0 ? [all.slice(0, firstChecked), all.slice(firstChecked)] : [all, []];
   let copy = await readLane(target);
-  const parts = (await lacking(copy)).flatMap((update) => split(update, partBytes));
-  // Readers take a table of authors from the owner's record, because a short history is read without its snapshot.
-  const tables = target.remuda.worker.layer ? entries.filter(isTable) : [];
-  if (parts.length > 0) {
-    const records = [
-      ...tables.flatMap(([payload]) => tableRecords(payload, partBytes)),
-      ...parts.map((payload) => ({ payload, signAs: null })),
-    ];
-    await appendAll(target.remuda, target.lane, records, false);
+  const lacking = async (wanted: typeof all): Promise<Update[]> => {
+    const present = await updatesOf(copy.entries);
+    return wanted.flatMap(([digest, update]) => (present.has(digest) ? [] : [update]));
+  };
+  const append = async (records: Copy[], wanted: typeof all, ordered: boolean): Promise<void> => {
+    await appendAll(remuda, lane, records, ordered);
     copy = await readLane(target);
-    if ((await lacking(copy)).length > 0) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
-  }
-  if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${target.lane} has lost records`);
-  if (copy.end && wanted.size > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
+    if ((await lacking(wanted)).length > 0) throw adminError("admin/migration-mismatch", `lane ${lane}`);
+  };
+  const recordsOf = (bytes: Uint8Array, signAs: string | null): Copy[] =>
+    split(bytes, partBytes).map((payload) => ({ payload, signAs }));
+
+  const parts = (await lacking(base)).flatMap(({ bytes }) => recordsOf(bytes, null));
+  // Readers take a table of authors from the owner's record, because a short history is read without its snapshot.
+  const tables = remuda.worker.layer ? entries.filter(isTable) : [];
+  if (parts.length > 0)
+    await append([...tables.flatMap(([payload]) => tableRecords(payload, partBytes)), ...parts], base, false);
+  if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${lane} has lost records`);
+  if (copy.end && base.length > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
     // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
     const gaps = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
     await target.publish(pack([...copy.entries, ...gaps, ...marks, ...tables]), copy.end);
   }
+  if (later.length === 0) return;
+  // The first record with some content names its author, so the order matters.
+  const signed = (await lacking(later)).flatMap(({ bytes, author }) => recordsOf(bytes, author));
+  if (signed.length > 0) await append(signed, later, true);
 }
 
 export function updateEntry(update: Uint8Array): Entry {
@@ -114,10 +125,22 @@ export async function appendAll(remuda: Remuda, lane: string, records: Copy[], o
   }
 }
 
-/** Whole updates, by their digests. */
-export async function updatesOf(entries: Entry[]): Promise<Map<string, Uint8Array>> {
-  const [joiner, updates] = [new Joiner(), new Map<string, Uint8Array>()];
-  for (const update of entries.flatMap((entry) => joiner.take(...entry) ?? []))
-    updates.set(bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(update)))), update);
+interface Update {
+  bytes: Uint8Array;
+  /** Whether it comes from records whose signatures were checked, and not from a snapshot. */
+  isChecked: boolean;
+  author: string | null;
+}
+
+/** Whole updates, by their digests. A repeated update counts where it came first. */
+export async function updatesOf(entries: Entry[]): Promise<Map<string, Update>> {
+  const [joiner, updates] = [new Joiner(), new Map<string, Update>()];
+  for (const entry of entries) {
+    const bytes = joiner.take(...entry);
+    if (!bytes) continue;
+    const digest = bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(bytes))));
+    const update = { bytes, isChecked: Boolean(entry[2]?.authorship), author: joiner.author };
+    if (!updates.has(digest)) updates.set(digest, update);
+  }
   return updates;
 }

@@ -138,10 +138,17 @@ test("a document names its authors, refuses unsigned edits, and keeps its author
   expect([alice.text, authors(alice)]).toEqual(["abc", ["alice", "bob", "alice"]]);
 
   await alice.remuda.close();
+  // This edit follows the snapshot, unless its page has had the time to publish another.
+  const dave = await team.open(await team.join("dave"));
+  await dave.whenSynced;
+  await dave.type("d").whenDurable();
+  await dave.remuda.close();
+
   await recoverStream({ ...team.owner, confirm: () => true });
   const carol = await team.open(await team.join("carol"));
   await carol.whenSynced;
-  expect([carol.text, authors(carol), team.errors]).toEqual(["abc", ["(alice)", "(bob)", "(alice)"], []]);
+  const expected = ["(alice)", "(bob)", "(alice)", expect.stringContaining("dave")];
+  expect([carol.text, authors(carol), team.errors]).toEqual(["abcd", expected, []]);
 });
 
 test("the option can be added later, needs state, and outlasts its loss when it is passed", async ({ programs }) => {
