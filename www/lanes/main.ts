@@ -12,7 +12,7 @@ import * as view from "./view.js";
 
 /** Items before the last one that are drawn at the start; the ones before are counted behind it. */
 const WINDOW = 400n;
-const DRAW_MS = 120;
+const DRAW_MS = 250;
 const RETRY_MS = 2_000;
 const TOLD_MS = 8_000;
 /** Planes of the peer's faults: they are shown in red, whatever the remedy. */
@@ -109,16 +109,16 @@ class Page {
     const last = this.#boundary?.lastItem ?? 0n;
     const first = last > WINDOW ? last - WINDOW : 0n;
     void this.#countEarlier(first);
-    await this.#follow(first, last);
+    await this.#follow(first);
   }
 
-  async #follow(after: bigint, storedThrough: bigint): Promise<void> {
+  async #follow(after: bigint): Promise<void> {
     this.#hasEnded = false;
     const { signal } = this.#end;
     try {
       const items = this.#remuda.subscribe({ ...subscription(asked, this.#setup.info), after, signal });
       for await (const item of items) {
-        this.#model.add(item, item.item > storedThrough);
+        this.#model.add(item);
         this.draw();
       }
     } catch (thrown) {
@@ -241,7 +241,7 @@ class Page {
 
   #tryAgain(): void {
     this.#refusal = null;
-    void this.#follow(this.#model.lastItem, this.#model.lastItem);
+    void this.#follow(this.#model.lastItem);
     this.draw();
   }
 

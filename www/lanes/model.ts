@@ -18,8 +18,6 @@ export interface LaneModel {
   count: number;
   /** Newest first. */
   newest: RecordItem[];
-  /** Items that came while the page was open, to be marked as such once. */
-  fresh: Set<bigint>;
   /** Records by time slot, oldest slots dropped. */
   slots: Map<number, number>;
 }
@@ -57,8 +55,8 @@ export class Model {
     for (const { id, name } of lanes) this.#lane(id, name);
   }
 
-  /** Takes the next item. `isLive` when it came while the page was open. */
-  add(item: Item, isLive: boolean): void {
+  /** Takes the next item. */
+  add(item: Item): void {
     this.lastItem = item.item;
     if (item.kind === "transition") {
       this.transitions.unshift(item);
@@ -77,7 +75,6 @@ export class Model {
     lane.count += 1;
     lane.newest.unshift(item);
     lane.newest.length = Math.min(lane.newest.length, SHOWN);
-    if (isLive) lane.fresh.add(item.item);
     const slot = Math.floor(Number(item.createdAtMs) / BAR_MS);
     lane.slots.set(slot, (lane.slots.get(slot) ?? 0) + 1);
     if (lane.slots.size > BARS * 2) for (const old of lane.slots.keys()) if (old < slot - BARS) lane.slots.delete(old);
@@ -127,7 +124,7 @@ export class Model {
   #lane(id: string, name = id.slice(0, 8)): LaneModel {
     let lane = this.lanes.get(id);
     if (!lane) {
-      lane = { id, name, count: 0, newest: [], fresh: new Set(), slots: new Map() };
+      lane = { id, name, count: 0, newest: [], slots: new Map() };
       this.lanes.set(id, lane);
     }
     return lane;

@@ -145,14 +145,13 @@ function drawLane(part: LaneParts, lane: LaneModel, bars: number[]): void {
     part.records.replaceChildren(element("li", { class: "none" }, "Nothing yet"));
     return;
   }
-  // Rows that stay are not touched: one that moved would be announced and animated again.
+  // Rows that stay are not touched: one that moved would be announced again.
   const shown = new Set(lane.newest.map(({ item }) => String(item)));
   for (const row of [...part.records.children]) if (!shown.delete(row.getAttribute("data-item") ?? "")) row.remove();
-  part.records.prepend(...lane.newest.filter(({ item }) => shown.has(String(item))).map((item) => recordRow(lane, item)));
-  lane.fresh.clear();
+  part.records.prepend(...lane.newest.filter(({ item }) => shown.has(String(item))).map((item) => recordRow(item)));
 }
 
-function recordRow(lane: LaneModel, item: LaneModel["newest"][number]): HTMLElement {
+function recordRow(item: LaneModel["newest"][number]): HTMLElement {
   const { text, number } = textOf(item.payload ?? new Uint8Array());
   const meaning = item.assurance === "lane-set" ? "verified: this lane’s complete set" : "verified: the whole batch";
   return element(
@@ -165,7 +164,6 @@ function recordRow(lane: LaneModel, item: LaneModel["newest"][number]): HTMLElem
       "data-sequence": String(item.sequence),
       "data-assurance": item.assurance,
       "data-message": item.messageId,
-      "data-fresh": lane.fresh.has(item.item) ? "" : undefined,
     },
     element("span", { class: "sequence", title: `epoch ${item.brokerEpoch}, sequence ${item.sequence}` }, String(item.sequence)),
     element("span", { class: "text", title: text }, text, number !== null && element("span", { class: "number" }, ` #${number}`)),

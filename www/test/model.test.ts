@@ -46,7 +46,7 @@ function transition(item: number, over: Partial<TransitionItem> = {}): Transitio
 describe("the model", () => {
   test("counts all, shows the newest, keeps no more", () => {
     const model = new Model([{ id: LANE, name: "one" }]);
-    for (let item = 1; item <= 1_000; item++) model.add(record(item, { checkpoint: `${item}`.padStart(64, "0"), createdAtMs: BigInt(item * BAR_MS) }), true);
+    for (let item = 1; item <= 1_000; item++) model.add(record(item, { checkpoint: `${item}`.padStart(64, "0"), createdAtMs: BigInt(item * BAR_MS) }));
     const lane = model.lanes.get(LANE)!;
     expect(lane.count).toBe(1_000);
     expect(lane.newest.map(({ item }) => item)).toEqual(Array.from({ length: SHOWN }, (_, index) => BigInt(1_000 - index)));
@@ -57,9 +57,9 @@ describe("the model", () => {
 
   test("records of one checkpoint are one link", () => {
     const model = new Model([]);
-    model.add(record(1), false);
-    model.add(record(2), false);
-    model.add(transition(3), false);
+    model.add(record(1));
+    model.add(record(2));
+    model.add(transition(3));
     expect(model.links).toMatchObject([{ kind: "checkpoint", records: 2, last: 1n }, { kind: "void" }]);
   });
 
