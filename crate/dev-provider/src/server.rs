@@ -97,8 +97,10 @@ pub async fn serve(settings: Settings, beside: BesideSettings) -> anyhow::Result
     let close = async {
         let closed = site.exchange.broker.close().await.and(registry.close().await);
         running.abort();
+        // An aborted task finishes its current write, which needs the store and the runtime.
+        let ended = running.await.or_else(|error| if error.is_cancelled() { Ok(()) } else { Err(error) });
         stop.send_replace(true);
-        closed
+        closed.and(ended.map_err(Into::into))
     };
     let greeting = format!("remuda-dev-provider listening on http://{address}\n{pages}");
     let served = serve_until_stopped(listener, routes, &greeting, beside.stop_on_stdin_close, close).await;

@@ -82,8 +82,9 @@ test("a writing provider is killed and ended several times: each change is right
   const lanes = await Lanes.open(page, provider);
   for (const [index, signal] of (["SIGKILL", "SIGTERM", "SIGKILL", "SIGTERM"] as const).entries()) {
     await lanes.pass((await lanes.item()) + 20);
-    await provider.end(signal);
-    await provider.start();
+    // Steps, so that a timeout names the wait.
+    await test.step(`${signal} ends epoch ${index}`, () => provider.end(signal));
+    await test.step(`epoch ${index + 1} starts`, () => provider.start());
     await expect(lanes.part("epoch")).toHaveCount(index + 1);
     await expect(lanes.part("epoch").first()).toHaveAttribute("data-transition", signal === "SIGKILL" ? "void" : "clean");
     await expect(lanes.part("epoch").first()).toHaveAttribute("data-to", String(index + 1));
@@ -96,4 +97,15 @@ test("a writing provider is killed and ended several times: each change is right
   for (const [index, item] of items.entries()) {
     if (item.kind === "transition") expect(items[index - 1]).toMatchObject({ kind: "record", sequence: item.lastDurableSequence });
   }
+});
+
+test("a busy provider that is ended logs no error", async ({ provide }) => {
+  test.skip(!FULL, "runs with --full");
+  const provider = await provide({ writer: 600, batchMs: 10, more: ["--block-ms", "5"] });
+  for (let round = 0; round < 30; round++) {
+    await sleep(4 * round);
+    await provider.end("SIGTERM");
+    await provider.start();
+  }
+  expect(provider.log).not.toMatch(/ERROR|panicked/);
 });
