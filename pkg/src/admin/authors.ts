@@ -48,6 +48,7 @@ export class Certificates {
     };
     remuda.worker.layer = new AuthorLayer(remuda, source, {
       key: privateKey,
+      isOwner: true,
       certificateId: async (user) => {
         if (user === undefined) return OWNER_ID;
         const id = copies.get(user) ?? (await this.#register({ user, key: publicKey, tenure: COPY_TENURE }));

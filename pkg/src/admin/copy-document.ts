@@ -18,6 +18,9 @@ import { adminError } from "./error.js";
 /** Appends that await their receipt together. */
 const WINDOW = 32;
 
+/** The Yjs update that changes nothing. A snapshot must have an update. */
+export const EMPTY_UPDATE: Entry = updateEntry(Uint8Array.of(0, 0));
+
 export interface LaneContent {
   /** The entries of the snapshot, and then the later records. */
   entries: Entry[];
@@ -77,7 +80,7 @@ export async function copyDocument(
   const { remuda, lane } = target;
   const all = [...(await updatesOf(entries))];
   const firstChecked = remuda.worker.layer ? all.findIndex(([, { isChecked }]) => isChecked) : -1;
-  const [base, later] = firstChecked > 0 ? [all.slice(0, firstChecked), all.slice(firstChecked)] : [all, []];
+  const [base, later] = firstChecked >= 0 ? [all.slice(0, firstChecked), all.slice(firstChecked)] : [all, []];
   let copy = await readLane(target);
   const lacking = async (wanted: typeof all): Promise<Update[]> => {
     const present = await updatesOf(copy.entries);
@@ -97,10 +100,13 @@ export async function copyDocument(
   if (parts.length > 0)
     await append([...tables.flatMap(([payload]) => tableRecords(payload, partBytes)), ...parts], base, false);
   if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${lane} has lost records`);
-  if (copy.end && base.length > 0 && (parts.length > 0 || !copy.hasSnapshot)) {
+  const lacksMark = readMarks(marks).isUnprovable && !readMarks(copy.entries).isUnprovable;
+  // The provider archives a lane's records only once it has a snapshot.
+  if (copy.end && all.length > 0 && (parts.length > 0 || !copy.hasSnapshot || lacksMark)) {
     // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
     const gaps = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
-    await target.publish(pack([...copy.entries, ...gaps, ...marks, ...tables]), copy.end);
+    const content = copy.entries.length > 0 ? copy.entries : [EMPTY_UPDATE];
+    await target.publish(pack([...content, ...gaps, ...marks, ...tables]), copy.end);
   }
   if (later.length === 0) return;
   // The first record with some content names its author, so the order matters.

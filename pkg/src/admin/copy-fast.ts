@@ -6,7 +6,7 @@ import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
 import { inParallel } from "../yjs/scheduling.js";
 import { LaneReader } from "./archive.js";
 import { copiesOf } from "./copy-authors.js";
-import { appendAll, copyDocument, type LaneContent, readLane, updatesOf } from "./copy-document.js";
+import { appendAll, copyDocument, EMPTY_UPDATE, type LaneContent, readLane, updatesOf } from "./copy-document.js";
 import { isEqual, type LaneCopy, requireListedAsCreated } from "./copy-lanes.js";
 import { RetainedBatches } from "./copy-proof.js";
 import { copyRecords, type RecordCopy } from "./copy-records.js";
@@ -94,13 +94,20 @@ async function copyInOrder({ entries }: LaneContent, target: LaneReader, marks: 
   const payloads = entries.map(([payload]) => payload);
   const readCopy = async (): Promise<LaneContent> => {
     const copy = await readLane(target);
-    if (!copy.entries.every(([payload], index) => isEqual(payload, payloads[index])))
+    // The entries that a snapshot adds to its records have the time zero.
+    const records = copy.entries.filter(([, atMs]) => atMs > 0);
+    if (!records.every(([payload], index) => isEqual(payload, payloads[index])))
       throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
-    return copy;
+    return { ...copy, entries: records };
   };
-  const records = copiesOf(entries);
-  await appendAll(target.remuda, target.lane, records.slice((await readCopy()).entries.length), true);
+  const publish = async (content: Entry[], { end, hasSnapshot }: LaneContent): Promise<void> => {
+    if (marks && end && !hasSnapshot) await target.publish(pack([...content, ...marks]), end);
+  };
+  const before = await readCopy();
+  // Records in a snapshot lose their authors, so signed records follow an empty one.
+  if (target.remuda.worker.layer && before.entries.length === 0) await publish([EMPTY_UPDATE], before);
+  await appendAll(target.remuda, target.lane, copiesOf(entries).slice(before.entries.length), true);
   const copy = await readCopy();
   if (copy.entries.length < payloads.length) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
-  if (marks && copy.end) await target.publish(pack([...copy.entries, ...marks]), copy.end);
+  await publish(copy.entries, copy);
 }

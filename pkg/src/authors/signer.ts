@@ -7,7 +7,9 @@ import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, signedPayload } from "./forma
 
 export interface Identity {
   key: CryptoKey;
-  /** The id of the certificate to sign under. Only the owner can sign for another `user`. */
+  /** Only the owner can sign for another user. A member relays such a record. */
+  isOwner?: boolean;
+  /** The id of the certificate to sign under. */
   certificateId(user?: string): Promise<string>;
 }
 
@@ -25,13 +27,8 @@ export class Signer {
     const messageId = toId(record.messageId ?? bytesToHex(crypto.getRandomValues(new Uint8Array(32))), "messageId");
     // The caller may reuse its buffer as soon as this method returns.
     const content = new Uint8Array(record.payload);
-    const signing = this.#sign(
-      signAs === null ? RELAYED : RECORD,
-      record.lane,
-      messageId,
-      content,
-      signAs ?? undefined,
-    );
+    const isRelayed = signAs === null || (signAs !== undefined && !this.identity.isOwner);
+    const signing = this.#sign(isRelayed ? RELAYED : RECORD, record.lane, messageId, content, signAs ?? undefined);
     const turn = Promise.all([signing, this.#turn]).then(([payload]) => ({
       answer: send({ ...record, messageId, payload }),
     }));

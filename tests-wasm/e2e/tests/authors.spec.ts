@@ -1,7 +1,7 @@
 /** Verified authors on `remuda-provider`, through `connect(url)`. */
 import { rmSync } from "node:fs";
 import { connect, type Remuda } from "remuda";
-import { createStream, openStream, recoverStream } from "remuda/admin";
+import { createStream, migrateStream, moveDocument, openStream, recoverStream } from "remuda/admin";
 import * as Y from "yjs";
 import { blocks } from "../../../pkg/test/blocks.js";
 import { FULL } from "../../support/machine.mjs";
@@ -150,6 +150,76 @@ test("a document names its authors, refuses unsigned edits, and keeps its author
   const expected = ["(alice)", "(bob)", "(alice)", expect.stringContaining("dave")];
   expect([carol.text, authors(carol), team.errors]).toEqual(["abcd", expected, []]);
 });
+
+/** A page whose snapshots never arrive, as if it were closed after each edit. */
+async function withoutSnapshots(team, user: string): Promise<Page> {
+  const remuda = await team.join(user);
+  const call = remuda.worker.call.bind(remuda.worker);
+  remuda.worker.call = (name, args) => (name === "putSnapshot" ? new Promise(() => undefined) : call(name, args));
+  const page = await team.open(remuda);
+  await page.whenSynced;
+  return page;
+}
+
+/** Afterwards a new reader has only snapshots and the archive. */
+async function expireRecords({ admin }) {
+  await admin.configure({ retentionMs: 1_000 });
+  await expect.poll(async () => Number((await admin.usage()).recordBytes)).toBe(0);
+  await admin.configure({ retentionMs: 3_600_000 });
+}
+
+test("a document without a snapshot keeps its authors through an interrupted migration", async ({ programs }) => {
+  const kind = { encrypted: true, authors: true };
+  const team = await startOwned(programs, kind);
+  for (const user of ["alice", "bob"]) {
+    const page = await withoutSnapshots(team, user);
+    await page.type(user[0]).whenDurable();
+    await page.remuda.close();
+  }
+  await expireRecords(team);
+  const to = await createStream({ ...team.owner, ...kind, name: "next" });
+  const migration = { from: team.admin, to, redirect: () => Object.assign(team, { admin: to }) };
+  const onProgress = ({ step }) => {
+    if (step === "documents") throw new Error("crash");
+  };
+  expect(await refusal(migrateStream({ ...migration, onProgress }))).toContain("crash");
+  await migrateStream(migration);
+  await expireRecords(team);
+  const carol = await team.open(await team.join("carol"));
+  await carol.whenSynced;
+  expect([carol.text, authors(carol), await carol.whenProven()]).toEqual(["ab", ["alice", "bob"], "expired"]);
+});
+
+for (const [mover, author] of [
+  ["owner", "alice"],
+  ["member", null],
+]) {
+  test(`a document that its ${mover} moves names ${author ?? "nobody"} as its author`, async ({ programs }) => {
+    const kind = { encrypted: true, authors: true };
+    const team = await startOwned(programs, kind);
+    await (await withoutSnapshots(team, "alice")).type("a").whenDurable();
+    const first = await team.open(await team.join("dave"), "other");
+    await first.type("d").whenArchived();
+    await first.remuda.close();
+    const { remuda } = await withoutSnapshots(team, "alice");
+    const second = await team.open(remuda, "other");
+    await second.whenSynced;
+    await second.type("a").whenDurable();
+
+    const from = await programs.own(team.admin.connect());
+    team.admin = await createStream({ ...team.owner, ...kind, name: "private" });
+    const to = await (mover === "owner" ? programs.own(team.admin.connect()) : team.join("bob"));
+    for (const document of ["plan", "other"]) await moveDocument({ from, to, document });
+    await expireRecords(team);
+    const carol = await team.join("carol");
+    const pages = await Promise.all(["plan", "other"].map((name) => team.open(carol, name)));
+    await Promise.all(pages.map((page) => page.whenSynced));
+    expect(pages.map((page) => [page.text, ...authors(page)])).toEqual([
+      ["a", author],
+      ["da", "(dave)", author],
+    ]);
+  });
+}
 
 test("the option can be added later, needs state, and outlasts its loss when it is passed", async ({ programs }) => {
   const team = await startOwned(programs, { class: "standard" });
