@@ -15,8 +15,8 @@ const PROJECTS: &str = "tests-wasm/pack";
 /// Where they are installed.
 const FOLDER: &str = ".cache/pack";
 /// What belongs to every test run; the rest takes minutes.
-const ESSENTIAL: [&str; 10] =
-    ["quickstart", "platform", "deploy", "guides", "publint", "types", "node", "command", "plain", "vite"];
+const ESSENTIAL: [&str; 11] =
+    ["quickstart", "platform", "deploy", "guides", "publint", "types", "node", "command", "plain", "vite", "webpack"];
 
 /// Runs the named projects. Without names it runs the essential ones, or with `--full` all of them.
 pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {

@@ -200,14 +200,11 @@ async function firstAnswer(
   const { unconfirmed = options.user ? "show" : "offline" } = options;
   if (!/^(offline|show|hide)$/.test(unconfirmed)) throw invalid("unconfirmed", "offline, show or hide", unconfirmed);
   let token: string | null | undefined;
-  const onToken = (sent: typeof token): void => {
+  // webpack 5.114 minifies this wrongly if the callback has a variable of its own.
+  const asked = requestAccess(url, keys, options, TIMEOUT_MS, (sent) => {
     token = sent;
     options.onToken?.(sent);
-  };
-  const asked = requestAccess(url, keys, options, TIMEOUT_MS, onToken).then((now): [AccessAnswer, boolean] => [
-    requireNoRollback(cached, now),
-    true,
-  ]);
+  }).then((now): [AccessAnswer, boolean] => [requireNoRollback(cached, now), true]);
   if (!cached) return asked;
   const cachedOrAsked = async (mayShow: boolean): Promise<[AccessAnswer, boolean]> => {
     const owner = await ownership(cached, token, options);
