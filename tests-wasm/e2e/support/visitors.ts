@@ -38,7 +38,9 @@ export async function startVisitors(programs: Programs, context: BrowserContext,
     response.end((await answer.text()).replaceAll(new URL(hosted.host.url).host, new URL(line.url).host));
   };
   const application = createServer((request, response) =>
-    (request.url === "/access" ? access : pages)(request, response),
+    request.url === "/access"
+      ? access(request, response).catch((error) => response.destroy(error))
+      : pages(request, response),
   );
   await once(application.listen(0, "127.0.0.1"), "listening");
   programs.cleanups.push(() => application.close().closeAllConnections());

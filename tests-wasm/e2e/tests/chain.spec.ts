@@ -19,12 +19,14 @@ test("a withdrawn grant is replaced while the page is open", async ({ page, prov
 
 /** A node that passes on what another one says, bent. */
 async function relay(node: string, bend: (state: Buffer) => void): Promise<{ url: string; server: Server }> {
-  const server = createServer(async (request, response) => {
+  const forward = async (request, response) => {
     const answer = await fetch(`${node}${request.url}`);
     const body = Buffer.from(await answer.arrayBuffer());
     if (answer.ok) bend(body);
     response.writeHead(answer.status, { "access-control-allow-origin": "*", "content-type": "application/octet-stream" }).end(body);
-  });
+  };
+  // The page still asks while the test's provider is being ended.
+  const server = createServer((request, response) => forward(request, response).catch((error) => response.destroy(error)));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, server };
 }
