@@ -46,6 +46,18 @@ export function blockCalls(connect: ConnectBackend, ...methods: string[]): () =>
   };
 }
 
+/** Neither runs nor answers the next call of this method. Resolves when that call has arrived. */
+export function swallowCall(connect: ConnectBackend, method: string): Promise<void> {
+  return new Promise((resolve) => {
+    connect.raw = (called) => {
+      if (called !== method) return false;
+      connect.raw = () => false;
+      resolve();
+      return true;
+    };
+  });
+}
+
 /** Every stored row of topics, as Latin-1 text. */
 export function storedText(page: Page): Promise<string> {
   return page.evaluate(async () => {

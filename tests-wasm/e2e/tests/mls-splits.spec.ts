@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Group, Installation, initSync } from "../../../pkg/generated/mls/remuda_mls.js";
 import { FULL } from "../../support/machine.mjs";
-import { blockCalls, expect, idsOf, messagesOf, test } from "../support/mls-group.js";
+import { expect, idsOf, messagesOf, swallowCall, test } from "../support/mls-group.js";
 import { ROOT } from "../support/root.js";
 import { ForeignMember } from "../support/ts-mls.js";
 
@@ -12,12 +12,12 @@ test("no message is published in the epoch before a removal that the sender had 
   connect,
 }) => {
   const [group, alice, bob, carol] = await startGroup("alice", "bob", "carol");
-  // One message is encrypted before the removal, but cannot be published.
-  const unblock = blockCalls(connect, "Publish");
+  // One message is encrypted before the removal, and its request is lost. A refused request would be repeated at once.
+  const swallowed = swallowCall(connect, "Publish");
   await alice.call("send", group, "encrypted before");
-  await expect.poll(() => alice.call("outbox", group)).toMatchObject([{ state: "sending" }]);
+  await swallowed;
+  expect(await alice.call("outbox", group)).toMatchObject([{ state: "sending" }]);
   await alice.sleep();
-  unblock();
   connect.isMuted = true;
   await bob.confirm("removeMembers", group, [carol.installation]);
   await alice.wake();
