@@ -100,18 +100,26 @@ export async function copyDocument(
   if (parts.length > 0)
     await append([...tables.flatMap(([payload]) => tableRecords(payload, partBytes)), ...parts], base, false);
   if (copy.hasGap) throw adminError("admin/migration-mismatch", `lane ${lane} has lost records`);
-  const lacksMark = readMarks(marks).isUnprovable && !readMarks(copy.entries).isUnprovable;
+  const lacksMark =
+    (readMarks(marks).isUnprovable && !readMarks(copy.entries).isUnprovable) ||
+    (entries.some(acceptsGap) && !copy.entries.some(acceptsGap));
+  // A snapshot from here would drop the authors of what members have written to the target. Their next one keeps them.
+  const copied = new Set(all.map(([digest]) => digest));
+  const hasOwnAuthors = [...(await updatesOf(copy.entries))].some(([digest, it]) => it.author && !copied.has(digest));
   // The provider archives a lane's records only once it has a snapshot.
-  if (copy.end && all.length > 0 && (parts.length > 0 || !copy.hasSnapshot || lacksMark)) {
-    // A snapshot's own marks have the time zero. One of them lets readers accept a gap.
-    const gaps = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === 255);
+  if (copy.end && all.length > 0 && ((parts.length > 0 && !hasOwnAuthors) || !copy.hasSnapshot || lacksMark)) {
     const content = copy.entries.length > 0 ? copy.entries : [EMPTY_UPDATE];
-    await target.publish(pack([...content, ...gaps, ...marks, ...tables]), copy.end);
+    await target.publish(pack([...content, ...entries.filter(acceptsGap), ...marks, ...tables]), copy.end);
   }
   if (later.length === 0) return;
   // The first record with some content names its author, so the order matters.
   const signed = (await lacking(later)).flatMap(({ bytes, author }) => recordsOf(bytes, author));
   if (signed.length > 0) await append(signed, later, true);
+}
+
+/** A snapshot's own marks have the time zero. This one lets readers accept a gap. */
+function acceptsGap([payload, atMs]: Entry): boolean {
+  return atMs === 0 && payload[0] === 255;
 }
 
 export function updateEntry(update: Uint8Array): Entry {

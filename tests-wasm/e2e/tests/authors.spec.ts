@@ -221,6 +221,28 @@ for (const [mover, author] of [
   });
 }
 
+test("a move keeps the authors of edits that reach the copy before the original is closed", async ({ programs }) => {
+  const kind = { encrypted: true, authors: true };
+  const team = await startOwned(programs, kind);
+  const dave = await team.open(await team.join("dave"));
+  await dave.type("d").whenArchived();
+  const from = await programs.own(team.admin.connect());
+  team.admin = await createStream({ ...team.owner, ...kind, name: "private" });
+  const to = await programs.own(team.admin.connect());
+  const redirect = async () => {
+    await dave.type("e").whenArchived();
+    const alice = await withoutSnapshots(team, "alice");
+    alice.doc.getText().insert(0, "a");
+    await alice.whenDurable();
+    await Promise.all([alice.remuda.close(), dave.remuda.close()]);
+  };
+  await moveDocument({ from, to, document: "plan", redirect });
+  await expireRecords(team);
+  const carol = await team.open(await team.join("carol"));
+  await carol.whenSynced;
+  expect([carol.text, ...authors(carol)]).toEqual(["ade", "alice", "(dave)", "(dave)"]);
+});
+
 test("the option can be added later, needs state, and outlasts its loss when it is passed", async ({ programs }) => {
   const team = await startOwned(programs, { class: "standard" });
   const plain = await team.join("alice");
