@@ -95,6 +95,17 @@ test("an import, pastes and comments lose nothing, and signing out clears every 
     await expect(ada.part("comment")).toHaveCount(0);
   });
 
+  await test.step("a comment's buttons outlast its proof and a later comment", async () => {
+    await ada.part("comment-add").click();
+    const edit = await ada.part("comment-edit").elementHandle();
+    await ada.part("comment-text").fill("Later");
+    await ada.part("comment-add").click();
+    await expect(ada.part("comment")).toContainText([/Ada verified.*Unsent/, /Ada verified.*Later/]);
+    await edit.click();
+    await expect(ada.part("comment-edit-text")).toHaveValue("Unsent");
+    await look(page, "comments");
+  });
+
   await test.step("lists, powers and indices arrive", async () => {
     for (const [html, expected] of PASTES) {
       await ada.addPage("Pasted");

@@ -32,6 +32,11 @@ const PROOF_EVENTS = ["durable", "sync", "sync-status"] as const;
 
 type Fields = Y.Map<string | number | boolean>;
 
+interface Rendered {
+  item: HTMLLIElement;
+  showAuthor(author: Byline): void;
+}
+
 export function bylineOf(comment: Fields, authors: Authors): Byline {
   // Yjs has no public way to get the id of a map's entry.
   const ids = SIGNED_FIELDS.flatMap((field) => comment._map.get(field)?.id ?? []);
@@ -48,6 +53,8 @@ export class Comments {
   readonly #form: CommentForm;
   /** The open edits, by the key of their draft. They outlast a redraw. */
   readonly #edits = new Map<string, CommentForm>();
+  /** Each comment's element, and what it was made from. */
+  readonly #drawn = new WeakMap<Fields, Rendered & { fields: string; form: CommentForm | null }>();
   #showsResolved = false;
   #drawnBylines = "";
 
@@ -140,12 +147,18 @@ export class Comments {
     const shown = all.filter(
       (it) => this.#showsResolved || it.get("isDone") !== true || this.drafts.get(this.#draftKey(it)),
     );
-    this.#items.replaceChildren(...shown.map((comment) => this.#item(comment)));
+    const items = new Set<Element>(shown.map((comment) => this.#item(comment)));
+    for (const child of [...this.#items.children]) if (!items.has(child)) child.remove();
+    let next = this.#items.firstElementChild;
+    for (const item of items) {
+      if (item === next) next = item.nextElementSibling;
+      else this.#items.insertBefore(item, next);
+    }
     if (focused < 0) return;
-    const next = active?.isConnected
+    const target = active?.isConnected
       ? (active as HTMLElement)
       : this.#items.children[focused]?.querySelector<HTMLElement>("textarea, button");
-    (next ?? this.#form.field).focus();
+    (target ?? this.#form.field).focus();
   }
 
   /** Null unless the comment is being edited. */
@@ -164,8 +177,13 @@ export class Comments {
     return this.#edits.get(key) ?? null;
   }
 
+  #isOwn(comment: Fields): boolean {
+    const { holderKey, users = [] } = this.me();
+    return [holderKey, ...users].includes(String(comment.get("by")));
+  }
+
   #actions(comment: Fields): HTMLElement {
-    const { by, text, isDone } = comment.toJSON() as Comment;
+    const { text, isDone } = comment.toJSON() as Comment;
     const button = (label: string, id: string, run: () => void): HTMLElement => {
       const made = element(
         "button",
@@ -199,8 +217,7 @@ export class Comments {
           if (at >= 0) this.#list.delete(at);
         },
       );
-    const { holderKey, users = [] } = this.me();
-    const isOwn = by === holderKey || users.includes(by);
+    const isOwn = this.#isOwn(comment);
     const done = button(isDone ? "Reopen" : "Done", "done", () => comment.set("isDone", !isDone));
     return element(
       "span",
@@ -211,30 +228,48 @@ export class Comments {
     );
   }
 
+  /** An unchanged comment keeps its element, so that a redraw loses no click, focus or selection. */
   #item(comment: Fields): HTMLLIElement {
+    const [fields, form] = [JSON.stringify([comment.toJSON(), this.#isOwn(comment)]), this.#editForm(comment)];
+    let drawn = this.#drawn.get(comment);
+    if (drawn?.fields !== fields || drawn.form !== form) drawn = { fields, form, ...this.#render(comment, form) };
+    this.#drawn.set(comment, drawn);
+    drawn.showAuthor(bylineOf(comment, this.authors));
+    return drawn.item;
+  }
+
+  #render(comment: Fields, form: CommentForm | null): Rendered {
     const { atMs, text, quote, isDone, editedAtMs } = comment.toJSON() as Comment;
-    const [author, date, form] = [bylineOf(comment, this.authors), new Date(atMs), this.#editForm(comment)];
-    return element(
+    const date = new Date(atMs);
+    const time = element(
+      "time",
+      { datetime: date.toISOString() },
+      WHEN.format(date),
+      editedAtMs !== undefined && " (edited)",
+    );
+    const resolved = isDone === true ? [element("span", { class: "resolved" }, "Resolved")] : [];
+    const heading = element("p", { class: "by" });
+    const item = element(
       "li",
       { "data-testid": "comment" },
-      author.standing === "unverified"
-        ? element("span", { class: "face unknown", "aria-hidden": "true" }, "?")
-        : face(author.name, author.key),
+      element("span"),
       element(
         "div",
         {},
-        element(
-          "p",
-          { class: "by" },
-          byline(author),
-          " ",
-          element("time", { datetime: date.toISOString() }, WHEN.format(date), editedAtMs !== undefined && " (edited)"),
-          isDone === true && element("span", { class: "resolved" }, "Resolved"),
-        ),
+        heading,
         quote !== undefined && element("blockquote", {}, quote),
         form?.element ?? element("p", { class: "said" }, text),
       ),
       !form && this.#actions(comment),
     );
+    const showAuthor = (author: Byline): void => {
+      item.firstElementChild?.replaceWith(
+        author.standing === "unverified"
+          ? element("span", { class: "face unknown", "aria-hidden": "true" }, "?")
+          : face(author.name, author.key),
+      );
+      heading.replaceChildren(byline(author), " ", time, ...resolved);
+    };
+    return { item, showAuthor };
   }
 }
