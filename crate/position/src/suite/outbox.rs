@@ -14,13 +14,14 @@ use crate::outbox::{
 };
 use crate::store::{Fence, Store, StoreError};
 
-pub(super) const CASES: usize = 7;
+pub(super) const CASES: usize = 8;
 
 pub(super) async fn run<D: Database>(fresh: impl Fn(&str) -> D) -> usize {
     enqueued_is_there_after_reopening(&fresh("enqueue")).await;
     outboxes_do_not_mix(&fresh("outboxes")).await;
     changes_are_one_transaction_of_the_owner(&fresh("settle")).await;
     what_has_ended_stays_as_it_ended(&fresh("ended")).await;
+    forgetting_a_run_leaves_its_neighbours(&fresh("run")).await;
     what_is_void_waits_until_it_is_decided(&fresh("void")).await;
     evidence_settles_with_its_rows(&fresh("evidence")).await;
     as_much_waits_as_fits(&fresh("full")).await;
@@ -147,6 +148,19 @@ async fn what_has_ended_stays_as_it_ended(database: &impl Database) {
     assert_eq!(states(&store, A).await, [(2, failed()), (3, OutboxState::Queued)], "what waits is never forgotten");
     assert_eq!(entries(&store, A).await[0].request, request(2, 10), "what failed keeps its payload");
     assert_eq!(store.enqueue(A, &request(4, 1)).await, Ok(4), "a forgotten number is not used again");
+}
+
+async fn forgetting_a_run_leaves_its_neighbours(database: &impl Database) {
+    let store = database.open().await;
+    let fence = store.take_fence().await.expect("ownership can be taken");
+    for mark in 1..=8 {
+        store.enqueue(A, &request(mark, 10)).await.expect("room");
+    }
+    let ends = [1, 2, 3, 4, 5, 6, 8].map(|number| to(number, failed()));
+    store.settle(&settlement(A, fence, ends.to_vec())).await.expect("an owner settles");
+    let runs = [2, 3, 4, 6, 7, 8].map(|number| OutboxChange::Forget { number });
+    store.settle(&settlement(A, fence, runs.to_vec())).await.expect("an owner forgets");
+    assert_eq!(states(&store, A).await, [(1, failed()), (5, failed()), (7, OutboxState::Queued)]);
 }
 
 async fn what_is_void_waits_until_it_is_decided(database: &impl Database) {

@@ -249,7 +249,7 @@ async fn stored_head(outbox: &ObjectStore, key: OutboxKey) -> Result<OutboxHead,
 /// A change that fails half-way leaves the transaction without `complete`, and nothing of it is kept.
 async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<(), StoreError> {
     let mut head = stored_head(outbox, changes.key).await?;
-    // A request costs more than a row, so consecutive entries are read as one range.
+    // A request costs more than a row, so consecutive entries are read and deleted as one range.
     for run in changes.changes.chunk_by(|one, next| one.number().checked_add(1) == Some(next.number())) {
         let keys: Vec<_> = run.iter().map(|change| numbered_key(&changes.key.0, change.number())).collect();
         let Some((first, last)) = keys.first().zip(keys.last()) else { continue };
@@ -258,12 +258,18 @@ async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<
         if rows.len() < keys.len() {
             rows = outbox.get_each(keys.iter().map(Vec::as_slice))?.await?;
         }
+        let mut deleted = Vec::new();
         for ((change, key), row) in run.iter().zip(&keys).zip(rows) {
             match head.change(row.as_deref(), change)? {
                 RowChange::Keep => {}
                 RowChange::Put(row) => outbox.put(key, &row)?,
-                RowChange::Delete => outbox.delete(key)?,
+                RowChange::Delete => deleted.push(key),
             }
+        }
+        if deleted.len() == keys.len() {
+            outbox.delete_short_range(first, last)?;
+        } else {
+            deleted.into_iter().try_for_each(|key| outbox.delete(key))?;
         }
     }
     outbox.put(&numbered_key(&changes.key.0, HEAD), &head.to_bytes())
