@@ -26,13 +26,14 @@ export async function help(args: string[]): Promise<number> {
 export async function run(args: string[]): Promise<number> {
   const program = findProgram("remuda-provider");
   if (!program) throw new Error(missing());
+  // The provider announces itself, so the launcher must be known before it starts.
+  onLauncherExit(() => child.stdin.destroy());
   // The system closes the pipe when this process dies, so the provider stops even after a SIGKILL.
   const child = spawn(program, ["host", STOP_FLAG, ...args.filter((argument) => argument !== STOP_FLAG)], {
     stdio: ["pipe", "inherit", "inherit"],
   });
   const forward = (signal: NodeJS.Signals): boolean => child.kill(signal);
   for (const signal of SIGNALS) process.on(signal, forward);
-  onLauncherExit(() => child.stdin.destroy());
   const followsStdin = args.includes(STOP_FLAG);
   if (followsStdin) process.stdin.once("end", () => child.stdin.destroy()).resume();
 
