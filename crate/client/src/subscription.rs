@@ -304,6 +304,11 @@ impl Subscription {
         }
     }
 
+    /// Whether it stores nothing and has no cursor yet, so that each session starts it at the live head.
+    pub(crate) fn follows_from_head(&self) -> bool {
+        self.is_transient && self.boundary.cursor().is_none()
+    }
+
     /// Leaves the session: what waits is dropped, the boundary stays. Gives its id there, if it had one.
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
         self.catch_up.detach();

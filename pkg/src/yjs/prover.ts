@@ -50,12 +50,12 @@ export class Prover {
     this.#alarm.within(delayMs);
   }
 
-  #isDue = ({ replica, history, observer }: Document): boolean =>
-    Boolean(replica.unproven && history.synced && !history.proofError && observer) &&
+  #wantsProof = ({ replica, history, observer, isAttached }: Document): boolean =>
+    Boolean(replica.unproven && isAttached && !history.proofError && observer) &&
     (history.proofWaiters > 0 || this.#budget > 0);
 
   readonly #run = serialized(async () => {
-    const due = [...this.hub.documents].filter(this.#isDue);
+    const due = [...this.hub.documents].filter((document) => document.history.synced && this.#wantsProof(document));
     const asked = due.filter(({ history }) => history.proofWaiters > 0);
     const documents = (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
     if (documents.length === 0 || this.signal.aborted) return;
@@ -94,9 +94,10 @@ export class Prover {
         for (const { document, through } of parts)
           if (document.replica.unproven && place >= through) document.replica.prove(null, true);
       },
+      // Over long-poll the replay itself can interrupt `synced`, so that does not end it.
       isDone: () => {
         parts = parts.filter(
-          ({ document, rollbacks }) => this.#isDue(document) && document.replica.rollbacks === rollbacks,
+          ({ document, rollbacks }) => this.#wantsProof(document) && document.replica.rollbacks === rollbacks,
         );
         return parts.length === 0;
       },

@@ -20,6 +20,7 @@ test("a read-only newcomer gets a document alone, after retention, restarts and 
   const reader = await join({ ...READ_ONLY, scheme: "http" });
   expect(await reader.sync()).toBe("in a snapshot, and after it");
   expect(await reader.run(() => [team.provider.assurance, team.errors])).toEqual(["lane-set", []]);
+  expect(await reader.run(() => team.provider.whenProven())).toBe("expired");
   await author.sync();
   await author.type("!");
   await reader.sees("in a snapshot, and after it!");
@@ -50,6 +51,31 @@ test("documents of a quiet stream sync over long-poll when the provider's index 
   for (const room of ["first", "second"]) expect(await reader.sync(room)).toBe(room);
   expect(delayed).toBeGreaterThan(0);
   expect(await states.evaluate((seen) => [...seen])).not.toContain("waiting");
+  await reader.page.context().unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("a stream's first edit arrives although the reader replaces its long-poll session meanwhile", async ({
+  startTeam,
+}) => {
+  const { join } = await startTeam();
+  const [author, reader] = await Promise.all([join(), join({ ...READ_ONLY, scheme: "http" })]);
+  // A cursor would cause another batch, which shows the reader that it has missed one.
+  await author.run(() => team.open("page", { presence: false }).whenSynced);
+  await reader.sync();
+  let typing: Promise<void> | undefined;
+  await reader.page.context().route("**/cbqs", async (route) => {
+    const opensSession = route.request().postDataBuffer()?.[1] === 1;
+    if (opensSession) typing ??= author.type("first");
+    await typing;
+    await route.continue();
+  });
+  // A tail has to wait behind the held poll, which is given up for it.
+  await reader.run(async () => {
+    const remuda = await team.connection();
+    const { document } = await team.lanesOf(remuda, "other");
+    void remuda.tail({ lanes: [document] }).next();
+  });
+  await reader.sees("first");
   await reader.page.context().unrouteAll({ behavior: "ignoreErrors" });
 });
 
@@ -130,6 +156,8 @@ test("an encrypted document is stored encrypted, and a keeper passes it on to a 
   });
   expect(atRest).not.toContain("confidential");
   await owner.type(" plans");
+  // A stored edit row would make the next connection publish a snapshot by itself.
+  await expect.poll(() => owner.run(() => team.stored())).not.toMatch(/-[0-9a-f]{12}edit/);
   await owner.page.reload();
   await owner.run((keys) => team.publishKeys(1, keys), keys);
   await provider.control("chain", { operation: "activate-generation" });

@@ -521,13 +521,19 @@ impl Engine {
         self.routes.clear();
         self.opening.clear();
         self.detach_tails(now_ms);
+        let mut may_skip = false;
         for subscription in self.subscriptions.values_mut() {
+            may_skip |= subscription.state == SubscriptionState::Live && subscription.follows_from_head();
             // The head of an early read is too old for a later attempt to connect.
             subscription.catch_up.joined = None;
             let had_begun = subscription.detach().is_some();
             if had_begun && subscription.state != SubscriptionState::Failed {
                 subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
             }
+        }
+        // The connection's state may stay the same, and only the follower can find what the next session skips.
+        if may_skip {
+            self.tell(Event::StatusChanged);
         }
         if self.renewal.is_needed() {
             return;
