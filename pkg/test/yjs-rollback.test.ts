@@ -46,7 +46,10 @@ test("a snapshot that the backup lacks is published again", async () => {
   const { provider } = await synced();
   await provider.whenArchived();
   stream.restore(1);
-  await poll(() => provider.epoch === 1n && provider.synced).toBe(true);
+  // A poll could fall into the middle of the next upload.
+  await new Promise<void>((resolve) =>
+    provider.on("sync-status", () => provider.epoch === 1n && provider.synced && resolve()),
+  );
   expect(provider.archived).toBe(stream.snapshot !== null);
   await provider.whenArchived();
   expect(stream.snapshot).not.toBeNull();

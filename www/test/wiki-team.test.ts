@@ -99,6 +99,8 @@ describe("a device", () => {
 
 describe("an account", () => {
   it("must sign in again after its session, which a device link does not extend", () => {
+    // This stops the clock.
+    later(0);
     const { team, as } = sample();
     team.signIn(browser("ben"), "B", account("b"), null);
     expect(() => team.newRecoveryCode(as("ben"))).toThrow("need no recovery code");

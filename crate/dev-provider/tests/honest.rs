@@ -67,13 +67,10 @@ fn a_batch_without_an_in_scope_record_still_closes() {
 
 #[test]
 fn credit_bounds_each_response_and_nothing_is_lost() {
-    let provider = Provider::start(&fresh_directory("credit"), &["--batch-ms", "1000"]);
-    let mut writer = Session::open(&provider, 2);
-    let lane = writer.stream.lanes[0];
+    let provider = Provider::start(&fresh_directory("credit"), &["--control", "--batch-ms", "1000"]);
+    let lane = provider.stream().lanes[0];
     let mut subscriber = subscribe(Session::open(&provider, 1), Verification::ScopedProofs(LaneScope::Exact(lane)));
-    for number in 0..10 {
-        writer.append(lane, &format!("record {number}"));
-    }
+    provider.control("write", &format!(r#"{{"lane":"{lane}","text":"a record","times":10}}"#));
     // Eight bytes of payload each: two records, then a byte credit for one, then the rest.
     assert_eq!(records(&subscriber.poll(2, 1_000).expect("honest")), 0);
     assert_eq!(subscriber.verifier.waiting(), 2);
@@ -142,7 +139,8 @@ fn a_kill_is_a_void_and_a_signal_is_clean() {
     let mut subscriber = subscribe(session, verification.clone());
     if subscriber.verifier.state().tail.is_none() {
         subscriber.session.append(lane, "two");
-        subscriber.poll_until(|events| !events.is_empty()).expect("honest");
+        let has_two = |events: &[Event]| batches(events).iter().any(|batch| batch.receipt().last_sequence == 1);
+        subscriber.poll_until(has_two).expect("honest");
     }
     let mut known = (subscriber.boundary(), subscriber.verifier.state().clone());
     let mut stop: Box<dyn FnOnce()> = Box::new(move || provider.kill());
@@ -170,7 +168,7 @@ fn a_kill_is_a_void_and_a_signal_is_clean() {
 
 #[test]
 fn what_was_only_provisional_is_void_after_a_kill() {
-    let data = fresh_directory("provisional");
+    let data = fresh_directory("provisional-void");
     let provider = Provider::start(&data, &["--batch-ms", "1000", "--batch-records", "2"]);
     let mut session = Session::open(&provider, 1);
     let lane = session.stream.lanes[0];

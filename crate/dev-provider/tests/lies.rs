@@ -23,7 +23,8 @@ use remuda_wire::Bytes32;
 
 fn caught(lie: Lie, name: &str) {
     let data = fresh_directory(name);
-    let arguments = ["--writer", "200", "--lie", name, "--lie-after", "3", "--batch-ms", "50"];
+    // With four lanes, each tick of the writer reaches the scope and the one lane outside it.
+    let arguments = ["--writer", "200", "--lanes", "4", "--lie", name, "--lie-after", "3", "--batch-ms", "50"];
     let provider = Provider::start(&data, &arguments);
     let scope = provider.stream().scope(3);
     let session = Session::open(&provider, 1);

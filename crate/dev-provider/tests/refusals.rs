@@ -143,11 +143,11 @@ fn appends() {
 
 #[test]
 fn subscriptions() {
-    let provider = Provider::start(&fresh_directory("subscriptions"), &["--batch-records", "2"]);
+    let arguments = ["--control", "--batch-records", "2", "--batch-ms", "1000"];
+    let provider = Provider::start(&fresh_directory("subscriptions"), &arguments);
     let mut session = Session::open(&provider, 1);
     let (stream_id, lane) = (session.stream.stream_id, session.stream.lanes[0]);
-    session.append(lane, "zero");
-    session.append(lane, "one");
+    provider.control("write", &format!(r#"{{"lane":"{lane}","text":"one batch","times":2}}"#));
     // Until a second batch is durable, so that the first boundary is before the live head.
     let durable = |watermark: DurableWatermark| watermark.last_durable_sequence;
     while session.append(lane, "more").durable_watermark.and_then(durable).is_none_or(|durable| durable < 2) {}
@@ -217,9 +217,19 @@ fn a_cursor_behind_the_preceding_epoch_gets_a_signed_floor() {
     assert_eq!(anchor.previous_checkpoint, transition.digest());
 }
 
+fn is_busy(frames: &[ServerMessage]) -> bool {
+    matches!(frames, [ServerMessage::Error(error)] if error.code == 3946)
+}
+
+/// Asks with a spent counter, which changes nothing.
+fn has_request_in_flight(session: &Session) -> bool {
+    let body = RequestBody::Append(session.append_body(session.stream.lanes[0], "probe"));
+    is_busy(&exchange(&session.address, ClientMessage::Request(session.prepare(1, body))))
+}
+
 #[test]
 fn one_request_in_flight() {
-    let provider = Provider::start(&fresh_directory("busy"), &["--poll-ms", "1500"]);
+    let provider = Provider::start(&fresh_directory("busy"), &[]);
     let mut session = Session::open(&provider, 1);
     let (stream_id, lane) = (session.stream.stream_id, session.stream.lanes[0]);
     session.open_subscription(lane, LaneScope::Exact(lane), VerificationMode::ScopedProofs, None);
@@ -231,11 +241,17 @@ fn one_request_in_flight() {
     };
     let poll = ClientMessage::Request(session.prepare(10, credit(1)));
     let address = session.address.clone();
-    let polling = std::thread::spawn(move || exchange(&address, poll));
-    std::thread::sleep(std::time::Duration::from_millis(300));
+    // A probe can be in flight when the poll arrives.
+    let polling = std::thread::spawn(move || {
+        std::iter::repeat_with(|| exchange(&address, poll.clone())).find(|frames| !is_busy(frames)).expect("an answer")
+    });
+    while !has_request_in_flight(&session) {
+        assert!(!polling.is_finished(), "the poll is held");
+    }
     let second = session.prepare(11, RequestBody::Append(session.append_body(lane, "text")));
     assert_eq!(error_code(&exchange(&session.address, ClientMessage::Request(second.clone()))), 3946);
-    assert!(matches!(&polling.join().expect("polled")[..], [ServerMessage::Response(_)]));
+    Session::open(&provider, 2).append(lane, "ends the poll");
+    assert!(matches!(&polling.join().expect("polled")[..], [ServerMessage::Response(_), ..]));
     // The refused request spent no counter: the very same bytes are good now.
     assert!(matches!(exchange(&session.address, ClientMessage::Request(second))[0], ServerMessage::Response(_)));
 }
@@ -260,6 +276,7 @@ fn a_poll_that_is_given_up_grants_nothing() {
     std::thread::sleep(std::time::Duration::from_millis(200));
     drop(socket);
     std::thread::sleep(std::time::Duration::from_millis(200));
+    while has_request_in_flight(&session) {}
     session.counter = 10;
     session.append(lane, "first");
     session.append(lane, "second");

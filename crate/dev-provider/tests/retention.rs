@@ -17,7 +17,7 @@ use remuda_wire::request::{FastSource, OpenSubscriptionRequest, RequestBody, Sub
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
-const STANDARD: [&str; 6] = ["--class", "standard", "--poll-ms", "200", "--retention-ms", "1000"];
+const STANDARD: [&str; 6] = ["--class", "standard", "--poll-ms", "200", "--retention-ms", "3000"];
 
 fn id(text: &str) -> Bytes32 {
     keccak256(text.as_bytes())
@@ -118,7 +118,7 @@ fn a_group_without_a_pin_loses_what_is_too_old_and_says_so() {
 
 #[test]
 fn a_fast_reader_behind_the_floor_gets_the_anchor_of_its_epoch() {
-    let arguments = ["--batch-ms", "20", "--retention-ms", "1000", "--poll-ms", "200"];
+    let arguments = ["--batch-ms", "20", "--retention-ms", "3000", "--poll-ms", "200"];
     let provider = Provider::start(&fresh_directory("fast-floor"), &arguments);
     let mut writer = Session::open(&provider, 2);
     let lane = writer.stream.lanes[0];

@@ -56,7 +56,8 @@ fn one_script_gives_the_same_frames_over_both() {
             3943
         );
     }
-    for number in 0..6 {
+    // The last record is in the scope, so no checkpoint follows its own.
+    for number in 0..5 {
         writer.append(lanes[number % 3], &format!("record {number}"));
     }
     for session in &mut sessions {

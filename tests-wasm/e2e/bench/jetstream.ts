@@ -7,7 +7,8 @@ import { connect } from "@nats-io/transport-node";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Packer } from "remuda/pack";
 import { print } from "../support/measuring.js";
-import { freePort, TOKEN, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { TOKEN, test } from "../support/programs.js";
 
 const [CLIENTS, OUTSTANDING, SECONDS] = [4, 100, 5];
 const payload = new Uint8Array(100).fill(120);

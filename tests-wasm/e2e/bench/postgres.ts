@@ -5,8 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Cluster, metric } from "../support/cluster.js";
 import { follow, put } from "../support/hosted.js";
+import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
-import { expect, freePort, PRODUCTION, type Program, type Programs, TOKEN, test } from "../support/programs.js";
+import { expect, PRODUCTION, type Program, type Programs, TOKEN, test } from "../support/programs.js";
 
 const [RECORDS, CLIENTS, ROUNDS, HISTORY] = [4_000, 4, 3, 100_000];
 const report = (name: string, value: number, unit: string) =>

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Line } from "../support/line.js";
-import { expect, freePort, PRODUCTION, TOKEN, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, PRODUCTION, TOKEN, test } from "../support/programs.js";
 
 const JOBS_PER_HANDLER = 40;
 

@@ -5,8 +5,9 @@ import { writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { Line } from "./line.js";
+import { freePort } from "./ports.js";
 import type { Postgres } from "./postgres.js";
-import { freePort, PRODUCTION, type Program, type Programs, TOKEN } from "./programs.js";
+import { PRODUCTION, type Program, type Programs, TOKEN } from "./programs.js";
 
 export type Node = Program & { line: Line };
 

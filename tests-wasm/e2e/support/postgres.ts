@@ -4,7 +4,8 @@ import { appendFileSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePort, type Programs } from "./programs.js";
+import { freePort } from "./ports.js";
+import type { Programs } from "./programs.js";
 
 /** PostgreSQL refuses to run as root. */
 const USER = process.getuid() === 0 ? { uid: 65_534, gid: 65_534 } : {};

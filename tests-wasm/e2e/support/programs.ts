@@ -2,9 +2,9 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "./ports.js";
 import { ROOT } from "./root.js";
 import { test as base } from "./test.js";
 
@@ -14,20 +14,6 @@ export const TOKEN = "0123456789abcdef0123456789abcdef";
 export const REMUDA = [process.execPath, join(ROOT, "pkg/bin/remuda.mjs")];
 export const PROVIDER = process.env.REMUDA_DEV_PROVIDER;
 export const PRODUCTION = process.env.REMUDA_PROVIDER;
-
-let turn = 0;
-
-/** A port that the system does not hand out by itself, so it stays free while its program restarts. */
-export async function freePort() {
-  for (;;) {
-    const server = createServer().listen(10_000 + (process.pid % 200) * 50 + (turn++ % 50), "127.0.0.1");
-    const [{ status }] = await Promise.allSettled([once(server, "listening")]);
-    if (status === "rejected") continue;
-    const { port } = server.address() as AddressInfo;
-    await once(server.close(), "close");
-    return port;
-  }
-}
 
 export class Program {
   output = "";

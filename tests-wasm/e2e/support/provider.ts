@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { DEMO_PAGES } from "./pages.js";
+import { freePort } from "./ports.js";
 import { ROOT } from "./root.js";
 
 const NAME = "remuda-dev-provider";
@@ -31,7 +32,7 @@ export interface ProviderOptions {
 
 export class Provider {
   #process: ChildProcess | null = null;
-  #address = "127.0.0.1:0";
+  #address = "";
   readonly data = mkdtempSync(join(tmpdir(), "remuda-e2e-"));
   #log: string[] = [];
 
@@ -39,6 +40,7 @@ export class Provider {
 
   static async start(options: ProviderOptions = {}): Promise<Provider> {
     const provider = new Provider({ ...options });
+    provider.#address = `127.0.0.1:${await freePort()}`;
     for (const [name, bytes] of Object.entries(options.files ?? {})) writeFileSync(join(provider.data, name), bytes);
     await provider.start();
     return provider;

@@ -5,7 +5,8 @@ import { FULL } from "../../support/machine.mjs";
 import { ConnectBackend } from "./connect.js";
 import { startNginx } from "./nginx.js";
 import { servePackage } from "./package.js";
-import { test as base, freePort } from "./programs.js";
+import { freePort } from "./ports.js";
+import { test as base } from "./programs.js";
 import { ROOT } from "./root.js";
 
 export { expect } from "./test.js";

@@ -1,6 +1,7 @@
 /** `remuda-provider` with its topics service. */
 import { issueTopicsToken } from "remuda/admin";
-import { freePort, PRODUCTION, type Program, type Programs, TOKEN } from "./programs.js";
+import { freePort } from "./ports.js";
+import { PRODUCTION, type Program, type Programs, TOKEN } from "./programs.js";
 
 export const SECRET = "fedcba9876543210fedcba9876543210";
 

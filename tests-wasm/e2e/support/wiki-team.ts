@@ -1,7 +1,8 @@
 /** A team wiki, started as its documentation says: a self-hosted provider and the wiki server. */
 import { join } from "node:path";
 import { mergeTests } from "@playwright/test";
-import { freePort, test as withPrograms } from "./programs.js";
+import { freePort } from "./ports.js";
+import { test as withPrograms } from "./programs.js";
 import { ROOT } from "./root.js";
 import { type Member, test as withMembers } from "./wiki.js";
 

@@ -46,7 +46,10 @@ export class Member {
 
   /** Writes a paragraph of its own at the end of the text. */
   async write(text: string): Promise<void> {
-    await this.editor.locator("> *").last().click();
+    // A remote cursor's redraw can undo Control+End, so the click already aims at the end.
+    const last = this.editor.locator("> *").last();
+    const position = await last.evaluate((it) => ({ x: it.clientWidth - 2, y: it.clientHeight - 2 }));
+    await last.click({ position });
     await this.page.keyboard.press("Control+End");
     await this.page.keyboard.press("Enter");
     await this.page.keyboard.type(text);

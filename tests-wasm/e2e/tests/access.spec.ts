@@ -7,7 +7,8 @@ import { createStream } from "remuda/admin";
 import sirv from "sirv";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
-import { expect, freePort, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 const KIND = { class: "standard", encrypted: true };
@@ -58,6 +59,9 @@ test("a changed cookie never sends one user's append as another, and signing out
   await team.admin.revokeGrants();
   await alice.evaluate(async () => void (await client.append({ lane: "chat", payload: "from alice" })));
   await context.addCookies([{ name: "user", value: "bob", url: team.url }]);
+  // A request with the old cookie may still be on its way.
+  const { requests } = team;
+  await expect.poll(() => team.requests).toBeGreaterThan(requests);
   team.portal = 0;
   await expect.poll(() => alice.evaluate(() => client.status.halted?.code)).toBe("client/user-changed");
   const bob = await tab(context, team.url);

@@ -206,7 +206,8 @@ test("a provider that lies is recorded, and its lie is in the recording", async 
   const provider = await provide({ writer: 40, lie: "withhold-record", lieAfter: 12 });
   await open(page, provider);
   await part(page, "record-toggle").click();
-  await part(page, "record-seconds").selectOption("3");
+  // The violation ends the recording.
+  await part(page, "record-seconds").selectOption("60");
   await part(page, "record-start").click();
   await drawn(page);
   await expect(part(page, "verdict")).toHaveAttribute("data-verdict", "violations");

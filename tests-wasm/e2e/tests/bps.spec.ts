@@ -32,6 +32,7 @@ for (const transport of ["bridge", "direct"]) {
     // Another page, another stream, another challenge: the index goes on.
     await page.reload();
     await expect(item(page)).toHaveCount(2);
+    await expect(page.getByTestId("state")).toHaveAttribute("data-state", "open");
     await expect(page.getByTestId("standing")).toHaveAttribute("data-sender", "open");
     await publish(page, "three");
     await expect(item(page).first()).toContainText("three");

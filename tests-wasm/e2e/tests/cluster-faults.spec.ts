@@ -11,8 +11,9 @@ import { Team } from "../lifecycle/team.mjs";
 import { Cluster, type Node } from "../support/cluster.js";
 import { follow, put } from "../support/hosted.js";
 import { runNginx } from "../support/nginx.js";
+import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
-import { expect, freePort, TOKEN, test } from "../support/programs.js";
+import { expect, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);

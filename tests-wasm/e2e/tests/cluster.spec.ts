@@ -20,8 +20,9 @@ import { openMls } from "remuda/streaming/mls";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster, metric } from "../support/cluster.js";
 import { follow, put, refusal, startHosted } from "../support/hosted.js";
+import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
-import { expect, freePort, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
+import { expect, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { bearer, hostTopics, SECRET } from "../support/topics-host.js";
 

@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "vite";
 import { FULL } from "../../support/machine.mjs";
-import { expect, freePort, REMUDA, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { SCREENS } from "../support/test.js";
 

@@ -5,7 +5,8 @@ import { build } from "vite";
 import { FULL } from "../../support/machine.mjs";
 import { put, startHosted } from "../support/hosted.js";
 import { startNginx } from "../support/nginx.js";
-import { expect, freePort, type Programs, REMUDA, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, type Programs, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { SCREENS } from "../support/test.js";
 
@@ -35,6 +36,7 @@ test("feed: a record is verified, and is still there after kill -9 and a reload"
   await dev.end();
   await page.getByRole("button").click();
   await dev.start();
+  await expect(page.locator("pre")).toHaveText(/^(Verified: Hello.*\n){2,}$/);
   await page.reload();
   await expect(page.locator("pre")).toHaveText(/^(Verified: Hello.*\n){2,}$/);
 });

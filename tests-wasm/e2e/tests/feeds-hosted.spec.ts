@@ -13,8 +13,9 @@ import { blocks } from "../../../pkg/test/blocks.js";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster, metric } from "../support/cluster.js";
 import { PAGES } from "../support/pages.js";
+import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
-import { expect, freePort, PRODUCTION, type Programs, TOKEN, test } from "../support/programs.js";
+import { expect, PRODUCTION, type Programs, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { bearer, SECRET } from "../support/topics-host.js";
 

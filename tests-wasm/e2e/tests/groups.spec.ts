@@ -96,7 +96,7 @@ async function create(page: Page): Promise<number | undefined> {
   return page.evaluate(async () => {
     const { remuda, name } = window.opened;
     const terms = { recordDeadlineMs: 3_600_000n, deadLetterTtlMs: 3_600_000n, retentionPinUntilMs: 0n };
-    const limits = { visibilityTimeoutMs: 2_000n, maxVisibilityMs: 600_000n, maxInFlight: 10, maxAttempts: 50 };
+    const limits = { visibilityTimeoutMs: 120_000n, maxVisibilityMs: 600_000n, maxInFlight: 10, maxAttempts: 50 };
     const { config } = await remuda.createGroup({ ...name, mode: "concurrent", ...limits, ...terms });
     return config?.maxInFlight;
   });
@@ -111,7 +111,8 @@ test("records of a group are settled by a page, and what is not comes to the nex
   await expect.poll(() => delivered(page)).toEqual(["done 1", "again 1", "never 1", "held 1"]);
   const settled = await page.evaluate(async () => {
     const [done, again, never, held] = window.opened.deliveries as [Package.Delivery, Package.Delivery, Package.Delivery, Package.Delivery];
-    await held.extend(60_000n);
+    await held.extend(300_000n);
+    if (held.leaseExpiresAtMs <= held.record.leaseExpiresAtMs) throw new Error("The lease was not extended.");
     const states = [await done.ack(), await again.nack(), await never.reject("99".repeat(32))];
     const late = await done.ack().catch((error: Package.RemudaError) => error.code);
     const [{ sequence, cycle }] = states.slice(2) as [Package.DeliveryState];

@@ -31,7 +31,8 @@ for (const engine of ENGINES) {
         kill = machine.open(world.begin(random() < 0.5 ? "page" : "worker", APPENDS));
         const { size } = world.durable;
         // Most lives get to work; the others end wherever the moment falls, while loading, opening or signing in.
-        if (killed === 0 || random() < 0.7) await until(() => world.durable.size > size, "a life makes records");
+        const wanted = Math.max(size, Math.min(kills, APPENDS / 2));
+        if (killed === 0 || random() < 0.7) await until(() => world.durable.size > wanted, "a life makes records");
         else await sleep(random() * 1_500);
         await sleep(random() * 200);
         for (; killed < kills - 1 && random() < 0.4; killed++) {

@@ -27,6 +27,7 @@ for (const [lie, code] of Object.entries(LIES)) {
     // It was honest before: there is a position to hold.
     const { heldItem, heldRevision } = await lanes.data("failure");
     expect(Number(heldItem)).toBeGreaterThan(0);
+    await expect.poll(() => lanes.position()).toMatchObject({ item: heldItem, revision: heldRevision });
     await sleep(1_500);
     const position = await lanes.position();
     expect(position).toMatchObject({ item: heldItem, revision: heldRevision });

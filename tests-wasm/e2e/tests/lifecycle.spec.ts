@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { FULL } from "../../support/machine.mjs";
 import { PARTS } from "../lifecycle/inventory.mjs";
 import { coveredState, declaredState } from "../lifecycle/stored-state.mjs";
+import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
-import { expect, freePort, test } from "../support/programs.js";
+import { expect, test } from "../support/programs.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
 const SEEDS = Number(process.env.REMUDA_SEEDS ?? 0);

@@ -38,7 +38,8 @@ test("a member who was away learns how many messages of each group expired", asy
   await confirm(alice, "updateKeys", committed);
   await host.end();
   const later = await hostTopics(programs, ["--topics-retention-ms", "1000"], Number(new URL(host.url).port));
-  await expect.poll(() => metric(later, "envelopes")).toBeLessThanOrEqual(stored + 1);
+  // One commit was added. The messages expire, and so does each group's welcome.
+  await expect.poll(() => metric(later, "envelopes")).toBeLessThanOrEqual(stored + 1 - groups.length);
 
   const bob = await open(programs, later, "bob", { storage });
   const infos = () => Promise.all(groups.map((group) => bob.groupInfo(group)));

@@ -71,8 +71,8 @@ test("a second tab has the same status and events, and nothing is stored in plai
   await expect
     .poll(() => tab.page.evaluate(() => ({ ...mls.topics.status, role: mls.topics.role })))
     .toMatchObject({ role: "follower", topics: 2, complete: 2, isCaughtUp: true });
-  const { topics } = await tab.page.evaluate(() => mls.topics.catchUp());
-  expect(topics.map(({ processing }) => processing)).toEqual(["complete", "complete"]);
+  const processing = async () => (await mls.topics.catchUp()).topics.map(({ processing }) => processing);
+  await expect.poll(() => tab.page.evaluate(processing)).toEqual(["complete", "complete"]);
 
   await tab.confirm("send", group, "a canary that was sent");
   await expect.poll(() => alice.texts()).toHaveLength(1);

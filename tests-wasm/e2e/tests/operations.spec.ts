@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
 import { follow, put, refusal } from "../support/hosted.js";
-import { expect, freePort, PRODUCTION, TOKEN, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, PRODUCTION, TOKEN, test } from "../support/programs.js";
 
 const call = (url: string, method = "GET", token = TOKEN) =>
   fetch(url, { method, headers: { authorization: `Bearer ${token}` } });

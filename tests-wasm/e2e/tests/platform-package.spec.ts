@@ -9,7 +9,8 @@ import { openTopics, publish, type TopicsWindow } from "../support/backend.js";
 import { follow, put } from "../support/hosted.js";
 import { servePackage } from "../support/package.js";
 import { INSTALL_COMMAND, linkPlatformPackage, VERSION } from "../support/platform-package.js";
-import { expect, freePort, type Program, type Programs, REMUDA, test } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, type Program, type Programs, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 const HOST = [...REMUDA, "host", "--data", "data", "--listen", "127.0.0.1:0"];

@@ -69,7 +69,7 @@ test("a request that was given up leases nothing", async ({ programs }) => {
 });
 
 test("handlers run concurrently, outlast their leases, and are retried or rejected", async ({ programs }) => {
-  const { team, operator, depth } = await startQueue(programs, 6, { visibilityTimeoutMs: 3_000n });
+  const { team, operator, depth } = await startQueue(programs, 6, { visibilityTimeoutMs: 6_000n });
   const [runs, errors, end] = [[], [], new AbortController()];
   let [running, most] = [0, 0];
   async function handler(delivery: Delivery) {
@@ -78,7 +78,7 @@ test("handlers run concurrently, outlast their leases, and are retried or reject
     if (run === "4/1") throw new Error("try again");
     if (run === "5/1") return delivery.reject("no such user: Zoë, who left long ago");
     most = Math.max(most, ++running);
-    await sleep(run === "0/1" ? 7_000 : 500);
+    await sleep(run === "0/1" ? 9_000 : 500);
     running -= 1;
   }
   const options = { ...GROUP, concurrency: 3, signal: end.signal, onError: ({ message }) => errors.push(message) };

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Locator } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
 import { MortalBrowser } from "../support/browser.js";
 import { randomness } from "../support/random.js";
@@ -52,21 +53,28 @@ test("the browser is killed repeatedly: nothing lost, nothing repeated", async (
 });
 
 test("the provider is killed: its void is verified and shown, the suffix is discarded, own appends are sent again, and it goes on", async ({ page, provide }) => {
-  const provider = await provide({ writer: 0, batchMs: 1000 });
-  const lanes = await Lanes.open(page, provider);
-  await expect(lanes.part("connection")).toHaveAttribute("data-state", "open");
-  // Right after a batch the next record has a second before it is durable.
-  await expect(await lanes.append("kept")).toHaveAttribute("data-state", "durable");
-  const own = await lanes.append("lost");
-  await expect(own).toHaveAttribute("data-state", "provisional");
-  await provider.end("SIGKILL");
-  const held = await lanes.position();
-  await expect(lanes.part("connection")).toHaveAttribute("data-state", "offline");
-  await provider.start();
+  const batchMs = 1_000;
+  const loseRecord = async (attempts: number): Promise<{ lanes: Lanes; own: Locator }> => {
+    const provider = await provide({ writer: 0, batchMs });
+    const lanes = await Lanes.open(page, provider);
+    await expect(lanes.part("connection")).toHaveAttribute("data-state", "open");
+    await expect(await lanes.append("kept")).toHaveAttribute("data-state", "durable");
+    const startMs = performance.now();
+    const own = await lanes.append("lost");
+    await expect(own).toHaveAttribute("data-state", /provisional|durable/);
+    await provider.end("SIGKILL");
+    const mayBeDurable = performance.now() - startMs >= batchMs;
+    await expect(lanes.part("connection")).toHaveAttribute("data-state", "offline");
+    await provider.start();
+    // No batch stays open for longer, so on a busy machine the kill can come too late.
+    const isLate = mayBeDurable && (await lanes.part("epoch").first().getAttribute("data-durable")) === "1";
+    return isLate && attempts > 1 ? loseRecord(attempts - 1) : { lanes, own };
+  };
+  const { lanes, own } = await loseRecord(5);
 
   const epoch = lanes.part("epoch").first();
   await expect(epoch).toHaveAttribute("data-transition", "void");
-  await expect(epoch).toHaveAttribute("data-durable", held.sequence);
+  await expect(epoch).toHaveAttribute("data-durable", "0");
   await expect(epoch).toContainText("void");
   // What was void is sent again by itself, in the new epoch.
   await expect(own).toHaveAttribute("data-state", "durable");

@@ -396,6 +396,9 @@ test("clients of one user with other rights from other URLs each keep their gran
     const remuda = await programs.own(connect(`${team.url}/access?${board}`, { token: "bob", storage }));
     const provider = new RemudaProvider(remuda, board, new Y.Doc());
     programs.cleanups.push(() => provider.doc.destroy());
+    // A session that opens later would ask for the right to send the other board's stored edit.
+    await provider.whenSynced;
+    await expect.poll(() => remuda.status.connection).toBe("open");
     return provider;
   };
   const boards = [await openBoard("roadmap"), await openBoard("hiring")];

@@ -125,6 +125,8 @@ test("a database that refuses every write still opens, reads and prunes", async 
       await a.stored(),
     ];
   });
+  // The worker also fetches its own script, and that request may still be in the handler.
+  await context.unrouteAll({ behavior: "wait" });
   expect(seen).toEqual([["old", "new"], "store/quota", 1, ["new"]]);
 });
 
@@ -200,6 +202,8 @@ test("members get the current key after the provider pruned old key batches", as
       if (generation > 0) await app.demo(0, "control/chain", { operation: "activate-generation" });
     }
     await app.demo(0, "control/collect", { keepMs: 0 });
+    // A user's first `connect` stores a session, and events during that write reach no listener.
+    await (await app.open({ name: "late" })).client.close();
     const members = [await join("away"), await join("late")];
     await app.until(() => members.every((it) => it.opened.includes("opened 3")));
     await members[0].put("current");

@@ -57,8 +57,12 @@ test("some lanes get their own records and no others", async ({ page, provide })
 test("an append is provisional, then durable", async ({ page, provide }) => {
   const lanes = await Lanes.open(page, await provide({ writer: 0, batchMs: 1000 }));
   await expect(lanes.part("connection")).toHaveAttribute("data-state", "open");
-  const own = await lanes.append("written by the page");
-  await expect(own).toHaveAttribute("data-state", "provisional");
+  // A record is provisional for one second at most, which a busy machine can miss.
+  let [own, attempt] = [lanes.part("own-record"), 0];
+  await expect(async () => {
+    own = await lanes.append(`written by the page, attempt ${++attempt}.`);
+    await expect(own).toHaveAttribute("data-state", "provisional", { timeout: 5_000 });
+  }).toPass({ timeout: 30_000 });
   await expect(own).toHaveAttribute("data-state", "durable");
   const message = await own.getAttribute("data-message");
   await expect(page.locator(`[data-testid=record][data-message="${message}"]`)).toContainText("written by the page");

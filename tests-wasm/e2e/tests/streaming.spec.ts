@@ -109,6 +109,9 @@ for (const kind of BACKENDS) test.describe(kind, () => {
     const elsewhere = () => other.evaluate(() => window.topics.messages().next().then(() => null, (error: { code: string }) => error.code));
     expect(await elsewhere()).toBe("delivery/already-active");
     await page.evaluate(() => (window as unknown as { first: AsyncGenerator }).first.return(undefined));
+    // `return` waits only a second for the worker, which frees its lock after its lease.
+    const locks = () => page.evaluate(async () => (await navigator.locks.query()).held!.map(({ name }) => name).join());
+    await expect.poll(locks).not.toContain('"consumer"');
     expect(await elsewhere()).toBeNull();
   });
 

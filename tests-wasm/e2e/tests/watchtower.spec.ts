@@ -23,7 +23,7 @@ test("a feed is followed, across a new key and a reload", async ({ page, provide
   const provider = await provide({ writer: 0, more: ["--feed-backlog", "30"] });
   await open(page, provider);
   await expect(stored(page)).toHaveAttribute("data-item", "30");
-  await page.getByTestId("rotate").click();
+  await Promise.all([page.waitForResponse((response) => response.url().endsWith("/rotate")), page.getByTestId("rotate").click()]);
   await page.getByTestId("publish-text").fill("after a rotation");
   await page.getByTestId("publish-send").click();
   const first = item(page).first();
@@ -167,7 +167,12 @@ for (const [lie, code] of Object.entries(LIES)) {
     // Trying again, whatever it is told: nothing moves without its item.
     await page.getByTestId("again").click();
     await page.waitForTimeout(500);
-    expect(await sequence.getAttribute("data-sequence")).toBe(await stored(page).getAttribute("data-item"));
+    // The page may draw between two reads.
+    const [position, items] = await sequence.evaluate((standing) => [
+      standing.getAttribute("data-sequence"),
+      document.querySelector('[data-testid="stored"]')!.getAttribute("data-item"),
+    ]);
+    expect(position).toBe(items);
   });
 }
 

@@ -2,7 +2,8 @@
 import { basename, dirname, join } from "node:path";
 import { mergeTests } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
-import { expect, freePort, PRODUCTION, test as withPrograms } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
+import { expect, PRODUCTION, test as withPrograms } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { test as withMembers } from "../support/wiki.js";
 

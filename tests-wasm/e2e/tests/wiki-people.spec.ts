@@ -5,7 +5,7 @@ import { connect } from "remuda";
 import { putFile } from "remuda/files";
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
-import { freePort } from "../support/programs.js";
+import { freePort } from "../support/ports.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import type { Member } from "../support/wiki.js";

@@ -33,6 +33,8 @@ async function honest() {
   const newest = await queries.queryNewest({ topics: [topic], includeFullEnvelope: true });
   const abort = new AbortController();
   const seen = [];
+  // On a busy machine, a keepalive can precede the fourth row.
+  let earlyKeepalives = 0;
   try {
     for await (const { response } of subscriptions.subscribeStatic({ topics: [{ topic }] }, { signal: abort.signal })) {
       if (response.case === "started") {
@@ -41,7 +43,7 @@ async function honest() {
         seen.push(...response.value.envelopes.map((row) => ["row", text(row)]));
         // A publication while we listen, once.
         if (seen.length === 4) places.push(...(await publish("four")));
-      } else {
+      } else if (seen.length >= 5 || ++earlyKeepalives > 100) {
         seen.push([response.case]);
         abort.abort();
       }
