@@ -164,7 +164,9 @@ for (const release of releasesWith("host")) {
       expect(await access.deadLetter(jobs("bob"), "work", "workers", "redrive")).toMatchObject(expected.deadLetter);
       await crash();
       expect(attempts(await access.consume(jobs("alice"), "work", "workers", ["ack"]))).toEqual(["dead 1"]);
-      expect(attempts(await access.consume(jobs("alice"), "mail", "senders", ["ack"]))).toEqual(["lapsed 2"]);
+      // This group's leases last a second, so the second one can lapse too.
+      const mail = attempts(await access.consume(jobs("alice"), "mail", "senders", ["ack"]));
+      expect(mail).toEqual([expect.stringMatching(/^lapsed [23]$/)]);
     });
 
     await expectWatchToResume(deployment, "jobs", expected.audits.jobs, () =>
