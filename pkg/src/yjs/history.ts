@@ -33,6 +33,8 @@ export class History {
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
   proofError: RemudaError | null = null;
+  /** How many catch-ups may have taken content on the provider's word. A proof that began before one does not cover it. */
+  indexReads = 0;
   #attempts = 0;
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
   #missingAt: string | null = null;
@@ -111,6 +113,7 @@ export class History {
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
     const needsMore = this.problem || (!canReplay() && head.last > replica.place);
+    if (needsMore || (!canReplay() && replica.place < (checkpoint?.place ?? ""))) this.indexReads += 1;
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub, contents?.snapshot) : null;
     // The bundled page starts after the bundled snapshot.

@@ -27,6 +27,7 @@ interface Part {
   document: Document;
   through: PlaceKey;
   rollbacks: number;
+  indexReads: number;
   joiner: Joiner;
 }
 
@@ -80,25 +81,30 @@ export class Prover {
   #replay(documents: Document[]): Promise<void> {
     let parts: Part[] = documents.map((document) => {
       const { place, rollbacks } = document.replica;
-      return { document, through: place, rollbacks, joiner: new Joiner() };
+      return { document, through: place, rollbacks, indexReads: document.history.indexReads, joiner: new Joiner() };
     });
+    // Over long-poll the replay itself can interrupt `synced`, so that alone does not end a part.
+    const current = (): Part[] => {
+      parts = parts.filter(
+        ({ document, rollbacks, indexReads }) =>
+          document.replica.rollbacks === rollbacks && document.history.indexReads === indexReads,
+      );
+      return parts;
+    };
     return replay(this.hub.remuda, {
       lanes: [...new Set(documents.map(({ lane }) => lane))],
       after: documents[0]?.replica.unproven?.after ?? null,
       signal: this.signal,
       onBatch: (batch) => {
         this.#budget -= 1;
-        for (const part of parts) take(part, batch);
+        for (const part of current()) take(part, batch);
       },
       onEnd: (place) => {
-        for (const { document, through } of parts)
+        for (const { document, through } of current())
           if (document.replica.unproven && place >= through) document.replica.prove(null, true);
       },
-      // Over long-poll the replay itself can interrupt `synced`, so that does not end it.
       isDone: () => {
-        parts = parts.filter(
-          ({ document, rollbacks }) => this.#wantsProof(document) && document.replica.rollbacks === rollbacks,
-        );
+        parts = current().filter(({ document }) => this.#wantsProof(document));
         return parts.length === 0;
       },
     });
