@@ -153,7 +153,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   /**
-   * Whether the provider is connected and `doc` holds everything that the stream held on connecting.
+   * Whether the provider is connected and `doc` holds everything that the stream held when connecting began.
    * After a rollback it is false until the stream has the lost content again.
    */
   get synced(): boolean {

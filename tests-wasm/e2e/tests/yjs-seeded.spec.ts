@@ -8,7 +8,7 @@ const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
 const ROOMS = ["first", "second"];
 const MIX = { type: 900, paste: 10, destroy: 36, offline: 20, retention: 16, reload: 10, crash: 4, join: 2, remove: 2 };
 
-/** `marks` became durable at `atMs`, or were in a document that said `synced` in a connection made at `atMs`. */
+/** `marks` became durable at `atMs`, or were in a document that said `synced` in a connection begun at `atMs`. */
 interface Observation {
   kind: "durable" | "synced";
   room: string;
@@ -21,7 +21,12 @@ function openInPage(room: string): Promise<void> {
   team.provider?.destroy();
   const provider = team.open(room);
   let atMs = Date.now();
-  provider.on("status", () => (atMs = Date.now()));
+  let isFirst = true;
+  provider.on("status", ({ status }) => {
+    // The first connection asks for the document before it is `connected`. Later ones ask afterwards.
+    if (!isFirst || status !== "connected") atMs = Date.now();
+    isFirst &&= status === "connecting";
+  });
   provider.on("synced", (isSynced) => {
     if (isSynced) observe({ kind: "synced", room, atMs, marks: [...provider.doc.getMap("marks").keys()] });
   });
