@@ -1,30 +1,23 @@
-import type {
-  Batch,
-  Checkpoint,
-  FollowedEvent,
-  Heads,
-  HeadsQuery,
-  Permissions,
-  PlaceKey,
-} from "../cbqs/store/types.js";
+import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
-import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
+import { CatchUps } from "./catch-ups.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
-import type { Replica } from "./replica.js";
-import { isRewritten, isRolledBack, replaces } from "./rollback.js";
-import { Alarm, inParallel, serialized } from "./scheduling.js";
+import { replaces } from "./rollback.js";
+import { Alarm, endsWithin, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
 
 /** A checkpoint carries a proof for each subscribed lane. Above this many, the whole stream is usually smaller. */
 const MANY_LANES = 32;
 /** How long a closed document's lane stays subscribed. */
 const LINGER_MS = 2_000;
+/** How long a catch-up may hold up other documents. Those that open within it share the next request and subscription. */
+const PATIENCE_MS = 500;
 
 interface Subscription {
   id: string;
@@ -46,6 +39,7 @@ interface Subscription {
 export class Follower {
   readonly documents = new Set<Document>();
   readonly #tail: Tail;
+  readonly #catchUps: CatchUps;
   readonly #alarm: Alarm;
   #subscription: Subscription | null = null;
   /** True from before the first session opens until the first subscription ends or goes live. */
@@ -53,12 +47,10 @@ export class Follower {
   #heads: Heads | null = null;
   /** The code that ended the last subscription. */
   #refusal = "";
-  /** Whether the provider has failed to answer the route `open` in this connection. Earlier releases lack it. */
-  #lacksBundles = false;
+  /** Whether it subscribes to the whole stream instead of the documents' lanes. */
+  #isWide = false;
   /** A provider is restored between connections, so a second mismatch in one connection is a false proof. */
   readonly #rolledBack = new WeakSet<Document>();
-  /** The replicas whose last batch was compared with the provider's in this connection. */
-  readonly #compared = new WeakSet<Replica>();
 
   constructor(
     private readonly hub: Hub,
@@ -66,24 +58,26 @@ export class Follower {
   ) {
     this.#isEarly = !hub.isOpen;
     this.#tail = new Tail(hub.remuda, this.documents, signal);
+    this.#catchUps = new CatchUps(
+      hub,
+      {
+        documents: this.documents,
+        hasMany: () => this.documents.size > MANY_LANES,
+        onHeads: (heads) => this.#takeHeads(heads),
+        rollBack: (document) => this.#rollBack(document),
+      },
+      signal,
+    );
     this.#alarm = new Alarm(signal, this.wake);
     signal.addEventListener("abort", () => this.#unsubscribe());
   }
 
   remove(document: Document): void {
+    this.#catchUps.outdate(document);
     if (this.documents.delete(document)) this.#alarm.within(this.documents.size > 0 ? LINGER_MS : 0);
   }
 
-  readonly wake = serialized(async () => {
-    try {
-      await abortable({ signal: this.signal }, () => this.#reconcile());
-    } catch (thrown) {
-      const error = RemudaError.from(thrown);
-      if (this.signal.aborted || (!this.hub.isOpen && error.code === "client/no-session")) return;
-      for (const { history } of this.documents) if (!history.synced) history.fail(error);
-    }
-    this.#evaluate();
-  });
+  readonly wake = serialized(() => this.#attempt(() => this.#reconcile()));
 
   onBatch(batch: FollowedEvent): void {
     const subscription = this.#subscription;
@@ -136,7 +130,9 @@ export class Follower {
     return [...this.documents].filter(({ lane }) => lanes === null || lanes?.has(lane));
   }
 
-  #isStale({ history, replica }: Document): boolean {
+  #isStale(document: Document): boolean {
+    const { history, replica } = document;
+    if (this.#catchUps.has(document)) return false;
     // A key may still be on its way while the first session opens, so a retry would only hasten the report.
     if (history.problem) return this.hub.isOpen && history.retryAtMs <= performance.now();
     return history.target === null || history.acceptsGap || replica.place < (this.#subscription?.place ?? "");
@@ -152,12 +148,27 @@ export class Follower {
       if (isFollowing) document.history.evaluate();
       document.changed();
     }
-    for (const { history } of this.documents)
-      if (history.problem && this.hub.isOpen) this.#alarm.within(Math.max(0, history.retryAtMs - performance.now()));
+    for (const document of this.documents) {
+      const { problem, retryAtMs } = document.history;
+      if (problem && this.hub.isOpen && !this.#catchUps.has(document))
+        this.#alarm.within(Math.max(0, retryAtMs - performance.now()));
+    }
+  }
+
+  /** A failure of `step` fails the documents that are not synced. */
+  async #attempt(step: () => Promise<void>): Promise<void> {
+    try {
+      await abortable({ signal: this.signal }, step);
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      if (this.signal.aborted || (!this.hub.isOpen && error.code === "client/no-session")) return;
+      for (const { history } of this.documents) if (!history.synced) history.fail(error);
+    }
+    this.#evaluate();
   }
 
   async #reconcile(): Promise<void> {
-    const { hub, signal } = this;
+    const { hub } = this;
     const { lanes, canAppend } = await this.#permissions();
     const granted = lanes && new Set(lanes);
     hub.canAppend = canAppend;
@@ -166,17 +177,23 @@ export class Follower {
       if (granted?.has(document.lane) === false)
         hub.detach(document, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
     }
-    const isWide = !granted && this.documents.size > MANY_LANES;
-    this.#tail.update(isWide, granted);
+    this.#isWide = !granted && this.documents.size > MANY_LANES;
+    this.#tail.update(this.#isWide, granted);
     await this.#confirm();
     const stale = [...this.documents].filter((document) => this.#isStale(document));
-    const early = stale.filter(({ early }) => early);
-    await Promise.all([
-      ...early.map(async (document) => this.#catchUp([document], await this.#takeEarly(document))),
-      this.#catchUp(stale.filter((document) => !early.includes(document))),
-    ]);
-    signal.throwIfAborted();
-    await this.#subscribe(isWide);
+    await this.#subscribeAfter(this.#catchUps.run(stale), PATIENCE_MS);
+  }
+
+  /**
+   * Subscribes when `catchUp` has ended, or after `waitMs` for the documents that it has finished by then.
+   * It then continues in the background. The wait doubles, because each new subscription may replay the same batches.
+   */
+  async #subscribeAfter(catchUp: Promise<void>, waitMs: number): Promise<void> {
+    const hasEnded = await endsWithin(catchUp, waitMs);
+    this.signal.throwIfAborted();
+    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, 2 * waitMs)).then(this.wake);
+    this.#catchUps.release();
+    await this.#subscribe();
   }
 
   /** A lane outside the grant first tries one renewal, because the user may have been invited since. */
@@ -200,85 +217,10 @@ export class Follower {
     if (!subscription.isConfirmed && !subscription.isAnchored) this.#restart();
   }
 
-  #takeEarly(document: Document): Promise<Bundle | null> | undefined {
-    const { early, replica } = document;
-    document.early = null;
-    return early?.(this.hub.remuda, replica);
-  }
-
-  /** Asks for the heads of `query`, and for the content of `wanted`. */
-  async #bundle(query: HeadsQuery, wanted: Document[]): Promise<Bundle | null> {
-    if (wanted.length === 0 || this.#lacksBundles) return null;
-    const open = wanted.map(({ lane, replica }) => ({ lane, after: replica.place }));
-    const named = new Set(open.map(({ lane }) => lane));
-    const others = (lanes: string[] = []): string[] => lanes.filter((lane) => !named.has(lane));
-    const bundle = await getBundle(
-      (body) => this.hub.remuda.worker.call("getBundle", [body], this.signal),
-      { ...query, lanes: others(query.lanes), documents: others(query.documents) },
-      open,
-    );
-    this.#lacksBundles = !bundle;
-    return bundle;
-  }
-
-  async #catchUp(stale: Document[], early?: Bundle | null): Promise<void> {
-    if (stale.length === 0) return;
-    const { hub, signal } = this;
-    const known = new Map(
-      stale.map((document) => [document, { end: document.replica.end, last: document.replica.last }]),
-    );
-    const query = {
-      lanes: stale.map(({ lane }) => lane),
-      documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
-      replay: REPLAY_RECORDS,
-      epoch: Math.min(...stale.map(({ epoch }) => epoch ?? Infinity)),
-    };
-    // A retry decides from the heads whether it downloads anything again.
-    const wanted = stale.filter(({ history, options }) => !history.problem && !options.snapshots);
-    const bundle = early ?? (await this.#bundle(query, wanted));
-    const heads = await hub.remuda.worker.call("heads", [query, bundle?.heads], signal).catch((thrown: unknown) => {
-      signal.throwIfAborted();
-      // Edits still flow without the store, but nothing shows that the document is complete.
-      for (const { history } of stale.filter((document) => this.documents.has(document))) {
-        history.target = NEVER;
-        history.fail(RemudaError.from(thrown));
-      }
-    });
-    if (!heads) return;
+  #takeHeads(heads: Heads): void {
     if (!this.#heads && !this.#subscription?.isAnchored) this.#unsubscribe();
     this.#heads = heads;
-    hub.noteGeneration(heads.generation);
-    await inParallel(stale, async (document) => {
-      if (signal.aborted || !this.documents.has(document)) return;
-      for (const item of heads.transitions)
-        if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
-      document.epoch = heads.epoch;
-      try {
-        if (await this.#hasLost(document, heads, known.get(document) ?? document.replica)) this.#rollBack(document);
-      } catch (thrown) {
-        if (signal.aborted || !document.isAttached) return;
-        document.history.target = NEVER;
-        return document.history.fail(RemudaError.from(thrown));
-      }
-      await document.history.catchUp(hub, heads, signal, bundle?.contents[wanted.indexOf(document)]);
-      if (!document.isAttached) document.history.reset();
-    });
-  }
-
-  async #hasLost(
-    { lane, replica, history }: Document,
-    heads: Heads,
-    known: Pick<Replica, "end" | "last">,
-  ): Promise<boolean> {
-    const head = heads.lanes.find((entry) => entry.lane === lane);
-    if (isRolledBack(heads, head, known)) return true;
-    // A replay compares checkpoints. Among many documents, one whose last batch is in its place costs no request.
-    const isReplayed = !history.problem && replica.place >= heads.replayFrom;
-    const isUnchanged = head?.last === known.last && this.documents.size > MANY_LANES;
-    if (isReplayed || isUnchanged || this.#compared.has(replica)) return false;
-    const hasLost = await isRewritten(this.hub.remuda, lane, replica);
-    this.#compared.add(replica);
-    return hasLost;
+    this.hub.noteGeneration(heads.generation);
   }
 
   #rollBack(document: Document): void {
@@ -288,7 +230,7 @@ export class Follower {
   }
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
-  async #subscribe(isWide: boolean): Promise<void> {
+  async #subscribe(): Promise<void> {
     const [current, heads] = [this.#subscription, this.#heads];
     const ready = [...this.documents].filter(({ history }) => history.target !== null);
     if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
@@ -298,7 +240,7 @@ export class Follower {
       .sort((one, other) => (one.place < other.place ? -1 : 1));
     const start: Checkpoint | null = starts[0] ? starts[0].end : (heads?.checkpoint ?? null);
     const place = start?.place ?? "";
-    const lanes = isWide ? null : new Set(ready.map(({ lane }) => lane));
+    const lanes = this.#isWide ? null : new Set(ready.map(({ lane }) => lane));
     const hasLanes =
       current?.lanes?.size === lanes?.size && [...(lanes ?? [])].every((lane) => current?.lanes?.has(lane));
     if (current && hasLanes && (starts.length === 0 || current.place <= place)) return;

@@ -95,7 +95,7 @@ export class History {
       if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
       replica.last = later(replica.last, head.last);
       publisher.noteIndex(head);
-      await this.#fetch(hub, heads, head, contents?.after === replica.place ? contents : undefined);
+      await this.#fetch(hub, heads, head, signal, contents?.after === replica.place ? contents : undefined);
     } catch (thrown) {
       problem = RemudaError.from(thrown);
     }
@@ -107,13 +107,14 @@ export class History {
     else this.document.changed();
   }
 
-  async #fetch(hub: Hub, { checkpoint, replayFrom }: Heads, head: LaneHead, contents?: Contents): Promise<void> {
+  async #fetch(hub: Hub, heads: Heads, head: LaneHead, signal: AbortSignal, contents?: Contents): Promise<void> {
+    const { checkpoint, replayFrom } = heads;
     const { replica, lane, options } = this.document;
     const { acceptsGap } = this;
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
     const needsMore = this.problem || (!canReplay() && head.last > replica.place);
-    if (needsMore || (!canReplay() && replica.place < (checkpoint?.place ?? ""))) this.indexReads += 1;
+    if (needsMore || (!canReplay() && replica.place < (checkpoint?.place ?? ""))) this.#beginIndexRead();
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub, contents?.snapshot) : null;
     // The bundled page starts after the bundled snapshot.
@@ -128,7 +129,7 @@ export class History {
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {
-      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after, page]);
+      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after, page], signal);
       page = undefined;
       const end = batches.at(-1)?.end.place ?? expired;
       if (end <= after || (!problem && isMissing(expired)))
@@ -147,6 +148,15 @@ export class History {
     this.acceptsGap = false;
     this.document.addVerified([GAP_ACCEPTED], null);
     this.document.publisher.replace();
+  }
+
+  /** Ends a running proof. The document is not synced until this catch-up has ended, so no other proof starts. */
+  #beginIndexRead(): void {
+    this.indexReads += 1;
+    if (this.problem) return;
+    this.target = null;
+    this.synced = false;
+    this.document.changed();
   }
 
   /** Takes a page that has every batch of the stream after the replica's end. */

@@ -47,6 +47,15 @@ export function serialized(task: () => Promise<void>): () => void {
   };
 }
 
+/** Whether `work` resolves within `ms`. Rejects if it rejects in that time. */
+export function endsWithin(work: Promise<unknown>, ms: number): Promise<boolean> {
+  let timer: ReturnType<typeof setTimeout>;
+  const late = new Promise<boolean>((resolve) => {
+    timer = setTimeout(resolve, ms, false);
+  });
+  return Promise.race([work.then(() => true), late]).finally(() => clearTimeout(timer));
+}
+
 /** Runs `task` for each item, eight at a time. */
 export async function inParallel<T>(items: T[], task: (item: T) => Promise<void>): Promise<void> {
   const queue = items.values();

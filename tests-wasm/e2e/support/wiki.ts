@@ -18,9 +18,9 @@ export class Member {
   }
 
   /** Everything that is shown is proven, and everything that was written is durable. */
-  async verified(timeout = 20_000): Promise<void> {
+  async verified(): Promise<void> {
     const state = () => this.part("badge").evaluate((badge) => [badge.dataset["tone"], ...[...document.querySelectorAll(".badge, .note, .alarm")].map((part) => part.textContent.trim())].join(" | "));
-    await expect.poll(state, { message: "the badge", timeout, intervals: [100] }).toMatch(/^good/);
+    await expect.poll(state, { message: "the badge", timeout: 20_000, intervals: [100] }).toMatch(/^good/);
   }
 
   part(id: string): Locator {

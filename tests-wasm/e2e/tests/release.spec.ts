@@ -53,9 +53,7 @@ test("c33c22d: a wiki opens whole after a key change and after its records expir
   page,
   provide,
 }) => {
-  test.setTimeout(300_000);
-  // The wiki reads its 465 documents meanwhile, and the open one is synced together with them.
-  const allPagesMs = 90_000;
+  test.setTimeout(120_000);
   const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "wiki-expired"), page, provide, WIKI);
   const member = new Member(context, page);
   // The second database is empty, so it shows what a new browser receives.
@@ -66,9 +64,9 @@ test("c33c22d: a wiki opens whole after a key change and after its records expir
     await member.sees("In the snapshot.");
     await member.sees("Only in the browser.");
     await expect(member.part("comment")).toContainText("An old comment.");
-    await member.verified(allPagesMs);
+    await member.verified();
     await member.open("Expenses");
-    await member.verified(allPagesMs);
+    await member.verified();
     await expect.poll(() => page.evaluate(() => JSON.stringify(localStorage))).not.toContain("rotationSeed");
   }
 });

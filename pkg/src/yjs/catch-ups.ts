@@ -1,0 +1,134 @@
+import type { Heads, HeadsQuery } from "../cbqs/store/types.js";
+import { RemudaError } from "../common/error.js";
+import { NEVER } from "../common/place.js";
+import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
+import type { Document } from "./document.js";
+import type { Hub } from "./hub.js";
+import type { Replica } from "./replica.js";
+import { isRewritten, isRolledBack } from "./rollback.js";
+import { inParallel } from "./scheduling.js";
+
+export interface CatchUpOwner {
+  /** The documents that still want their content. */
+  documents: ReadonlySet<Document>;
+  /** Whether there are too many documents to make a request for each unchanged one. */
+  hasMany(): boolean;
+  onHeads(heads: Heads): void;
+  rollBack(document: Document): void;
+}
+
+type Known = Pick<Replica, "end" | "last">;
+
+/** Brings documents up to the stream's head over HTTP, for the length of one connection. Several runs may overlap. */
+export class CatchUps {
+  /** An `outdated` document has left since its heads were requested. */
+  readonly #states = new Map<Document, "running" | "outdated" | "done">();
+  /** The replicas whose last batch was compared with the provider's in this connection. */
+  readonly #compared = new WeakSet<Replica>();
+  /** Whether the provider has failed to answer the route `open` in this connection. Earlier releases lack it. */
+  #lacksBundles = false;
+
+  constructor(
+    private readonly hub: Hub,
+    private readonly owner: CatchUpOwner,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** True from the start of a document's catch-up until the first `release` after its end. */
+  has(document: Document): boolean {
+    return this.#states.has(document);
+  }
+
+  /** Forgets the catch-ups that have ended. */
+  release(): void {
+    for (const [document, state] of this.#states) if (state === "done") this.#states.delete(document);
+  }
+
+  /** The document has left. If it returns, its running catch-up does not count, because the stream may have grown. */
+  outdate(document: Document): void {
+    if (this.#states.get(document) === "running") this.#states.set(document, "outdated");
+  }
+
+  /** The documents share one request, except those that have asked early. Each document records its own failure. */
+  async run(documents: Document[]): Promise<void> {
+    for (const document of documents) this.#states.set(document, "running");
+    const early = documents.filter(({ early }) => early);
+    await Promise.all([
+      ...early.map(async (document) => this.#catchUp([document], await this.#takeEarly(document))),
+      this.#catchUp(documents.filter((document) => !early.includes(document))),
+    ]);
+  }
+
+  #takeEarly(document: Document): Promise<Bundle | null> | undefined {
+    const { early, replica } = document;
+    document.early = null;
+    return early?.(this.hub.remuda, replica);
+  }
+
+  /** Asks for the heads of `query`, and for the content of `wanted`. */
+  async #bundle(query: HeadsQuery, wanted: Document[]): Promise<Bundle | null> {
+    if (wanted.length === 0 || this.#lacksBundles) return null;
+    const open = wanted.map(({ lane, replica }) => ({ lane, after: replica.place }));
+    const named = new Set(open.map(({ lane }) => lane));
+    const others = (lanes: string[] = []): string[] => lanes.filter((lane) => !named.has(lane));
+    const bundle = await getBundle(
+      (body) => this.hub.remuda.worker.call("getBundle", [body], this.signal),
+      { ...query, lanes: others(query.lanes), documents: others(query.documents) },
+      open,
+    );
+    this.#lacksBundles = !bundle;
+    return bundle;
+  }
+
+  async #catchUp(stale: Document[], early?: Bundle | null): Promise<void> {
+    if (stale.length === 0) return;
+    const { hub, owner, signal } = this;
+    const items = stale.map((document) => ({ document, end: document.replica.end, last: document.replica.last }));
+    const query = {
+      lanes: stale.map(({ lane }) => lane),
+      documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
+      replay: REPLAY_RECORDS,
+      epoch: Math.min(...stale.map(({ epoch }) => epoch ?? Infinity)),
+    };
+    // A retry decides from the heads whether it downloads anything again.
+    const wanted = stale.filter(({ history, options }) => !history.problem && !options.snapshots);
+    const bundle = early ?? (await this.#bundle(query, wanted));
+    const answer = hub.remuda.worker.call("heads", [query, bundle?.heads], signal).then((heads) => {
+      owner.onHeads(heads);
+      return heads;
+    });
+    await Promise.allSettled([answer]);
+    await inParallel(items, async ({ document, ...known }) => {
+      const isWanted = (): boolean => !signal.aborted && owner.documents.has(document);
+      try {
+        const heads = await answer;
+        if (!isWanted()) return;
+        for (const item of heads.transitions)
+          if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
+        document.epoch = heads.epoch;
+        if (await this.#hasLost(document, heads, known)) owner.rollBack(document);
+        await document.history.catchUp(hub, heads, signal, bundle?.contents[wanted.indexOf(document)]);
+      } catch (thrown) {
+        if (!isWanted()) return;
+        // Edits still flow without the store, but nothing shows that the document is complete.
+        document.history.target = NEVER;
+        document.history.fail(RemudaError.from(thrown));
+      } finally {
+        if (!signal.aborted && this.#states.get(document) === "outdated") document.history.reset();
+        this.#states.set(document, "done");
+      }
+    });
+  }
+
+  async #hasLost({ lane, replica, history }: Document, heads: Heads, known: Known): Promise<boolean> {
+    const head = heads.lanes.find((entry) => entry.lane === lane);
+    if (isRolledBack(heads, head, known)) return true;
+    // A replay compares checkpoints. Among many documents, one whose last batch is in its place costs no request.
+    const isReplayed = !history.problem && replica.place >= heads.replayFrom;
+    const isUnchanged = head?.last === known.last && this.owner.hasMany();
+    if (isReplayed || isUnchanged || this.#compared.has(replica)) return false;
+    const hasLost = await isRewritten(this.hub.remuda, lane, replica);
+    this.#compared.add(replica);
+    return hasLost;
+  }
+}
