@@ -5,7 +5,7 @@ import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import type { Replica } from "./replica.js";
-import { isRewritten, isRolledBack } from "./rollback.js";
+import { isRewritten, isRolledBack, type Known } from "./rollback.js";
 import { inParallel } from "./scheduling.js";
 
 export interface CatchUpOwner {
@@ -16,8 +16,6 @@ export interface CatchUpOwner {
   onHeads(heads: Heads): void;
   rollBack(document: Document): void;
 }
-
-type Known = Pick<Replica, "end" | "last">;
 
 /** Brings documents up to the stream's head over HTTP, for the length of one connection. Several runs may overlap. */
 export class CatchUps {
@@ -34,19 +32,20 @@ export class CatchUps {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** True from the start of a document's catch-up until the first `release` after its end. */
+  /** True from the start of a document's catch-up until it is released. */
   has(document: Document): boolean {
     return this.#states.has(document);
   }
 
-  /** Forgets the catch-ups that have ended. */
-  release(): void {
-    for (const [document, state] of this.#states) if (state === "done") this.#states.delete(document);
+  /** Releases those of `documents` whose catch-up has ended. */
+  release(documents: Document[]): void {
+    for (const document of documents) if (this.#states.get(document) === "done") this.#states.delete(document);
   }
 
   /** The document has left. If it returns, its running catch-up does not count, because the stream may have grown. */
   outdate(document: Document): void {
-    if (this.#states.get(document) === "running") this.#states.set(document, "outdated");
+    this.release([document]);
+    if (this.has(document)) this.#states.set(document, "outdated");
   }
 
   /** The documents share one request, except those that have asked early. Each document records its own failure. */
@@ -114,10 +113,19 @@ export class CatchUps {
         document.history.target = NEVER;
         document.history.fail(RemudaError.from(thrown));
       } finally {
-        if (!signal.aborted && this.#states.get(document) === "outdated") document.history.reset();
-        this.#states.set(document, "done");
+        this.#finish(document);
       }
     });
+  }
+
+  #finish(document: Document): void {
+    const isOutdated = this.#states.get(document) === "outdated";
+    this.#states.set(document, "done");
+    if (!isOutdated || this.signal.aborted) return;
+    this.release([document]);
+    document.history.reset();
+    // It may have returned to another follower.
+    this.hub.wake();
   }
 
   async #hasLost({ lane, replica, history }: Document, heads: Heads, known: Known): Promise<boolean> {
@@ -127,7 +135,7 @@ export class CatchUps {
     const isReplayed = !history.problem && replica.place >= heads.replayFrom;
     const isUnchanged = head?.last === known.last && this.owner.hasMany();
     if (isReplayed || isUnchanged || this.#compared.has(replica)) return false;
-    const hasLost = await isRewritten(this.hub.remuda, lane, replica);
+    const hasLost = await isRewritten(this.hub.remuda, lane, replica, known);
     this.#compared.add(replica);
     return hasLost;
   }

@@ -93,7 +93,7 @@ export class Follower {
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
       history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
-    if ([...this.documents].some((document) => this.#isStale(document))) this.wake();
+    this.#wakeIfStale();
     this.#evaluate();
   }
 
@@ -136,6 +136,10 @@ export class Follower {
     // A key may still be on its way while the first session opens, so a retry would only hasten the report.
     if (history.problem) return this.hub.isOpen && history.retryAtMs <= performance.now();
     return history.target === null || history.acceptsGap || replica.place < (this.#subscription?.place ?? "");
+  }
+
+  #wakeIfStale(): void {
+    if ([...this.documents].some((document) => this.#isStale(document))) this.wake();
   }
 
   #evaluate(): void {
@@ -181,19 +185,22 @@ export class Follower {
     this.#tail.update(this.#isWide, granted);
     await this.#confirm();
     const stale = [...this.documents].filter((document) => this.#isStale(document));
-    await this.#subscribeAfter(this.#catchUps.run(stale), PATIENCE_MS);
+    const catchUp = abortable({ signal: this.signal }, () => this.#catchUps.run(stale));
+    await this.#subscribeAfter(catchUp, stale, PATIENCE_MS);
   }
 
   /**
-   * Subscribes when `catchUp` has ended, or after `waitMs` for the documents that it has finished by then.
+   * Subscribes when `catchUp` has ended, or after `waitMs` for those of its `documents` that are finished by then.
    * It then continues in the background. The wait doubles, because each new subscription may replay the same batches.
    */
-  async #subscribeAfter(catchUp: Promise<void>, waitMs: number): Promise<void> {
+  async #subscribeAfter(catchUp: Promise<void>, documents: Document[], waitMs: number): Promise<void> {
     const hasEnded = await endsWithin(catchUp, waitMs);
     this.signal.throwIfAborted();
-    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, 2 * waitMs)).then(this.wake);
-    this.#catchUps.release();
+    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, documents, 2 * waitMs));
+    this.#catchUps.release(documents);
     await this.#subscribe();
+    // A document may have become stale while its catch-up hid that.
+    this.#wakeIfStale();
   }
 
   /** A lane outside the grant first tries one renewal, because the user may have been invited since. */
@@ -214,7 +221,7 @@ export class Follower {
     if (!subscription?.isLive || subscription.isAnchored || subscription.isConfirmed || !this.#heads) return;
     const { checkpoint } = await this.hub.remuda.worker.call("heads", [{ lanes: [] }], this.signal);
     subscription.isConfirmed = (checkpoint?.place ?? "") === subscription.place;
-    if (!subscription.isConfirmed && !subscription.isAnchored) this.#restart();
+    if (subscription === this.#subscription && !subscription.isConfirmed && !subscription.isAnchored) this.#restart();
   }
 
   #takeHeads(heads: Heads): void {
@@ -232,9 +239,13 @@ export class Follower {
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
   async #subscribe(): Promise<void> {
     const [current, heads] = [this.#subscription, this.#heads];
-    const ready = [...this.documents].filter(({ history }) => history.target !== null);
+    // A document that is catching up neither adds nor removes a lane, and its place is outdated.
+    const ready = [...this.documents].filter((document) =>
+      this.#catchUps.has(document) ? current?.lanes?.has(document.lane) : document.history.target !== null,
+    );
     if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
     const starts = ready
+      .filter((document) => !this.#catchUps.has(document))
       .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#refusal))
       .map(({ replica }) => replica)
       .sort((one, other) => (one.place < other.place ? -1 : 1));

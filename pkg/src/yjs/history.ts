@@ -124,12 +124,14 @@ export class History {
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
     let after = replica.place;
+    const { rollbacks } = replica;
     if (isMissing(head.expired)) {
       problem = unusable ?? documentError("client/history-missing", "records expired before a snapshot had them");
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {
       const { expired, batches } = await hub.remuda.worker.call("history", [lane, after, page], signal);
+      if (replica.rollbacks !== rollbacks) throw documentError("client/stream-rolled-back");
       page = undefined;
       const end = batches.at(-1)?.end.place ?? expired;
       if (end <= after || (!problem && isMissing(expired)))

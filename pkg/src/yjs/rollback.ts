@@ -6,11 +6,13 @@ import { Joiner } from "../documents/message.js";
 import type { Replica } from "./replica.js";
 import { contains, hasOrphans, isUpdate } from "./updates.js";
 
-/** `end` and `last` are those of a replica from before the provider gave this answer. */
+/** A replica's places from before the provider was asked for its heads. A subscription may have moved them since. */
+export type Known = Pick<Replica, "end" | "last">;
+
 export function isRolledBack(
   { checkpoint, transitions }: Heads,
   head: LaneHead | undefined,
-  { end, last }: Pick<Replica, "end" | "last">,
+  { end, last }: Known,
 ): boolean {
   const place = end?.place ?? "";
   return (
@@ -37,8 +39,13 @@ export function replaces({ end, firstSequence }: FollowedEvent, known: Checkpoin
  * A restored provider uses the places of the lost records again, so its index may look right.
  * This reads the lane from the replica's last batch, and compares. A batch that has expired cannot be compared.
  */
-export async function isRewritten({ worker }: Remuda, lane: string, replica: Replica): Promise<boolean> {
-  const { last, place } = replica;
+export async function isRewritten(
+  { worker }: Remuda,
+  lane: string,
+  replica: Replica,
+  { end, last }: Known,
+): Promise<boolean> {
+  const place = end?.place ?? "";
   // A restored provider starts another epoch, so it never rewrites the first one.
   if (last < placeKey(1, 0) || last > place) return false;
   const { expired, batches } = await worker.call("history", [lane, before(last)]);
