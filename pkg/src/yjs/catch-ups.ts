@@ -82,7 +82,10 @@ export class CatchUps {
   async #catchUp(stale: Document[], early?: Bundle | null): Promise<void> {
     if (stale.length === 0) return;
     const { hub, owner, signal } = this;
-    const items = stale.map((document) => ({ document, end: document.replica.end, last: document.replica.last }));
+    const items = stale.map((document) => {
+      const { end, last, rollbacks } = document.replica;
+      return { document, end, last, rollbacks };
+    });
     const query = {
       lanes: stale.map(({ lane }) => lane),
       documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
@@ -105,7 +108,8 @@ export class CatchUps {
         for (const item of heads.transitions)
           if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
         document.epoch = heads.epoch;
-        if (await this.#hasLost(document, heads, known)) owner.rollBack(document);
+        const hasLost = await this.#hasLost(document, heads, known);
+        if (hasLost && document.replica.rollbacks === known.rollbacks) owner.rollBack(document);
         await document.history.catchUp(hub, heads, signal, bundle?.contents[wanted.indexOf(document)]);
       } catch (thrown) {
         if (!isWanted()) return;

@@ -18,6 +18,8 @@ const MANY_LANES = 32;
 const LINGER_MS = 2_000;
 /** How long a catch-up may hold up other documents. Those that open within it share the next request and subscription. */
 const PATIENCE_MS = 500;
+/** The longest time between the end of a catch-up and its subscription. */
+const MAX_WAIT_MS = 8_000;
 
 interface Subscription {
   id: string;
@@ -85,6 +87,8 @@ export class Follower {
     const { end, firstSequence } = batch;
     const startOfEpoch = Number(end.brokerEpoch) === this.#heads?.epoch ? subscription.place : NEVER;
     const after = batch.after ?? (firstSequence > 0n ? placeKey(end.brokerEpoch, firstSequence - 1n) : startOfEpoch);
+    // Only the unsigned heads say that the earlier epochs have no further batch.
+    const isAssumed = !subscription.isAnchored && firstSequence === 0n && end.brokerEpoch > 0n;
     subscription.place = end.place;
     subscription.isAnchored = true;
     subscription.cursor = null;
@@ -92,7 +96,7 @@ export class Follower {
     const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
-      history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
+      history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after, isAssumed);
     this.#wakeIfStale();
     this.#evaluate();
   }
@@ -196,7 +200,8 @@ export class Follower {
   async #subscribeAfter(catchUp: Promise<void>, documents: Document[], waitMs: number): Promise<void> {
     const hasEnded = await endsWithin(catchUp, waitMs);
     this.signal.throwIfAborted();
-    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, documents, 2 * waitMs));
+    const nextMs = Math.min(2 * waitMs, MAX_WAIT_MS);
+    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, documents, nextMs));
     this.#catchUps.release(documents);
     await this.#subscribe();
     // A document may have become stale while its catch-up hid that.
@@ -240,18 +245,16 @@ export class Follower {
   async #subscribe(): Promise<void> {
     const [current, heads] = [this.#subscription, this.#heads];
     // A document that is catching up neither adds nor removes a lane, and its place is outdated.
-    const ready = [...this.documents].filter((document) =>
-      this.#catchUps.has(document) ? current?.lanes?.has(document.lane) : document.history.target !== null,
-    );
+    const ready = [...this.documents].filter((it) => it.history.target !== null && !this.#catchUps.has(it));
+    const retained = this.#followed().filter((document) => this.#catchUps.has(document));
     if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
     const starts = ready
-      .filter((document) => !this.#catchUps.has(document))
       .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#refusal))
       .map(({ replica }) => replica)
       .sort((one, other) => (one.place < other.place ? -1 : 1));
     const start: Checkpoint | null = starts[0] ? starts[0].end : (heads?.checkpoint ?? null);
     const place = start?.place ?? "";
-    const lanes = this.#isWide ? null : new Set(ready.map(({ lane }) => lane));
+    const lanes = this.#isWide ? null : new Set([...ready, ...retained].map(({ lane }) => lane));
     const hasLanes =
       current?.lanes?.size === lanes?.size && [...(lanes ?? [])].every((lane) => current?.lanes?.has(lane));
     if (current && hasLanes && (starts.length === 0 || current.place <= place)) return;

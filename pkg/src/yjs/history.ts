@@ -33,7 +33,7 @@ export class History {
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
   proofError: RemudaError | null = null;
-  /** How many catch-ups may have taken content on the provider's word. A proof that began before one does not cover it. */
+  /** How often content may have been taken on the provider's word. An earlier proof does not cover that content. */
   indexReads = 0;
   #attempts = 0;
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
@@ -78,9 +78,14 @@ export class History {
     }
   }
 
-  /** Takes a batch of the subscription, which directly follows the place `after`. */
-  follow(batch: Batch, after: PlaceKey): void {
-    const unreadable = this.#take([batch], after <= this.document.replica.place);
+  /** Takes a batch of the subscription, which directly follows the place `after`. `isAssumed` says that nothing proves this. */
+  follow(batch: Batch, after: PlaceKey, isAssumed: boolean): void {
+    const { replica } = this.document;
+    if (isAssumed && after <= replica.place && replica.place < batch.end.place) {
+      this.indexReads += 1;
+      replica.unproven ??= { after: replica.end };
+    }
+    const unreadable = this.#take([batch], after <= replica.place);
     this.seen = later(this.seen, batch.end.place);
     if (unreadable && !this.problem) this.fail(unreadable);
   }
@@ -120,7 +125,7 @@ export class History {
     // The bundled page starts after the bundled snapshot.
     let page = unusable ? undefined : contents?.page;
     if (canReplay()) return page && this.#replay(hub, page);
-    if (replica.place < (checkpoint?.place ?? "")) replica.unproven ??= { after: replica.end };
+    if (replica.place < later(checkpoint?.place ?? "", head.last)) replica.unproven ??= { after: replica.end };
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
     let after = replica.place;

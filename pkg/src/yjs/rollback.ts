@@ -7,7 +7,7 @@ import type { Replica } from "./replica.js";
 import { contains, hasOrphans, isUpdate } from "./updates.js";
 
 /** A replica's places from before the provider was asked for its heads. A subscription may have moved them since. */
-export type Known = Pick<Replica, "end" | "last">;
+export type Known = Pick<Replica, "end" | "last" | "rollbacks">;
 
 export function isRolledBack(
   { checkpoint, transitions }: Heads,

@@ -5,7 +5,22 @@ import * as Y from "yjs";
 import { startHosted } from "../support/hosted.js";
 import { expect, type Programs, test } from "../support/programs.js";
 
+/** Without a snapshot, a catch-up rests on the index. Nothing unverified is shown. */
+const INDEX_ONLY: ProviderOptions = { paint: false, snapshots: { get: async () => null, put: async () => {} } };
+
 const textOf = ({ doc }: RemudaProvider): string => doc.getText().toJSON();
+
+const marksOf = ({ doc }: RemudaProvider): string[] => [...doc.getMap().keys()].sort();
+
+/** Changes the provider's answers after the worker has checked their signatures. */
+function falsify({ worker }: Remuda, lies: Record<string, (answer) => unknown>): void {
+  const call = worker.call.bind(worker);
+  worker.call = async (method, ...rest) => {
+    const answer = await call(method, ...rest);
+    lies[method]?.(answer);
+    return answer;
+  };
+}
 
 function gate(): { opened: Promise<void>; open(): void } {
   let open: () => void;
@@ -40,7 +55,14 @@ async function start(programs: Programs) {
     };
     return { slow: open(reader, room, { snapshots: { ...store, get } }), asked: asked.opened, finish: download.open };
   };
-  return { author, reader, open, type, fill, openSlowly };
+  /** Each of these edits can be applied without the others. */
+  const mark = async (name: string): Promise<void> => {
+    const provider = open(author, "page");
+    provider.doc.getMap().set(name, true);
+    await provider.whenDurable();
+  };
+  const restart = (): Promise<unknown> => team.host.end().then(() => team.host.start());
+  return { author, reader, open, type, fill, openSlowly, mark, restart };
 }
 
 for (const count of [1, 40]) {
@@ -112,8 +134,7 @@ test("a proof does not cover the batches that the index supplied after it began"
     if (method === "heads") for (const head of answer.lanes) head.last = firstBatch ||= head.last;
     return answer;
   };
-  // Without a snapshot, the first catch-up rests on the index.
-  const deceived = open(reader, "page", { paint: false, snapshots: { get: async () => null, put: async () => {} } });
+  const deceived = open(reader, "page", INDEX_ONLY);
   await proofBegan.opened;
 
   isStalled = true;
@@ -128,3 +149,40 @@ test("a proof does not cover the batches that the index supplied after it began"
   proof.open();
   expect([await deceived.whenProven(), textOf(deceived)]).toEqual(["proven", "first, left out"]);
 });
+
+test("batches from the index are not proven when the provider withholds its head", async ({ programs }) => {
+  const { reader, open, mark } = await start(programs);
+  await mark("left out");
+  await mark("shown");
+  falsify(reader, {
+    heads: (heads) => Object.assign(heads, { checkpoint: null, replayFrom: "f".repeat(32) }),
+    history: ({ batches }) => batches.splice(0, batches.length - 1),
+  });
+  const deceived = open(reader, "page", INDEX_ONLY);
+  expect([await deceived.whenProven(), marksOf(deceived)]).toEqual(["proven", ["left out", "shown"]]);
+});
+
+for (const earlier of [[], ["left out"]]) {
+  test(`a stream that seems to begin after a restart is proven with its ${earlier.length} earlier edits`, async ({
+    programs,
+  }) => {
+    const { author, reader, open, mark, restart } = await start(programs);
+    for (const name of earlier) await mark(name);
+    await expect.poll(() => author.status.connection).toBe("open");
+    await restart();
+    let isBeforeEdit = true;
+    falsify(reader, {
+      heads(heads) {
+        if (!isBeforeEdit) return;
+        Object.assign(heads, { checkpoint: null, replayFrom: "", transitions: [] });
+        for (const head of heads.lanes) head.last = head.snapshot = "";
+      },
+    });
+    const page = open(reader, "page", INDEX_ONLY);
+    await expect.poll(() => page.synced && page.epoch).toBe(1n);
+    isBeforeEdit = false;
+    await mark("shown");
+    await expect.poll(() => marksOf(page)).toContain("shown");
+    expect([await page.whenProven(), marksOf(page)]).toEqual(["proven", [...earlier, "shown"]]);
+  });
+}
