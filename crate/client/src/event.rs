@@ -251,7 +251,7 @@ pub enum Event {
 /// A verified batch that the engine does not store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FollowedBatch {
-    /// The end of the batch that it provably follows. `None` for the first batch of a subscription from the head.
+    /// The end of the batch or floor that it provably follows. `None` for the first batch from the head or from genesis.
     pub after: Option<FastRecordId>,
     /// Its checkpoint.
     pub receipt: CheckpointReceipt,

@@ -452,6 +452,14 @@ impl Boundary {
         })
     }
 
+    /// The last place that a fast position has passed. Without a checkpoint, that is the end of the previous epoch.
+    pub fn passed(&self) -> Option<FastRecordId> {
+        self.cursor().or_else(|| {
+            let broker_epoch = self.broker_epoch()?.checked_sub(1)?;
+            Some(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence: u64::MAX })
+        })
+    }
+
     /// The last durable record, of either class; `None` where no cursor names it.
     pub fn last_record(&self) -> Option<RecordId> {
         self.cursor().map(RecordId::Fast).or(self.standard_cursor().map(RecordId::Standard))

@@ -139,7 +139,7 @@ impl Engine {
                     ((verifier.waiting() > 0).then_some(now_ms), false);
                 let receipt = batch.receipt();
                 let followed = subscription.is_transient.then(|| FollowedBatch {
-                    after: subscription.boundary.cursor(),
+                    after: subscription.boundary.passed(),
                     receipt: **receipt,
                     records: batch.records().to_vec(),
                 });

@@ -293,6 +293,13 @@ impl Engine {
                 self.admit(key, start, Told::Started)?;
             }
             RangeStep::Join(head) => {
+                // Without a position, the session starts in the epoch of `head`. Signed transitions must lead there.
+                let is_at_genesis = subscription.start == Start::First && subscription.boundary.revision().is_none();
+                if matches!(&subscription.verifier, Some(Verifier::Fast(verifier))
+                    if is_at_genesis && verifier.state().broker_epoch != Some(head.broker_epoch))
+                {
+                    return Err(Refusal::from(ProtocolViolation::EpochWithoutTransition).into());
+                }
                 if let Some(passed) = subscription.passed.take() {
                     self.work.push_front(Work::Range(id, Box::new(RangeStep::Join(head))));
                     self.write(key, passed.passage.into_admission(), passed.told);

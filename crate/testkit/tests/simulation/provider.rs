@@ -53,6 +53,8 @@ pub struct Provider {
     pub forgets_views: bool,
     /// Whether new WebSockets offer pipelining and accept an append whatever became of its predecessor.
     pub breaks_pipelines: bool,
+    /// Changes each page of a range read before it is sent.
+    pub edit_page: fn(&mut remuda_wire::range::RangePage),
 }
 
 struct Running {
@@ -94,6 +96,7 @@ impl Provider {
             running: None,
             forgets_views: false,
             breaks_pipelines: false,
+            edit_page: |_| {},
         };
         provider.restart();
         provider
@@ -208,7 +211,9 @@ impl Provider {
     pub fn read_range(&self, request: &RangeRequest) -> Result<Vec<u8>, RangeFault> {
         let running = self.running.as_ref().ok_or(RangeFault::Transport(TransportError::Offline))?;
         let page = running.wrapper.range(&request.grant, &request.query, request.may_skip).expect("a permitted query");
-        Ok(page.ok_or(RangeFault::Unsupported)?.to_bytes())
+        let mut page = page.ok_or(RangeFault::Unsupported)?;
+        (self.edit_page)(&mut page);
+        Ok(page.to_bytes())
     }
 
     /// The claim that comes with a page.

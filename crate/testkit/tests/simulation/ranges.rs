@@ -5,13 +5,13 @@ use remuda_client::{Archive, EarlierReader, Event, Failure, RangeRequest, Start,
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
-use remuda_position::{history, Anchor, ItemAssurance, PositionKey, StoredItem, StoredItemBody};
+use remuda_position::{history, Anchor, CheckpointEnd, ItemAssurance, PositionKey, StoredItem, StoredItemBody};
 use remuda_verify::audit::{audit, AuditVerdict};
 use remuda_wire::claim::{HeadClaim, LaneHead};
 use remuda_wire::grant::{Verb, Verbs};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes32, Canonical, VersionOne};
+use remuda_wire::{Bytes32, Canonical, List, Signed, VersionOne};
 
 use super::honest::three_lanes;
 use super::provider::{settings, without_ranges};
@@ -245,6 +245,67 @@ fn each_start_gives_its_records_and_then_the_live_ones() {
         if spec.is_fast() {
             assert_eq!(world.position(keys[0]).map(|it| it.anchor()), Some(Anchor::Genesis));
         }
+    });
+}
+
+#[test]
+fn a_start_at_the_first_record_joins_no_epoch_that_the_transitions_did_not_reach() {
+    for batches in [0, 2] {
+        simulate(settings(), 6, async |world| {
+            let spec = three_lanes(world);
+            world.write_batches(&spec.scope(), batches).await;
+            world.restart_twice().await;
+            if batches > 0 {
+                // Only the genesis transition stays.
+                world.provider.edit_page = |page| {
+                    page.entries = List::new(page.entries.iter().take(1).cloned().collect()).expect("one entry");
+                };
+            }
+            let client = world.open_client(Vec::new());
+            let key = world.start(client, &spec, Start::First);
+            world.run_for(2_000).await;
+            let written = world.write_batches(&spec.scope(), 1).await;
+            world.run_for(2_000).await;
+            let (read, failures) = (numbers(&world.items(key)), world.failures(client));
+            if batches == 0 {
+                assert_eq!((read, failures), (written, Vec::new()));
+            } else {
+                assert_eq!(read, Vec::<u64>::new());
+                assert_eq!(world.until_failed(client, key).await.code, "protocol/epoch-without-transition");
+            }
+        });
+    }
+}
+
+#[test]
+fn a_replay_says_that_it_has_passed_a_floor_at_the_start_of_an_epoch() {
+    simulate(without_ranges(), 7, async |world| {
+        let (spec, key) = (three_lanes(world), PositionKey(Bytes32([9; 32])));
+        let client = world.open_client(Vec::new());
+        let followed = |world: &World| {
+            world.clients[client].events.iter().rev().find_map(|(_, event)| match event {
+                Event::Followed { batch, .. } => Some(batch.clone()),
+                _ => None,
+            })
+        };
+        world.with_engine(client, |engine, now_ms| engine.follow(key, spec.clone(), None, now_ms));
+        world.run_for(1_000).await;
+        world.write_batches(&spec.scope(), 1).await;
+        world.run_for(1_000).await;
+        let known = followed(world).expect("a batch").receipt.clone();
+        world.with_engine(client, |engine, now_ms| engine.unsubscribe(key, now_ms));
+        world.write_batches(&spec.scope(), 1).await;
+        world.restart_twice().await;
+
+        // The session answers a cursor that is two epochs old with a floor at sequence 0.
+        let after = CheckpointEnd { broker_epoch: 0, last_sequence: known.last_sequence, digest: known.digest() };
+        world.with_engine(client, |engine, now_ms| engine.replay(key, spec.clone(), Some(after), now_ms));
+        world.run_for(60_000).await;
+        world.write(world.lanes[0]).await;
+        world.run_for(1_000).await;
+        let batch = followed(world).expect("a batch");
+        assert_eq!(batch.receipt.broker_epoch, 2, "{:?}", world.failures(client));
+        assert_eq!(batch.after.map(|id| (id.broker_epoch, id.sequence)), Some((1, u64::MAX)));
     });
 }
 
