@@ -19,6 +19,7 @@ export interface ProofState {
 }
 
 export const PROVEN: ProofState = { unproven: null, isUnprovable: false };
+export const UNPROVEN: ProofState = { unproven: { after: null }, isUnprovable: false };
 export const UNPROVABLE: ProofState = { unproven: null, isUnprovable: true };
 
 /** No entry for a proven history. */

@@ -5,6 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
+import { UNPROVEN } from "../documents/proof-mark.js";
 import type { Row, RowStore } from "../documents/row-store.js";
 import type { EarlyBundle } from "./bundle.js";
 import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
@@ -117,6 +118,8 @@ export class Document {
     await this.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       for (const row of edits) this.edits.restore(row);
+      // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
+      if (this.replica.end && edits.some(({ isLost }) => isLost)) this.replica.weaken(UNPROVEN);
       const isShown = states.every(({ id }) => this.#previewed.includes(id));
       this.#show([...(isShown ? [] : updates), ...edits.map(({ bytes }) => bytes)]);
     });

@@ -1,6 +1,4 @@
 import * as Y from "yjs";
-import { isSigned } from "../authors/magic.js";
-import { authorError } from "../cbqs/author-error.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later } from "../common/place.js";
@@ -8,6 +6,7 @@ import { unpack } from "../documents/content.js";
 import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
+import { authorProblem } from "./author-problem.js";
 import type { Contents } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
@@ -33,8 +32,6 @@ export class History {
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
   proofError: RemudaError | null = null;
-  /** How often content may have been taken on the provider's word. An earlier proof does not cover that content. */
-  indexReads = 0;
   #attempts = 0;
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
   #missingAt: string | null = null;
@@ -81,10 +78,7 @@ export class History {
   /** Takes a batch of the subscription, which directly follows the place `after`. `isAssumed` says that nothing proves this. */
   follow(batch: Batch, after: PlaceKey, isAssumed: boolean): void {
     const { replica } = this.document;
-    if (isAssumed && after <= replica.place && replica.place < batch.end.place) {
-      this.indexReads += 1;
-      replica.unproven ??= { after: replica.end };
-    }
+    if (isAssumed && after <= replica.place && replica.place < batch.end.place) replica.assume();
     const unreadable = this.#take([batch], after <= replica.place);
     this.seen = later(this.seen, batch.end.place);
     if (unreadable && !this.problem) this.fail(unreadable);
@@ -98,7 +92,7 @@ export class History {
     try {
       const head = heads.lanes.find((entry) => entry.lane === lane);
       if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
-      replica.last = later(replica.last, head.last);
+      replica.last = later(head.last, replica.last);
       publisher.noteIndex(head);
       await this.#fetch(hub, heads, head, signal, contents?.after === replica.place ? contents : undefined);
     } catch (thrown) {
@@ -119,13 +113,12 @@ export class History {
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
     const needsMore = this.problem || (!canReplay() && head.last > replica.place);
-    if (needsMore || (!canReplay() && replica.place < (checkpoint?.place ?? ""))) this.#beginIndexRead();
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub, contents?.snapshot) : null;
+    signal.throwIfAborted();
     // The bundled page starts after the bundled snapshot.
     let page = unusable ? undefined : contents?.page;
     if (canReplay()) return page && this.#replay(hub, page);
-    if (replica.place < later(checkpoint?.place ?? "", head.last)) replica.unproven ??= { after: replica.end };
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
     let after = replica.place;
@@ -141,6 +134,7 @@ export class History {
       const end = batches.at(-1)?.end.place ?? expired;
       if (end <= after || (!problem && isMissing(expired)))
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
+      if (!problem && batches.some(({ end }) => end.place > replica.place)) replica.assume();
       const unreadable = this.#take(batches, !problem);
       problem ??= unreadable;
       after = end;
@@ -150,20 +144,12 @@ export class History {
       this.#missingAt = head.expired;
       throw problem;
     }
+    if (checkpoint && checkpoint.place > replica.place) replica.assume();
     replica.advance(checkpoint);
     if (!acceptsGap) return;
     this.acceptsGap = false;
     this.document.addVerified([GAP_ACCEPTED], null);
     this.document.publisher.replace();
-  }
-
-  /** Ends a running proof. The document is not synced until this catch-up has ended, so no other proof starts. */
-  #beginIndexRead(): void {
-    this.indexReads += 1;
-    if (this.problem) return;
-    this.target = null;
-    this.synced = false;
-    this.document.changed();
   }
 
   /** Takes a page that has every batch of the stream after the replica's end. */
@@ -216,14 +202,13 @@ export class History {
     let complete: Batch | undefined;
     for (const batch of batches.filter(({ end }) => end.place > replica.place)) {
       for (const record of batch.records) {
-        const { payload, sealed, generation, problem } = record;
+        const { payload, sealed, generation } = record;
         replica.last = later(replica.last, batch.end.place);
         hub?.noteGeneration(Number(generation));
         if (generation < (hub?.generation ?? 0)) publisher.lastOutdated = batch.end.place;
-        // Skipping a signed record would publish a snapshot without it.
-        if (payload && !record.authorship && isSigned(payload)) unreadable = authorError("client/authors-off");
+        const problem = authorProblem(record);
+        if (problem) unreadable = problem;
         else if (payload) entries.push([payload, Number(batch.committedAtMs), record]);
-        else if (problem) unreadable = authorError(problem);
         else if (!unreadable || sealed === "encryption/no-key") {
           const meaning = `A record of the document cannot be decrypted with a key of generation ${generation}.`;
           unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });
@@ -237,7 +222,8 @@ export class History {
     }
     if (complete) {
       replica.advance(complete.end);
-      replica.joiner.expire(Number(complete.committedAtMs));
+      // The proof may still find the missing parts of an update.
+      if (!replica.unproven) replica.joiner.expire(Number(complete.committedAtMs));
     }
     return unreadable;
   }

@@ -8,12 +8,13 @@
 import { replay } from "../cbqs/store/replay.js";
 import type { FollowedEvent, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { type Entry, Joiner } from "../documents/message.js";
+import { type Entry, Joiner, PART } from "../documents/message.js";
+import { authorProblem } from "./author-problem.js";
 import type { Document } from "./document.js";
 import type { Hub } from "./hub.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
-import { contains, isUpdate } from "./updates.js";
+import { contains, hasOrphans, isUpdate } from "./updates.js";
 
 /** The batches that one connection replays unasked. That is about 2.5 MB for one document. */
 const BUDGET = 5_000;
@@ -27,7 +28,7 @@ interface Part {
   document: Document;
   through: PlaceKey;
   rollbacks: number;
-  indexReads: number;
+  assumptions: number;
   joiner: Joiner;
 }
 
@@ -80,14 +81,14 @@ export class Prover {
   /** Ends when every document is proven or closed, or the budget is used up. `documents` start with the earliest. */
   #replay(documents: Document[]): Promise<void> {
     let parts: Part[] = documents.map((document) => {
-      const { place, rollbacks } = document.replica;
-      return { document, through: place, rollbacks, indexReads: document.history.indexReads, joiner: new Joiner() };
+      const { place, rollbacks, assumptions } = document.replica;
+      return { document, through: place, rollbacks, assumptions, joiner: new Joiner() };
     });
     // Over long-poll the replay itself can interrupt `synced`, so that alone does not end a part.
     const current = (): Part[] => {
       parts = parts.filter(
-        ({ document, rollbacks, indexReads }) =>
-          document.replica.rollbacks === rollbacks && document.history.indexReads === indexReads,
+        ({ document: { replica }, rollbacks, assumptions }) =>
+          replica.rollbacks === rollbacks && replica.assumptions === assumptions,
       );
       return parts;
     };
@@ -97,7 +98,7 @@ export class Prover {
       signal: this.signal,
       onBatch: (batch) => {
         this.#budget -= 1;
-        for (const part of current()) take(part, batch);
+        parts = current().filter((part) => take(part, batch));
       },
       onEnd: (place) => {
         for (const { document, through } of current())
@@ -111,15 +112,29 @@ export class Prover {
   }
 }
 
-/** Takes the next batch of the stream. */
-function take({ document, through, joiner }: Part, { after, end, records, committedAtMs }: FollowedEvent): void {
-  const { replica, lane } = document;
-  if (!replica.unproven || end.place <= startOf(document)) return;
+/** Takes the next batch of the stream. Returns false if the proof cannot continue. */
+function take({ document, through, joiner }: Part, { after, end, records, committedAtMs }: FollowedEvent): boolean {
+  const { replica, lane, history } = document;
+  if (!replica.unproven || end.place <= startOf(document)) return true;
   const own = records.filter((record) => record.lane === lane && end.place <= through);
+  const problem = own.map(authorProblem).find(Boolean);
+  if (problem) {
+    history.proofError = problem;
+    document.report(problem);
+    document.changed();
+    return false;
+  }
   const updates = own.flatMap(({ payload }) => (payload && joiner.take(payload, Number(committedAtMs))) ?? []);
   const missing: Entry[] = updates.filter((it) => isUpdate(it) && !contains(replica.doc, it)).map(updateEntry);
-  if (missing.length > 0) {
-    document.addVerified(missing, null);
+  // The other parts of an update may lie outside this replay, so the replica joins them.
+  const pieces = own.flatMap((it): Entry[] =>
+    it.payload?.[0] === PART ? [[it.payload, Number(committedAtMs), it]] : [],
+  );
+  if (pieces.length > 0) document.addVerified(pieces, null);
+  replica.joiner.expire(Number(committedAtMs));
+  if (missing.length > 0) document.addVerified(missing, null);
+  // An update that waits behind an accepted gap always seems to be missing.
+  if (missing.length > 0 && !(replica.hasAcceptedGap && hasOrphans(replica.doc))) {
     document.publisher.replace();
     document.report(
       new RemudaError({
@@ -132,4 +147,5 @@ function take({ document, through, joiner }: Part, { after, end, records, commit
   // The replay passes expired batches. It then follows a floor that is later than the proven place.
   const isPassed = (after ?? "") > startOf(document);
   replica.prove(end.place < through ? end : null, isPassed || own.some(({ payload }) => !payload));
+  return true;
 }

@@ -30,6 +30,8 @@ export class Replica {
   isUnprovable = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
+  /** Rises when content is taken without a proof. A proof that began earlier does not cover that content. */
+  assumptions = 0;
   readonly joiner = new Joiner();
   attribution = new Attribution();
   #doc: Y.Doc;
@@ -76,14 +78,14 @@ export class Replica {
       this.advance(row.end ?? null);
       this.last = later(this.last, row.last ?? "");
       this.imported ??= row.imported ?? null;
-      this.#weaken({ unproven: row.unproven ?? null, isUnprovable: row.isUnprovable ?? false });
+      this.weaken({ unproven: row.unproven ?? null, isUnprovable: row.isUnprovable ?? false });
     }
     return updates;
   }
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
-    this.#weaken(readMarks(unpack(content)));
+    this.weaken(readMarks(unpack(content)));
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
       this.#doc.gc = false;
@@ -128,6 +130,17 @@ export class Replica {
     if (end && end.place > this.place) this.end = end;
   }
 
+  /** Call it just before `end` moves on the provider's word. */
+  assume(): void {
+    this.weaken({ unproven: { after: this.end }, isUnprovable: false });
+  }
+
+  /** The replica becomes at most as proven as `other`. */
+  weaken(other: ProofState): void {
+    if (other.unproven) this.assumptions += 1;
+    Object.assign(this, weaker(this, other));
+  }
+
   /** No batch is left out through `end`, or through the replica's place if it is null. `hasGap` excepts expired batches. */
   prove(end: ProvenEnd | null, hasGap: boolean): void {
     this.unproven = end && { after: end };
@@ -145,10 +158,6 @@ export class Replica {
   compact(share = Infinity): void {
     const bytes = this.encode();
     if (bytes.length + ROW_BYTES <= share * this.storedBytes) this.rows = [this.#row(bytes)];
-  }
-
-  #weaken(other: ProofState): void {
-    Object.assign(this, weaker(this, other));
   }
 
   #row(bytes: Uint8Array): Row {

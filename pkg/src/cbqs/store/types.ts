@@ -41,7 +41,7 @@ export type FollowSpec = SubscriptionSpec & { id: string; after: Omit<Checkpoint
 export interface FollowedEvent extends Batch {
   type: "followed";
   key: string;
-  /** The end of the previous batch; null for the first batch of a subscription from the head. */
+  /** The end of the previous batch or of a passed floor; null for the first batch from the head or from genesis. */
   after: PlaceKey | null;
   firstSequence: bigint;
   /** The payloads of its `lane-created` records. */
