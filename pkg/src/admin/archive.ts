@@ -65,7 +65,8 @@ export class LaneReader {
     for (let place = after; place < head.last; ) {
       const { expired, batches } = await worker.call("history", [this.lane, place]);
       const last = batches.at(-1)?.end;
-      if (last ? last.place <= place : expired < head.last)
+      const isInOrder = batches.every(({ end }, index) => end.place > (batches[index - 1]?.end.place ?? place));
+      if (last ? !isInOrder : expired < head.last)
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
       if (expired > result.expired) result.expired = expired;
       if (!last) break;

@@ -9,7 +9,7 @@ import { earlier } from "../common/place.js";
 import { isTable } from "../documents/author-table.js";
 import { entriesOf, pack } from "../documents/content.js";
 import { type Entry, encode, Joiner, split, UPDATE } from "../documents/message.js";
-import { readMarks } from "../documents/proof-mark.js";
+import { markEntries, readMarks } from "../documents/proof-mark.js";
 import type { LaneReader } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { requireChecked, tableRecords } from "./copy-authors.js";
@@ -32,12 +32,18 @@ export interface LaneContent {
   end: Checkpoint | null;
   /** The place through which the readable snapshot is whole. It is the start of its unproven part, if it has one. */
   covered: PlaceKey;
+  /** The end of the readable snapshot. */
+  snapshotEnd: Checkpoint | null;
   /** The later batches. */
   places: Set<PlaceKey>;
 }
 
-export async function readLane(reader: LaneReader): Promise<LaneContent> {
-  const file = await reader.current();
+/** With `skipsUnproven`, it does not read the unproven part of the snapshot again, so the result proves nothing. */
+export async function readLane(reader: LaneReader, { skipsUnproven = false } = {}): Promise<LaneContent> {
+  return readAfter(await reader.current(), reader, skipsUnproven);
+}
+
+async function readAfter(file: Uint8Array | null, reader: LaneReader, skipsUnproven: boolean): Promise<LaneContent> {
   const opened = file && (await reader.open(file));
   const snapshot = opened instanceof RemudaError ? null : opened;
   const base = snapshot && entriesOf(snapshot.content);
@@ -45,9 +51,13 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
   // The snapshot's author may have lacked edits that the index hid, so its unproven part is read again.
   const { unproven } = readMarks(base ?? []);
   const covered = unproven ? earlier(after, unproven.after?.place ?? "") : after;
-  const { batches, expired, end, snapshot: indexed } = await reader.records(covered);
-  if (indexed && !file)
+  const { batches, expired, end, snapshot: indexed } = await reader.records(skipsUnproven ? after : covered);
+  if (indexed && !file) {
+    // A writer may have published the first snapshot meanwhile.
+    const first = await reader.current();
+    if (first) return readAfter(first, reader, skipsUnproven);
     throw adminError("admin/copy-incomplete", `the snapshot of lane ${reader.lane} is listed, but not served`);
+  }
   const content = {
     entries: base ?? [],
     hasSnapshot: file !== null,
@@ -55,6 +65,7 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
     unreadable: 0,
     end,
     covered,
+    snapshotEnd: snapshot && base ? snapshot.end : null,
     places: new Set(batches.map(({ end }) => end.place)),
   };
   for (const { records, committedAtMs, end } of batches) {
@@ -71,24 +82,26 @@ export async function readLane(reader: LaneReader): Promise<LaneContent> {
 /**
  * Appends the updates that the target lacks, verifies them, and publishes a snapshot with `marks`.
  * Records with authors follow that snapshot, as in the source. Only a client with Yjs can add them to its table of authors.
+ * `isShared` says that members may write to the target. Its index may hide their edits, so readers must prove that lane.
  */
 export async function copyDocument(
   entries: Entry[],
   target: LaneReader,
-  { partBytes, marks }: { partBytes?: number; marks: Entry[] },
+  { partBytes, marks, isShared }: { partBytes?: number; marks: Entry[]; isShared?: boolean },
 ): Promise<void> {
   const { remuda, lane } = target;
   const all = [...(await updatesOf(entries))];
   const firstChecked = remuda.worker.layer ? all.findIndex(([, { isChecked }]) => isChecked) : -1;
   const [base, later] = firstChecked >= 0 ? [all.slice(0, firstChecked), all.slice(firstChecked)] : [all, []];
-  let copy = await readLane(target);
+  const readCopy = (): Promise<LaneContent> => readLane(target, { skipsUnproven: true });
+  let copy = await readCopy();
   const lacking = async (wanted: typeof all): Promise<Update[]> => {
     const present = await updatesOf(copy.entries);
     return wanted.flatMap(([digest, update]) => (present.has(digest) ? [] : [update]));
   };
   const append = async (records: Copy[], wanted: typeof all, ordered: boolean): Promise<void> => {
     await appendAll(remuda, lane, records, ordered);
-    copy = await readLane(target);
+    copy = await readCopy();
     if ((await lacking(wanted)).length > 0) throw adminError("admin/migration-mismatch", `lane ${lane}`);
   };
   const recordsOf = (bytes: Uint8Array, signAs: string | null): Copy[] =>
@@ -107,9 +120,10 @@ export async function copyDocument(
   const copied = new Set(all.map(([digest]) => digest));
   const hasOwnAuthors = [...(await updatesOf(copy.entries))].some(([digest, it]) => it.author && !copied.has(digest));
   // The provider archives a lane's records only once it has a snapshot.
-  if (copy.end && all.length > 0 && ((parts.length > 0 && !hasOwnAuthors) || !copy.hasSnapshot || lacksMark)) {
+  if (copy.end && (lacksMark || (all.length > 0 && ((parts.length > 0 && !hasOwnAuthors) || !copy.hasSnapshot)))) {
     const content = copy.entries.length > 0 ? copy.entries : [EMPTY_UPDATE];
-    await target.publish(pack([...content, ...entries.filter(acceptsGap), ...marks, ...tables]), copy.end);
+    const unproven = isShared ? markEntries({ unproven: { after: copy.snapshotEnd }, isUnprovable: false }) : [];
+    await target.publish(pack([...content, ...entries.filter(acceptsGap), ...marks, ...unproven, ...tables]), copy.end);
   }
   if (later.length === 0) return;
   // The first record with some content names its author, so the order matters.

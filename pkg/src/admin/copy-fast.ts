@@ -26,9 +26,10 @@ const kindOf = (payload: Uint8Array): number => decode(payload)?.kind ?? -1;
 export async function copyFast(copy: RecordCopy, maxMessageBytes: number): Promise<Omit<MigrationResult, "lanes">> {
   const { source, target, lanes, progress } = copy;
   const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
-  const { plain, retained, floor, hasExpired } = await survey(copy);
-  const { records, unreadable } = await copyRecords(copy, [...plain]);
-  let isExpired = floor !== "" && plain.size > 0;
+  const { plain, retained, hasExpired } = await survey(copy);
+  const { records, unreadable, hasGap: hasPassedFloor } = await copyRecords(copy, [...plain]);
+  // Behind a floor, only the provider's index says which lanes had records.
+  let isExpired = retained.hasFloor || hasPassedFloor;
   const hasGap = hasExpired || unreadable > 0;
   const result = { records, proven: records, unreadable, hasGap, documents: 0, incomplete: [] as string[] };
   await inParallel(
@@ -86,7 +87,7 @@ async function survey({ source, end, lanes }: RecordCopy) {
   });
   retained.requireListed(lanes.map(({ from }) => from));
   requireListedAsCreated(lanes, retained.laneEvents);
-  return { plain, retained, floor, hasExpired: [...plain].some(({ from }) => candidates.get(from)?.hasExpired) };
+  return { plain, retained, hasExpired: [...plain].some(({ from }) => candidates.get(from)?.hasExpired) };
 }
 
 /** A lane without a snapshot may only look like a document, so its records are copied exactly. Such a one has `marks`. */

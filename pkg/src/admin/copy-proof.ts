@@ -2,6 +2,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { replay } from "../cbqs/store/replay.js";
 import type { BatchRecord, PlaceKey } from "../cbqs/store/types.js";
+import { later } from "../common/place.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { LaneContent } from "./copy-document.js";
 import { adminError } from "./error.js";
@@ -37,6 +38,11 @@ export class RetainedBatches {
     return new RetainedBatches(remuda, "all", through).#replay(false);
   }
 
+  /** Whether some batches have expired. */
+  get hasFloor(): boolean {
+    return this.#floor !== "";
+  }
+
   requireListed(lanes: string[]): void {
     const listed = new Set(lanes);
     for (const lane of this.#byLane.keys())
@@ -45,8 +51,11 @@ export class RetainedBatches {
 
   async requireWhole(lane: string, { covered, places }: LaneContent): Promise<void> {
     const lacking = [...(this.#byLane.get(lane) ?? [])].filter((place) => place > covered && !places.has(place)).at(-1);
+    if (!lacking) return;
     // It may have expired since the replay.
-    if (lacking && lacking > (await this.#replay(false)))
+    const floor = await this.#replay(false);
+    this.#floor = later(this.#floor, floor);
+    if (lacking > floor)
       throw adminError("admin/copy-incomplete", `the index of lane ${lane} lacks the batch ${lacking}`);
   }
 
@@ -55,27 +64,26 @@ export class RetainedBatches {
     return !readMarks(entries).isUnprovable && covered >= this.#floor;
   }
 
-  /** Returns the floor. Without `isWhole`, it stops at the first batch. */
+  /** Returns the last floor that it passes. Without `isWhole`, it stops at the first batch. */
   async #replay(isWhole: boolean): Promise<PlaceKey> {
-    let floor: PlaceKey | undefined;
-    let reached = "";
+    let [floor, reached]: [PlaceKey, PlaceKey] = ["", ""];
+    const pass = (place: PlaceKey): void => {
+      if (reached < this.through && place > reached) floor = reached = place;
+    };
     await replay(this.remuda, {
       lanes: this.lanes,
       after: null,
       onBatch: ({ after, end, records, laneEvents }) => {
-        floor ??= after ?? "";
+        pass(after ?? "");
         reached = end.place;
         if (!isWhole || end.place > this.through) return;
         this.laneEvents.push(...laneEvents);
         for (const { lane } of records.filter(this.isNeeded))
           this.#byLane.set(lane, (this.#byLane.get(lane) ?? new Set()).add(end.place));
       },
-      onEnd: (place) => {
-        floor ??= place;
-        reached = place;
-      },
-      isDone: () => reached >= this.through || (!isWhole && floor !== undefined),
+      onEnd: pass,
+      isDone: () => reached >= this.through || (!isWhole && reached !== ""),
     });
-    return floor ?? "";
+    return floor;
   }
 }

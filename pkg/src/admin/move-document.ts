@@ -64,7 +64,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     const first = await read();
     const nonce = await laneNonce(as, "document");
     if (nonce && !(await hasLane(to, lane))) await withinRate(to, () => to.createLane({ laneNonce: nonce }));
-    await copyDocument(first.entries, new LaneReader(to, lane), first);
+    await copyDocument(first.entries, new LaneReader(to, lane), { marks: first.marks, isShared: true });
     signal?.throwIfAborted();
     await redirect?.({ lane });
     const oldNonce = await laneNonce(document, "document");
@@ -73,7 +73,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     const closed = await closeOnce(from, oldLane);
     // Members may have written until the lane was closed.
     const last = await read(closed?.place);
-    await copyDocument(last.entries, new LaneReader(to, lane), last);
+    await copyDocument(last.entries, new LaneReader(to, lane), { marks: last.marks, isShared: true });
     return { lane };
   });
 }
