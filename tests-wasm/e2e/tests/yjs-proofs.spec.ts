@@ -1,4 +1,4 @@
-/** No combination of unsigned answers makes an incomplete document `proven`. */
+/** Lies in several unsigned fields at once. None of them may make an incomplete document `proven`. */
 import type { Remuda } from "remuda";
 import { moveDocument } from "remuda/admin";
 import { lanesOf, type ProviderOptions, type RemudaProvider } from "remuda/yjs";
