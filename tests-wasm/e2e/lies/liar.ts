@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { WebSocket, WebSocketServer } from "ws";
-import { type Kind, open } from "./answers.js";
+import { type Kind, open } from "../../world/lies/answers.js";
 
 /** The start of a presence message, which is JSON. */
 const PRESENCE = Buffer.from("PR");

@@ -1,8 +1,8 @@
 /** A team chats and edits, removes a member and migrates. Its provider lies in the middle of that. */
 import { migrateStream, openStream } from "remuda/admin";
 import { audit } from "remuda/verify";
+import { fieldsOf } from "../../world/lies/layout.js";
 import { expect } from "../support/programs.js";
-import { fieldsOf } from "./layout.js";
 import type { Liar, Lie } from "./liar.js";
 import type { Team } from "./team.js";
 

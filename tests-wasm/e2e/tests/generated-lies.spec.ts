@@ -1,8 +1,8 @@
 /** Every field of the provider's answers takes every false value, in the middle of an ordinary story. */
 import { readFileSync } from "node:fs";
 import { FULL } from "../../support/machine.mjs";
-import { KINDS, TYPES } from "../lies/answers.js";
-import { declaredFields } from "../lies/layout.js";
+import { KINDS, TYPES } from "../../world/lies/answers.js";
+import { declaredFields } from "../../world/lies/layout.js";
 import { presenceStory } from "../lies/presence-story.js";
 import { startProvider } from "../lies/provider.js";
 import { filesStory, queueStory } from "../lies/recovery-story.js";
@@ -10,7 +10,7 @@ import { migrationStory } from "../lies/story.js";
 import { startTeam } from "../lies/team.js";
 import { expect, test } from "../support/programs.js";
 
-const FIELDS = readFileSync(new URL("../lies/fields.tsv", import.meta.url), "utf8")
+const FIELDS = readFileSync(new URL("../../world/lies/fields.tsv", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line && !line.startsWith("#"))
   .map((line) => line.split("\t"));

@@ -2,7 +2,7 @@
 import type { BrowserContext } from "@playwright/test";
 import { lanesOf, RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
-import { open } from "../lies/answers.js";
+import { open } from "../../world/lies/answers.js";
 import { put } from "../support/hosted.js";
 import { expect, type Programs, test } from "../support/programs.js";
 import type { Teammate } from "../support/team.js";

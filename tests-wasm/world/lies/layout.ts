@@ -1,9 +1,8 @@
 /** Decodes wire objects by their declarations in `crate/wire`, so that a new field needs no change here. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../support/root.js";
 
-const SOURCES = join(ROOT, "crate/wire/src");
+const SOURCES = join(import.meta.dirname, "../../../crate/wire/src");
 const INTEGERS = { u8: 1, u16: 2, u32: 4, u64: 8, u128: 16 };
 const OPAQUE = { Bytes32: 32, Bytes24: 24, Address: 20, Signature: 64, SigningPublicKey: 33, HpkePublicKey: 33 };
 const ALIASES = {

@@ -1,0 +1,66 @@
+/** What the tabs and workers of one device share, apart from IndexedDB: channels, locks and localStorage. */
+import { ThreadLocks } from "../../../pkg/src/node/storage/locks.js";
+import { emit, messageEvent, type Realm } from "./realm.js";
+
+export class Channels {
+  readonly #open = new Map<EventTarget & { name: string }, (message: unknown) => void>();
+
+  /** The `BroadcastChannel` class of a realm. */
+  classFor(realm: Realm): unknown {
+    const [open, deliver] = [this.#open, realm.inbox()];
+    return class extends EventTarget {
+      constructor(readonly name: string) {
+        super();
+        open.set(this, (message) => deliver(() => open.has(this) && emit(this, messageEvent(message))));
+        realm.onEnd(() => this.close());
+      }
+
+      postMessage(message: unknown): void {
+        if (realm.isEnded) return;
+        if (!open.has(this)) throw new DOMException("The channel is closed.", "InvalidStateError");
+        for (const [other, receive] of open)
+          if (other !== this && other.name === this.name) receive(structuredClone(message));
+      }
+
+      close(): void {
+        open.delete(this);
+      }
+
+      unref(): void {}
+    };
+  }
+}
+
+export class Locks {
+  readonly #locks = new ThreadLocks();
+
+  /** The `navigator.locks` of a realm. Each grant is a task of that realm, and its end releases what it holds. */
+  managerFor(realm: Realm): unknown {
+    const deliver = realm.inbox();
+    const turn = (): Promise<void> => new Promise((resolve) => deliver(resolve));
+    const locks = this.#locks.until(new Promise((resolve) => realm.onEnd(resolve)));
+    return {
+      query: () => turn().then(locks.query),
+      async request(name: string, ...rest) {
+        const [options, whileHeld] = rest.length === 1 ? [{}, rest[0]] : rest;
+        await turn();
+        return locks.request(name, options, (lock) => turn().then(() => whileHeld(lock))).finally(turn);
+      },
+    };
+  }
+}
+
+/** The items are the object's own properties, as in a browser. */
+export class Storage {
+  getItem(key: string): string | null {
+    return Object.hasOwn(this, key) ? this[key] : null;
+  }
+
+  setItem(key: string, value: string): void {
+    this[key] = String(value);
+  }
+
+  removeItem(key: string): void {
+    delete this[key];
+  }
+}
