@@ -96,6 +96,8 @@ export class Refusal extends Error {}
 export class Link {
   /** The delay in each direction is drawn from this range. */
   latencyMs: [min: number, max: number] = [1, 20];
+  /** A new WebSocket takes this much longer to reach its server. HTTP requests are not delayed. */
+  handshakeMs = 0;
   /** Bytes of bodies and messages so far. */
   readonly bytes = { up: 0, down: 0 };
   readonly #random: Random;

@@ -101,6 +101,7 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
         send: (message) => connection.carry("down", "frame", message, () => this.#received(message)),
         close: (code) => connection.carry("down", `close ${code}`, NOTHING, () => this.#closed(code)),
       };
+      connection.hold("up", link.handshakeMs);
       connection.carry("up", `WS ${pathname}`, NOTHING, () => {
         network.requests.push({ host, from: link.name, line: `WS ${pathname}` });
         const request = new Request(url, { headers: site && { origin: site.origin } });
