@@ -13,6 +13,8 @@ export class Device {
   cookie = "";
   skewMs = 0;
   readonly tabs = new Set<Tab>();
+  /** The running workers, each with the page that started it. */
+  readonly workers = new Map<Realm, Realm>();
   readonly localStorage = new Storage();
   readonly #browser: Realm;
   readonly #databases: Databases;
@@ -49,7 +51,12 @@ export class Device {
   /** Adds the globals that pages and workers share. */
   #equip(realm: Realm, url: string): Realm {
     const navigator = { locks: this.#locks.managerFor(realm) };
-    const equip = this.#equip.bind(this);
+    const startWorker = (script: string): Realm => {
+      const worker = this.#equip(realm.spawn(), script);
+      if (!worker.isEnded) this.workers.set(worker, realm);
+      worker.onEnd(() => this.workers.delete(worker));
+      return worker;
+    };
     Object.assign(realm.scope, webGlobals(realm, this.link, this), this.#databases.globalsFor(realm), {
       packageUrl: `${this.origin}/remuda/`,
       location: new URL(url),
@@ -58,7 +65,7 @@ export class Device {
       reportError: (error: unknown) => void Promise.reject(error),
       Worker: class extends Worker {
         constructor(script: URL | string) {
-          super(realm, equip(realm.spawn(), String(script)));
+          super(realm, startWorker(String(script)));
         }
       },
     });
@@ -102,7 +109,12 @@ export class Tab {
     readonly realm: Realm,
   ) {
     Object.assign(realm.scope, { window: realm.scope, document: this.#document, localStorage: device.localStorage });
+    realm.scope.sessionStorage = new Storage();
     this.imports = SCRIPTS.page(realm);
+  }
+
+  get workers(): Realm[] {
+    return [...this.device.workers].flatMap(([worker, page]) => (page === this.realm ? [worker] : []));
   }
 
   /** Unloads the page. Only its synchronous listeners and their microtasks still run. */

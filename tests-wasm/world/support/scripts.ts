@@ -18,7 +18,7 @@ const GLOBALS = `globalThis self window process setTimeout clearTimeout setInter
   performance crypto WebAssembly CompressionStream DecompressionStream FinalizationRegistry WeakRef fetch Request WebSocket
   CloseEvent Worker BroadcastChannel navigator location document localStorage reportError indexedDB IDBCursor
   IDBCursorWithValue IDBDatabase IDBFactory IDBIndex IDBKeyRange IDBObjectStore IDBOpenDBRequest IDBRequest IDBTransaction
-  IDBVersionChangeEvent addEventListener removeEventListener`.split(/\s+/);
+  IDBVersionChangeEvent sessionStorage addEventListener removeEventListener`.split(/\s+/);
 const REPLACEMENTS = {
   ...Object.fromEntries(GLOBALS.map((name) => [name, `__scope.${name}`])),
   global: "__scope",
@@ -61,7 +61,13 @@ function application(condition: "node" | "browser"): string {
 
 export type Script<Exports = unknown> = (realm: Realm) => Exports;
 
-async function script<Exports>(name: string, platform: "node" | "browser", source: string): Promise<Script<Exports>> {
+/** `replacements` names more globals that the script reads from its realm. */
+export async function script<Exports>(
+  name: string,
+  platform: "node" | "browser",
+  source: string,
+  replacements: Record<string, string> = {},
+): Promise<Script<Exports>> {
   const entry = join(PACKAGE, `${name}.world`);
   const isPeer = (id: string): boolean => /^(yjs|y-protocols|fake-indexeddb)(\/|$)/.test(id);
   const build = await rolldown({
@@ -71,7 +77,7 @@ async function script<Exports>(name: string, platform: "node" | "browser", sourc
     treeshake: false,
     // A server's bundler embeds the first two. Here the package's own files are at hand.
     external: [/generated\/inline\/(node|parts)\.js$/, "ws"],
-    transform: { define: REPLACEMENTS },
+    transform: { define: { ...REPLACEMENTS, ...replacements } },
     plugins: [
       {
         name: "world",
