@@ -1,12 +1,13 @@
 /** A Node process that runs the Node build of the package: a server, a bot or a command. */
 import * as crypto from "node:crypto";
 import { EventEmitter } from "node:events";
-import * as fs from "node:fs/promises";
+import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import * as os from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Clock } from "./clock.js";
+import { fileSystem } from "./file-system.js";
 import type { Link } from "./network.js";
 import type { Random } from "./random.js";
 import { Realm } from "./realm.js";
@@ -18,6 +19,8 @@ const realRequire = createRequire(join(PACKAGE, "package.json"));
 
 export class NodeProcess {
   skewMs = 0;
+  /** The working directory, for the relative paths of `node:fs/promises`. */
+  cwd = process.cwd();
   readonly realm: Realm;
   /** The package, as this process has imported it. */
   readonly imports: Imports;
@@ -56,9 +59,13 @@ export class NodeProcess {
     const modules = {
       ws: { WebSocket: scope.WebSocket },
       "node:crypto": { ...crypto, webcrypto: scope.crypto, randomUUID: scope.crypto.randomUUID },
-      "node:fs/promises": inTurns(realm, fs),
+      "node:fs": { ...fs, openAsBlob: async (path: string) => new Blob([fs.readFileSync(path)]) },
+      "node:fs/promises": inTurns(realm, fileSystem(this)),
       "node:os": { ...os, availableParallelism: () => 1 },
-      "node:timers/promises": { setTimeout: (ms: number) => new Promise((resolve) => scope.setTimeout(resolve, ms)) },
+      "node:timers/promises": {
+        setTimeout: (ms: number) => new Promise((resolve) => scope.setTimeout(resolve, ms)),
+        setImmediate: () => new Promise((resolve) => scope.setImmediate(resolve)),
+      },
       "node:worker_threads": {
         ...thread,
         MessageChannel: class {
