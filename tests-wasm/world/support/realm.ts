@@ -154,7 +154,11 @@ function timeGlobals(realm: Realm): object {
     }),
     abortAfter(ms: number): AbortSignal {
       const controller = new AbortController();
-      start(() => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError")), ms, false);
+      start(
+        () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError")),
+        ms,
+        false,
+      );
       return controller.signal;
     },
     abortWithAny(signals: AbortSignal[]): AbortSignal {
