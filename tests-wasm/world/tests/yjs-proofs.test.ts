@@ -1,12 +1,10 @@
 /** Lies in several unsigned fields at once. None of them may make an incomplete document `proven`. */
 import type { Remuda } from "remuda";
-import { moveDocument } from "remuda/admin";
-import { lanesOf, type ProviderOptions, type RemudaProvider } from "remuda/yjs";
-import * as Y from "yjs";
-import { split } from "../../../pkg/dist/documents/message.js";
-import { startHosted } from "../support/hosted.js";
-import { gate, startDocuments, textOf } from "../support/hosted-documents.js";
-import { expect, test } from "../support/programs.js";
+import type { ProviderOptions, RemudaProvider } from "remuda/yjs";
+import { encode, PART } from "../../../pkg/src/documents/message.js";
+import { fill, gate, startAuthorAndReader } from "../support/author-and-reader.js";
+import { MemoryState } from "../support/team.js";
+import { expect, test } from "../support/test.js";
 
 /** Without a snapshot, a catch-up rests on the index. Nothing unverified is shown. */
 const INDEX_ONLY: ProviderOptions = { paint: false, snapshots: { get: async () => null, put: async () => {} } };
@@ -36,11 +34,11 @@ function holdProofs({ worker }: Remuda): { began: Promise<void>; resume(): void 
   return { began: began.opened, resume: resumed.open };
 }
 
-test("a proof does not cover the batches that the index supplied after it began", async ({ programs }) => {
-  const { author, reader, open, type, fill } = await startDocuments(programs);
+test("a proof does not cover the batches that the index supplied after it began", async (world) => {
+  const { author, reader, open } = await startAuthorAndReader(world);
   const written = open(author, "page");
-  await type(written, "first");
-  await fill();
+  await written.type("first").whenDurable();
+  await fill(author);
 
   const [deliver, proofs] = [reader.worker.deliver.bind(reader.worker), holdProofs(reader)];
   let [isStalled, firstBatch] = [false, ""];
@@ -51,20 +49,20 @@ test("a proof does not cover the batches that the index supplied after it began"
   await proofs.began;
 
   isStalled = true;
-  await type(written, ", left out");
-  await fill();
+  await written.type(", left out").whenDurable();
+  await fill(author);
   deceived.disconnect();
   deceived.connect();
-  await expect.poll(() => deceived.synced).toBe(true);
-  expect([textOf(deceived), deceived.completeness]).toEqual(["first", "indexed"]);
+  await world.eventually(() => expect(deceived.synced).toBe(true));
+  expect([deceived.text, deceived.completeness]).toEqual(["first", "indexed"]);
 
   isStalled = false;
   proofs.resume();
-  expect([await deceived.whenProven(), textOf(deceived)]).toEqual(["proven", "first, left out"]);
+  expect([await deceived.whenProven(), deceived.text]).toEqual(["proven", "first, left out"]);
 });
 
-test("batches from the index are not proven when the provider withholds its head", async ({ programs }) => {
-  const { reader, open, mark } = await startDocuments(programs);
+test("batches from the index are not proven when the provider withholds its head", async (world) => {
+  const { reader, open, mark } = await startAuthorAndReader(world);
   await mark("left out");
   await mark("shown");
   falsify(reader, {
@@ -76,13 +74,11 @@ test("batches from the index are not proven when the provider withholds its head
 });
 
 for (const earlier of [[], ["left out"]]) {
-  test(`a stream that seems to begin after a restart is proven with its ${earlier.length} earlier edits`, async ({
-    programs,
-  }) => {
-    const { author, reader, open, mark, restart } = await startDocuments(programs);
+  test(`a stream that seems to begin after a restart is proven with its ${earlier.length} earlier edits`, async (world) => {
+    const { team, author, reader, open, mark } = await startAuthorAndReader(world);
     for (const name of earlier) await mark(name);
-    await expect.poll(() => author.status.connection).toBe("open");
-    await restart();
+    await world.eventually(() => expect(author.status.connection).toBe("open"));
+    team.provider.restart();
     let isBeforeEdit = true;
     falsify(reader, {
       heads(heads) {
@@ -92,18 +88,18 @@ for (const earlier of [[], ["left out"]]) {
       },
     });
     const page = open(reader, "page", INDEX_ONLY);
-    await expect.poll(() => page.synced && page.epoch).toBe(1n);
+    await world.eventually(() => expect(page.synced && page.epoch).toBe(1n));
     isBeforeEdit = false;
     await mark("shown");
-    await expect.poll(() => marksOf(page)).toContain("shown");
+    await world.eventually(() => expect(marksOf(page)).toContain("shown"));
     expect([await page.whenProven(), marksOf(page)]).toEqual(["proven", [...earlier, "shown"]]);
   });
 }
 
-test("a lane's head without its last batch proves nothing", async ({ programs }) => {
-  const { reader, open, mark, fill } = await startDocuments(programs);
+test("a lane's head without its last batch proves nothing", async (world) => {
+  const { author, reader, open, mark } = await startAuthorAndReader(world);
   await mark("left out");
-  await fill();
+  await fill(author);
   falsify(reader, { heads: ({ lanes }) => lanes.map((head) => delete head.last) });
   const deceived = open(reader, "page", INDEX_ONLY);
   await deceived.whenSynced;
@@ -111,33 +107,34 @@ test("a lane's head without its last batch proves nothing", async ({ programs })
   expect([await deceived.whenProven(), marksOf(deceived)]).toEqual(["proven", ["left out"]]);
 });
 
-test("the proof finds the hidden first part of an update that ends after its stretch", async ({ programs }) => {
-  const { author, reader, open, mark, fill } = await startDocuments(programs);
+test("the proof finds the hidden first part of an update that ends after its stretch", async (world) => {
+  const { team, author, reader, open, mark } = await startAuthorAndReader(world);
+  const { yjs, Y } = team.node.imports;
   await mark("first");
-  const [{ document: lane }, source] = [await lanesOf(author, "page"), new Y.Doc()];
+  const [{ document: lane }, source] = [await yjs.lanesOf(author, "page"), new Y.Doc()];
   source.getMap("marks").set("in two parts", true);
   const update = Y.encodeStateAsUpdate(source);
-  const parts = split(update, update.length - 1);
+  const parts = [update.subarray(0, -1), update.subarray(-1)].map((bytes, index) => encode(PART, [1, index, 2], bytes));
   const append = async (payload: Uint8Array) => (await author.append({ lane, payload })).durable;
   await append(parts[0]);
-  await fill();
+  await fill(author);
 
   const proofs = holdProofs(reader);
   falsify(reader, { heads: ({ lanes }) => lanes.map((head) => (head.last = "")) });
   const deceived = open(reader, "page", INDEX_ONLY);
   await proofs.began;
   const { sequence } = await append(parts[1]);
-  await expect.poll(() => deceived.durable.sequence >= sequence).toBe(true);
+  await world.eventually(() => expect(deceived.durable.sequence >= sequence).toBe(true));
   proofs.resume();
   expect([await deceived.whenProven(), marksOf(deceived)]).toEqual(["proven", ["first", "in two parts"]]);
 });
 
-test("rows are not proven after another tab has deleted their base for a rollback", async ({ programs }) => {
-  const { reader, open, mark } = await startDocuments(programs);
+test("rows are not proven after another tab has deleted their base for a rollback", async (world) => {
+  const { reader, open, mark } = await startAuthorAndReader(world);
   const kept = open(reader, "page", INDEX_ONLY);
   await kept.whenSynced;
   await mark("first");
-  await expect.poll(() => [marksOf(kept), kept.completeness]).toEqual([["first"], "proven"]);
+  await world.eventually(() => expect([marksOf(kept), kept.completeness]).toEqual([["first"], "proven"]));
   const deceived = open(reader, "page", { ...INDEX_ONLY, connect: false });
   await deceived.whenLoaded;
   let lies = true;
@@ -155,24 +152,23 @@ test("rows are not proven after another tab has deleted their base for a rollbac
   await deceived.whenStored();
 
   await mark("second");
-  await expect.poll(() => marksOf(kept)).toEqual(["first", "second"]);
+  await world.eventually(() => expect(marksOf(kept)).toEqual(["first", "second"]));
   const next = open(reader, "page", { ...INDEX_ONLY, connect: false });
   await next.whenLoaded;
   expect([code, next.completeness]).toEqual(["client/stream-rolled-back", "indexed"]);
 });
 
-test("a document that is moved into another is proven only with the edits that the target hid", async ({
-  programs,
-}) => {
-  const { author, reader, open, type, fill } = await startDocuments(programs);
-  const old = await startHosted(programs, { state: `${programs.folder}/old-state` }, [], "old");
-  const from = await programs.own(old.admin.connect());
-  await type(open(from, "page"), "moved");
+test("a document that is moved into another is proven only with the edits that the target hid", async (world) => {
+  const { team, author, reader, open } = await startAuthorAndReader(world);
+  const { createStream, moveDocument } = team.node.imports.admin;
+  const old = await createStream({ ...team.owner, node: world.provider().url, state: new MemoryState() });
+  const from = await old.connect();
+  await open(from, "page").type("moved").whenDurable();
   const hidden = open(author, "page", INDEX_ONLY);
   hidden.doc.getMap("marks").set("left out", true);
   await hidden.whenDurable();
   hidden.disconnect();
-  await fill();
+  await fill(author);
 
   const { checkpoint } = await author.worker.call("heads", [{ lanes: [] }]);
   falsify(author, {
@@ -181,5 +177,5 @@ test("a document that is moved into another is proven only with the edits that t
   });
   await moveDocument({ from, to: author, document: "page" });
   const copy = open(reader, "page");
-  expect([await copy.whenProven(), textOf(copy), marksOf(copy)]).toEqual(["proven", "moved", ["left out"]]);
+  expect([await copy.whenProven(), copy.text, marksOf(copy)]).toEqual(["proven", "moved", ["left out"]]);
 });

@@ -1,7 +1,9 @@
-/** History and paging as `pkg/docs/history.md` describes them, on `remuda-provider` with default options. */
-import { follow, put, refusal, startHosted } from "../support/hosted.js";
-import { expect, test } from "../support/programs.js";
-import { startVisitors } from "../support/visitors.js";
+/** History and paging as `pkg/docs/history.md` describes them, with default options. */
+import { Refusal } from "../support/network.js";
+import { follow, put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const DAY_MS = 86_400_000;
 
 const texts = (items) =>
   items.filter((item) => item.record === "application").map((item) => new TextDecoder().decode(item.payload));
@@ -19,16 +21,15 @@ async function through(subscription, last: string) {
   return items;
 }
 
-async function restartTwice({ host }) {
-  for (const signal of ["SIGTERM", "SIGKILL"]) {
-    await host.end(signal);
-    await host.start();
-  }
+async function restartTwice({ provider }) {
+  await provider.stop();
+  provider.start();
+  provider.restart();
 }
 
 for (const kind of ["fast", "standard"]) {
-  test(`a newcomer opens a ${kind} chat at its latest records, and pages to its start`, async ({ programs }) => {
-    const team = await startHosted(programs, { class: kind });
+  test(`a newcomer opens a ${kind} chat at its latest records, and pages to its start`, async (world) => {
+    const team = await startTeam(world, { class: kind });
     const writer = await team.join("writer");
     await write(writer, range(0, 20));
     await write(writer, range(20, 40));
@@ -57,18 +58,16 @@ for (const kind of ["fast", "standard"]) {
     expect(await refusal(through(reader.subscribe({ lanes: ["chat"], from: { last: 0 } }), ""))).toContain("`from`");
   });
 
-  test(`onGap continues a ${kind} reader, and a newcomer starts at the floor`, async ({ programs }) => {
-    const config = { retentionMs: 1_000, ...(kind === "standard" && { idempotencyHorizonMs: 1_000 }) };
-    const team = await startHosted(programs, { class: kind });
+  test(`onGap continues a ${kind} reader, and a newcomer starts at the floor`, async (world) => {
+    const team = await startTeam(world, { class: kind });
     const [writer, reader] = await Promise.all([team.join("writer"), team.join("reader")]);
     const seen = through(reader.subscribe({ lanes: ["chat"] }), "seen");
     await reader.subscribe({ lanes: ["chat"] }).caughtUp();
     await put(writer, "seen");
     const after = (await seen).at(-1).item;
     await put(writer, "expired");
-    await team.admin.configure(config);
-    await expect.poll(async () => (await team.admin.usage()).recordBytes, { timeout: 60_000 }).toBe(0);
-    await team.admin.configure({ retentionMs: 86_400_000 });
+    await world.skip((kind === "fast" ? 1 : 7) * DAY_MS);
+    await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
     await put(writer, "kept");
     await restartTwice(team);
 
@@ -83,59 +82,59 @@ for (const kind of ["fast", "standard"]) {
   });
 }
 
-test("a reader that has seen no record gets those written across restarts", async ({ programs }) => {
-  const team = await startHosted(programs);
+test("a reader that has seen no record gets those written across restarts", async (world) => {
+  const team = await startTeam(world);
   const [writer, reader] = await Promise.all([team.join("writer"), team.join("reader")]);
   expect(await reader.subscribe({ lanes: ["chat"] }).caughtUp()).toBe(true);
   await restartTwice(team);
   await put(writer, "between");
   await restartTwice(team);
   const { texts } = follow(reader);
-  await expect.poll(() => texts).toEqual(["between"]);
+  await world.eventually(() => expect(texts).toEqual(["between"]));
   await put(writer, "live");
-  await expect.poll(() => texts).toEqual(["between", "live"]);
+  await world.eventually(() => expect(texts).toEqual(["between", "live"]));
 });
 
-test("a page gives its stored history offline after a reload", async ({ programs, page }) => {
-  const team = await startHosted(programs);
-  const writer = await team.join("writer");
+test("a page gives its stored history offline after a reload", async (world) => {
+  const team = await startTeam(world);
+  const [writer, device] = [await team.join("writer"), team.device("reader")];
   for (const from of [0, 10, 20]) await write(writer, range(from, from + 10));
   const open = async (counts: number[]) => {
-    await page.goto(`${team.url}/app.html`);
-    return page.evaluate(async (counts) => {
-      const chat = (await app.remuda.connect("/access", { token: "reader" })).subscribe({
-        lanes: ["chat"],
-        from: { last: 2 },
-      });
-      const text = ({ payload }) => new TextDecoder().decode(payload);
-      const shown = [];
-      for await (const item of chat) if (shown.push(text(item)) === 2) break;
-      for (const count of counts) shown.unshift(...(await chat.loadEarlier(count)).map(text));
-      return shown;
-    }, counts);
+    const tab = device.open();
+    const chat = (await tab.imports.remuda.connect("/access")).subscribe({ lanes: ["chat"], from: { last: 2 } });
+    const shown = [];
+    for await (const item of chat) if (shown.push(item) === 2) break;
+    for (const count of counts) shown.unshift(...(await chat.loadEarlier(count)));
+    await tab.close();
+    return texts(shown);
   };
   expect(await open([12])).toEqual(range(16, 30));
-  await team.host.end();
+  team.provider.kill();
   expect(await open([5, 7])).toEqual(range(16, 30));
 });
 
 for (const hasRanges of [true, false]) {
   const source = hasRanges ? "in pages" : "from the session if range reads fail";
-  test(`a new standard subscription takes its history ${source}`, async ({ programs, context }) => {
-    const { hosted, visit } = await startVisitors(programs, context, { class: "standard" });
-    await write(await hosted.join("writer"), range(0, 200));
-    if (!hasRanges) await context.route(/range/, (route) => route.abort());
-    const { page, run } = await visit({ page: "team.html" });
+  test(`a new standard subscription takes its history ${source}`, async (world) => {
+    const team = await startTeam(world, { class: "standard", encrypted: true });
+    await write(await team.join("writer"), range(0, 200));
+    const device = team.device("reader");
     let frames = 0;
-    page.on("websocket", (socket) => socket.on("framereceived", () => frames++));
-    const read = await run(async () => {
-      const [remuda, found] = [await team.connection(), []];
-      await team.until(() => remuda.status.connection === "open");
-      for await (const { payload } of remuda.subscribe({ lanes: ["chat"] }))
-        if (found.push(new TextDecoder().decode(payload)) === 200) return found;
-    });
-    expect(read).toEqual(range(0, 200));
+    world.network.wrap(team.provider.url, (server) => ({
+      fetch: (request, from) =>
+        !hasRanges && /range/.test(request.url) ? Promise.reject(new Refusal()) : server.fetch(request, from),
+      socket(request, client, from) {
+        const send = (frame: Uint8Array) => {
+          if (from === device.link) frames += 1;
+          client.send(frame);
+        };
+        return server.socket(request, { ...client, send }, from);
+      },
+    }));
+    const remuda = await device.open().imports.remuda.connect("/access");
+    await world.eventually(() => expect(remuda.status.connection).toBe("open"));
+    expect(texts(await through(remuda.subscribe({ lanes: ["chat"] }), "199"))).toEqual(range(0, 200));
     if (hasRanges) expect(frames).toBeLessThan(20);
-    else await expect.poll(() => frames).toBeGreaterThan(200);
+    else await world.eventually(() => expect(frames).toBeGreaterThan(200));
   });
 }
