@@ -19,6 +19,8 @@ export class Clock {
   now = START_MS;
   /** The latest task is first. Most new tasks are due soon, so they go near the end. */
   readonly #tasks: Task[] = [];
+  /** Runs whenever a task and its microtasks have ended. */
+  afterTask: (() => void) | undefined;
   #order = 0;
 
   at(atMs: number, run: () => unknown): Task {
@@ -43,6 +45,7 @@ export class Clock {
       const next = (): void => void setImmediate(step);
       const step = (): void => {
         try {
+          this.afterTask?.();
           const task = isDone() ? undefined : this.#take();
           this.now = Math.max(this.now, task?.atMs ?? 0);
           const work = task?.run?.();

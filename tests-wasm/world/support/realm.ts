@@ -121,6 +121,15 @@ const STEADY_GLOBALS = {
   },
 };
 
+// Node 20 can forget the `signal` of a listener at a garbage collection.
+const { addEventListener } = EventTarget.prototype;
+EventTarget.prototype.addEventListener = function (type, listener, options): void {
+  const { signal, ...rest } = (options ?? {}) as AddEventListenerOptions;
+  if (signal?.aborted) return;
+  addEventListener.call(this, type, listener, signal ? rest : options);
+  signal?.addEventListener("abort", () => this.removeEventListener(type, listener, rest), { once: true });
+};
+
 function timeGlobals(realm: Realm): object {
   const { host } = realm;
   const [startMs, timers] = [host.clock.now, new Map<number, Task>()];

@@ -59,14 +59,14 @@ export class World {
   /** Lets time pass, while every timer fires. */
   sleep(ms: number): Promise<void> {
     this.#deadlineMs += ms;
-    return this.#after(ms);
+    return this.timer(ms);
   }
 
   /** Lets time pass at once, as if every machine had slept. Each timer that became due then fires once. */
   skip(ms: number): Promise<void> {
     this.#deadlineMs += ms;
     this.clock.now += ms;
-    return this.#after(1);
+    return this.timer(1);
   }
 
   /** Repeats an assertion until it passes. Throws its last failure after `limitMs`. */
@@ -78,7 +78,7 @@ export class World {
       } catch (thrown) {
         if (this.now - startMs >= limitMs) throw thrown;
       }
-      await this.#after(POLL_MS + Math.floor((this.now - startMs) / 20));
+      await this.timer(POLL_MS + Math.floor((this.now - startMs) / 20));
     }
   }
 
@@ -103,7 +103,8 @@ export class World {
     return outcome.value;
   }
 
-  #after(ms: number): Promise<void> {
+  /** Resolves after `ms`. Unlike `sleep`, it gives a stuck story no more time. */
+  timer(ms: number): Promise<void> {
     return new Promise((resolve) => this.clock.at(this.now + ms, resolve));
   }
 
