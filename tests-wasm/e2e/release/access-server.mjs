@@ -1,9 +1,13 @@
-/** An application server: static pages, and `/access/STREAM` for the user whom the bearer token names. */
+/**
+ * An application server: static pages, `/access/STREAM`, and `/access/tenants/STREAM` for the streams of a set.
+ * The bearer token names the user, or else the cookie.
+ */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { getRequestListener } from "@hono/node-server";
 import { accessHandler, openStream } from "remuda/admin";
 import sirv from "sirv";
+import { tenantSet } from "./tenant-set.mjs";
 
 const [node, port, pages, state] = process.argv.slice(2);
 const READER = ["CONSUME", "REPLAY"];
@@ -12,10 +16,14 @@ const DAY_MS = 86_400_000;
 
 const keys = JSON.parse(readFileSync("owner/keys.json", "utf8"));
 const owner = { node, keys, token: process.env.REMUDA_OPERATOR_TOKEN, state };
+const tenants = tenantSet(owner);
 const handler = accessHandler({
-  stream: ({ url }) => openStream({ ...owner, name: url.split("/").at(-1) }),
+  stream({ url }) {
+    const name = url.split("/").at(-1);
+    return url.includes("/access/tenants/") ? tenants.get(name) : openStream({ ...owner, name });
+  },
   authorize({ headers }) {
-    const user = headers.get("authorization").replace("Bearer ", "");
+    const user = (headers.get("authorization") ?? headers.get("cookie")).replace(/^(Bearer |user=)/, "");
     return { user, verbs: user.startsWith("reader") ? READER : WRITER, ttlMs: DAY_MS };
   },
 });

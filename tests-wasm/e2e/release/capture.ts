@@ -16,6 +16,7 @@ import { createFile } from "./folder.js";
 import { captureHost } from "./host.js";
 import { useTestKeys } from "./profile.js";
 import { captureTeamWiki } from "./team-wiki.js";
+import { captureTenants } from "./tenants.js";
 
 const release = process.env.REMUDA_RELEASE;
 if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
@@ -73,6 +74,11 @@ test("wiki", async ({ context, page, provide }) => {
 test("host", ({ deploy }) => captureHost(join(FIXTURES, release, "host"), deploy));
 
 test("cluster", ({ deploy }) => captureCluster(join(FIXTURES, release, "cluster"), deploy));
+
+test("tenants in a folder", ({ deploy }) => captureTenants(join(FIXTURES, release, "tenants"), deploy, "provider"));
+
+test("tenants on PostgreSQL", ({ deploy }) =>
+  captureTenants(join(FIXTURES, release, "tenants-cluster"), deploy, "database"));
 
 test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
 

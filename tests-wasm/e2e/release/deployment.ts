@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Browser, type BrowserContext, chromium, type Page } from "@playwright/test";
 import { SHELL_OPTIONS } from "../../support/machine.mjs";
 import type { access } from "../pages/release/access.js";
+import type { kept } from "../pages/release/kept.js";
 import type {} from "../pages/release/main.js";
 import type { signedActions } from "../pages/release/signed.js";
 import { freePort } from "../support/ports.js";
@@ -11,6 +12,7 @@ import { test as base, expect, PROVIDER, type Program, type Programs, REMUDA } f
 import { SECRET } from "../support/topics-host.js";
 import { readManifest, restoreBrowser, saveManifest } from "./fixture.js";
 import { restoreFolder, saveFolder } from "./folder.js";
+import type { Actions } from "./operator.mjs";
 import { shiftClock, useTestKeys } from "./profile.js";
 
 type Access = typeof access;
@@ -149,7 +151,7 @@ export class Deployment {
     return this.#run([...REMUDA, ...args]);
   }
 
-  async #inPage<T extends object>(page: Page, part: "access" | "signed"): Promise<T> {
+  async #inPage<T extends object>(page: Page, part: "access" | "signed" | "kept"): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
     return remote((name, args) =>
       page.evaluate(({ part, name, args }) => window.release[part][name](...args), { part, name, args }),
@@ -166,10 +168,25 @@ export class Deployment {
     return this.#inPage(page, "signed");
   }
 
-  /** The actions of `bot.mjs`. Each runs in a new Node process. */
-  bot(): Signed & { converse(endpoint: string, words: string): Promise<string[]> } {
-    const command = [process.execPath, join(import.meta.dirname, "bot.mjs"), this.origin];
+  /** The same for `pages/release/kept.ts`. */
+  kept(page = this.page): Promise<typeof kept> {
+    return this.#inPage(page, "kept");
+  }
+
+  /** Each action runs in a new Node process. */
+  #inNode<T extends object>(file: string, ...settings: string[]): T {
+    const command = [process.execPath, join(import.meta.dirname, file), ...settings];
     return remote(async (name, args) => JSON.parse(await this.#run([...command, name, JSON.stringify(args)])));
+  }
+
+  /** The actions of `operator.mjs`. */
+  operator(): Actions {
+    return this.#inNode("operator.mjs", this.providerUrl, this.state);
+  }
+
+  /** The actions of `bot.mjs`. */
+  bot(): Signed & { converse(endpoint: string, words: string): Promise<string[]> } {
+    return this.#inNode("bot.mjs", this.origin);
   }
 
   /** Saves the manifest and these folders. Their programs must have ended. */

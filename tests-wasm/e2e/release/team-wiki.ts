@@ -1,7 +1,7 @@
 /** The `team-wiki` fixture: the folders of the wiki server and of its provider, and the owner's browser. */
 import { cpSync, existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { type Page, test } from "@playwright/test";
+import { type Locator, type Page, test } from "@playwright/test";
 import { DEMO_PAGES } from "../support/pages.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
@@ -11,6 +11,11 @@ import { saveBrowser } from "./fixture.js";
 import { createFile } from "./folder.js";
 
 export const PLANS = ["Before the removal.", "Written by Ben.", "After the removal.", "Written offline."];
+
+/** The page "Minutes" has this property, this formatted text and this unsent comment. */
+export const PROPERTY = ["status", "agreed"];
+export const FORMATTED = "m<sup>2</sup> of H<sub>2</sub>O, <mark>marked</mark>";
+export const DRAFT = "An unsent comment.";
 
 const LOGO = '<svg xmlns="http://www.w3.org/2000/svg" width="20" height="20"/>';
 
@@ -33,6 +38,22 @@ export async function joinWiki(page: Page, name: string, link: string): Promise<
   await page.keyboard.press("Enter");
   await member.connected();
   return member;
+}
+
+export const properties = ({ editor }: Member): Locator => editor.locator("[data-kind=properties]").locator("th, td");
+
+/** The text and the credits of each version of the open page, newest first. */
+export async function readVersions(member: Member): Promise<{ text: string; credits: string }[]> {
+  await member.menu("history");
+  await expect(member.part("versions")).toBeVisible();
+  const versions = [];
+  for (let index = 0; index < (await member.part("versions").locator("option").count()); index++) {
+    await member.part("versions").selectOption({ index });
+    const [text, credits] = [member.part("version-preview"), member.part("version-authors")];
+    versions.push({ text: await text.textContent(), credits: await credits.textContent() });
+  }
+  await member.closeDialogs();
+  return versions;
 }
 
 export async function captureTeamWiki(fixture: string, deploy: Deploy) {
@@ -60,16 +81,32 @@ export async function captureTeamWiki(fixture: string, deploy: Deploy) {
   await phone.write("The logo: ");
   await phone.paste({ "text/plain": `![Logo](data:image/svg+xml;base64,${btoa(LOGO)})` });
   await expect(phone.editor.locator("img[data-file]")).toHaveCount(1);
+  await phone.menu("add-property");
+  await expect(phone.editor).toBeFocused();
+  await phonePage.keyboard.insertText(PROPERTY[0]);
+  await phonePage.keyboard.press("Tab");
+  await phonePage.keyboard.insertText(PROPERTY[1]);
+  await expect(properties(phone)).toHaveText(PROPERTY);
   await phone.comment("From the phone.");
   await phone.verified();
   const [download] = await Promise.all([phonePage.waitForEvent("download"), phone.menu("export-all")]);
   createFile(join(fixture, "export.zip"), readFileSync(await download.path()));
   await phone.context.close();
+
+  // The first edit of a visit saves a version, which holds only its differences from the phone's.
+  await ada.open("Minutes");
+  await expect(properties(ada)).toHaveText(PROPERTY);
+  await ada.write("Area: ");
+  await ada.paste({ "text/html": `<p>${FORMATTED}</p>` });
+  await ada.part("comment-text").fill(DRAFT);
+  await ada.verified();
+  const versions = await readVersions(ada);
+  await ada.open("Plans");
   await ada.manage();
   await ada.part("new-recovery-code").click();
   const recoveryCode = await ada.part("recovery-code").inputValue();
   await ada.closeDialogs();
-  const expected = { recoveryCode, invite: await ada.invite() };
+  const expected = { recoveryCode, versions, invite: await ada.invite() };
 
   // This is the one provider folder that was not shut down cleanly.
   await host.end("SIGKILL");

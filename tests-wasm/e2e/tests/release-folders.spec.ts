@@ -19,7 +19,17 @@ import {
   team,
   watchDuring,
 } from "../release/host.js";
-import { joinWiki, PLANS, startWikiServer, type TeamWikiExpected } from "../release/team-wiki.js";
+import {
+  DRAFT,
+  FORMATTED,
+  joinWiki,
+  PLANS,
+  PROPERTY,
+  properties,
+  readVersions,
+  startWikiServer,
+  type TeamWikiExpected,
+} from "../release/team-wiki.js";
 import { DEMO_PAGES, PAGES } from "../support/pages.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, PROVIDER } from "../support/programs.js";
@@ -53,6 +63,7 @@ async function expectDevicesAndExport(deployment: Deployment, fixture: string, e
   const expectMinutes = async () => {
     await expect(ada.editor.getByAltText("Logo")).toHaveJSProperty("naturalWidth", 20);
     await expect(ada.part("comment")).toContainText("From the phone.");
+    if (expected.versions) await expect(properties(ada)).toHaveText(PROPERTY);
   };
   await ada.open("Minutes");
   await expectMinutes();
@@ -249,6 +260,18 @@ for (const release of releasesWith("host")) {
     await ada.sees("New.");
     await joan.open("Minutes");
     await joan.sees("Ben’s page.");
+    // Since 0.4.0, a page has properties, more formats and comment drafts, and a version holds only its differences.
+    if (expected.versions) {
+      await ada.open("Minutes");
+      await expect(ada.part("comment-text")).toHaveValue(DRAFT);
+      for (const member of [ada, joan]) {
+        await expect(properties(member)).toHaveText(PROPERTY);
+        expect(await member.editor.innerHTML()).toContain(FORMATTED);
+      }
+      expect(await readVersions(ada)).toEqual(expected.versions);
+      // A newcomer has the authors from a snapshot, so the credits also name its publisher.
+      expect(await readVersions(joan)).toMatchObject(expected.versions.map(({ text }) => ({ text })));
+    }
     if (expected.recoveryCode) return expectDevicesAndExport(deployment, folder("team-wiki"), expected);
     if (!FULL) return;
 

@@ -13,7 +13,7 @@ export interface User {
 
 const REJECTION = "11".repeat(32);
 
-async function withClient<T>({ path, ...options }: User, use: (remuda: Remuda) => Promise<T>): Promise<T> {
+export async function withClient<T>({ path, ...options }: User, use: (remuda: Remuda) => Promise<T>): Promise<T> {
   await using remuda = await connect(location.origin + path, { ...options, token: options.user });
   return await use(remuda);
 }

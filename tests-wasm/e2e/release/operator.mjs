@@ -1,0 +1,83 @@
+/** Runs one action of a stream owner or a feed user, and prints its result: node operator.mjs NODE STATE ACTION JSON_ARGUMENTS */
+import { createPrivateKey, createPublicKey, sign } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { issueTopicsToken, moveDocument, openStream } from "remuda/admin";
+import { feedPublisher, openFeed } from "remuda/watchtower";
+import { feedActor } from "remuda/watchtower/actor";
+import { tenantSet } from "./tenant-set.mjs";
+
+const [node, state, action, list] = process.argv.slice(2);
+const keys = JSON.parse(readFileSync("owner/keys.json", "utf8"));
+const owner = { node, keys, token: process.env.REMUDA_OPERATOR_TOKEN, state };
+
+/** @param {number} seed */
+function feedKey(seed) {
+  const der = Buffer.concat([Buffer.from("302e020100300506032b657004220420", "hex"), Buffer.alloc(32, seed)]);
+  const key = createPrivateKey({ key: der, format: "der", type: "pkcs8" });
+  const publicKey = createPublicKey(key).export({ type: "spki", format: "der" }).subarray(-32).toString("hex");
+  return { publicKey, signer: async (/** @type {Uint8Array} */ bytes) => sign(null, bytes, key) };
+}
+
+const FEED_KEYS = [feedKey(1), feedKey(2)];
+const stream = "prices";
+/** @param {string} user */
+const feedOf = (user) => ({
+  endpoint: node,
+  stream,
+  authorization: async () => `Bearer ${await issueTopicsToken({ secret: process.env.REMUDA_TOPICS_SECRET, user })}`,
+});
+const actor = feedActor(feedOf("ticker"));
+
+const actions = {
+  /** @param {string} user */
+  removeFromSet: async (user) => (await tenantSet(owner).removeMember(user)).sort(),
+
+  /** @param {string} user */
+  addToSet: (user) => tenantSet(owner).addMember({ user }),
+
+  /** @type {(source: string, tenant: string, document: string) => Promise<void>} */
+  async moveToTenant(source, tenant, document) {
+    const from = await (await openStream({ ...owner, name: source })).connect();
+    const to = await (await tenantSet(owner).get(tenant)).connect();
+    await moveDocument({ from, to, document });
+    await Promise.all([from.close(), to.close()]);
+  },
+
+  createFeed: async () => void (await actor.init({ publisherKey: FEED_KEYS[0].publicKey })),
+
+  rotateFeedKey: async () => void (await actor.rotatePublisherKey(FEED_KEYS[1].publicKey)),
+
+  /**
+   * Submits the stored messages that the provider lacks, and signs a new one.
+   * @type {(words: string, options?: { submit?: boolean }) => Promise<void>}
+   */
+  async publish(words, { submit = true } = {}) {
+    const { headSequence, currentSigningKeyId: signingKeyId } = await actor.head();
+    const key = FEED_KEYS[Number(signingKeyId) - 1];
+    const publisher = await feedPublisher({ stream, headSequence, signingKeyId, ...key, storage: { path: "ticker" } });
+    for (const stored of publisher.unsubmitted) await actor.publish(stored);
+    const signed = await publisher.publish({ kind: "note", payload: new TextEncoder().encode(words) });
+    if (submit) await actor.publish(signed);
+    await publisher.close();
+  },
+
+  /**
+   * Each message through `last`, after the id of its signing key. The user's storage folder has the user's name.
+   * @type {(user: string, last: string) => Promise<string[]>}
+   */
+  async readFeed(user, last) {
+    const feed = await openFeed({ ...feedOf(user), allowLoopback: true, start: 0n, storage: { path: user } });
+    const messages = [];
+    for await (const item of feed.items()) {
+      if (item.kind === "gap") throw new Error(`The feed lost the messages ${item.first} to ${item.last}.`);
+      const words = new TextDecoder().decode(item.payload);
+      messages.push(`${item.signingKeyId} ${words}`);
+      if (words === last) break;
+    }
+    await feed.close();
+    return messages;
+  },
+};
+
+/** @typedef {typeof actions} Actions */
+console.log(JSON.stringify((await actions[action](...JSON.parse(list))) ?? null));
