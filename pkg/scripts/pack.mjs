@@ -47,9 +47,7 @@ function stageMain(folder) {
     for (const next of Object.keys(readManifest(installed).dependencies ?? {}))
       if (!fs.existsSync(join(installed, "node_modules", next))) all.add(next);
   }
-  // The workspace's manifest cannot list these, because `npm ci` needs every dependency on a registry.
-  const optionalDependencies = Object.fromEntries(Object.values(PLATFORMS).map(({ name }) => [name, manifest.version]));
-  writeManifest(folder, { ...manifest, bundleDependencies: direct, optionalDependencies });
+  writeManifest(folder, { ...manifest, bundleDependencies: direct });
 }
 
 /** @type {(folder: string, target: string, programs: string, isStripped: boolean) => void} */

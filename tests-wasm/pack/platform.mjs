@@ -1,4 +1,4 @@
-// Installs both tarballs with an empty registry and an empty cache, and runs the native programs through npx.
+// Installs both tarballs with an empty registry and an empty cache, again from the lockfile, and runs the native programs through npx.
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -38,11 +38,9 @@ export async function platform(tarball, platformTarball) {
       stderr.includes(`npm install ./${basename(platformTarball)}`),
     );
     await run("npm", ["install", "--no-audit", platformTarball], options);
-    // npm looks up the optional packages, and continues without them.
-    assert.ok(requested.includes("/remuda-provider-darwin-arm64"));
+    await run("npm", ["ci", "--no-audit"], options);
+    assert.deepEqual(requested, []);
     const name = basename(platformTarball).replace(/-\d+\.\d+\.\d+.*/, "");
-    const { version, optionalDependencies } = JSON.parse(readFileSync(join(cwd, "node_modules/remuda/package.json")));
-    assert.equal(optionalDependencies[name], version);
     checkContents(join(cwd, "node_modules", name));
 
     const host = ["host", "--data", "data", "--listen", "127.0.0.1:0"];

@@ -29,8 +29,6 @@ const writeManifest = (folder, manifest) =>
 function unpack(tarball, modules) {
   execFileSync("tar", ["-xzf", tarball, "-C", modules]);
   const manifest = readManifest(join(modules, "package"));
-  // The provider is beside the package, so npm must not look for the other platforms.
-  writeManifest(join(modules, "package"), { ...manifest, optionalDependencies: undefined });
   fs.renameSync(join(modules, "package"), join(modules, manifest.name));
   return manifest;
 }

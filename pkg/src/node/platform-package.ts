@@ -1,5 +1,5 @@
 /// <reference types="node" />
-/** Finds the native programs, which one optional dependency per platform holds. */
+/** Finds the native programs, which one package per platform holds. */
 import { accessSync, constants, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
