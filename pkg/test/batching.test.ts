@@ -18,13 +18,13 @@ async function connect(): Promise<{ remuda: Remuda; origin: Origin; calls: numbe
       postMessage: (message: ToWorker) => {
         const clone = structuredClone(message);
         calls.push([clone].flat().length);
-        setTimeout(() => tab.host.receive(clone));
+        setImmediate(() => tab.host.receive(clone));
       },
       terminate: () => tab.kill(),
     };
     tab.onPost = (data: FromWorker) => {
       replies.push([data].flat().length);
-      setTimeout(() => worker.onmessage?.({ data }));
+      setImmediate(() => worker.onmessage?.({ data }));
     };
     return worker;
   };

@@ -8,8 +8,6 @@ import { RemudaError, checkEvidence, checkUpdate, chunkAddress, evidence, openSu
 const bee = new Bee("http://127.0.0.1:1");
 
 const LENGTHS = [0, 1, 31, 32, 33, 64, 2049, 4095, 4096];
-/** Its curve is slow, and slower on a shared machine. */
-const PATIENCE_MS = 60_000;
 
 /** Bytes by a generator of our own, the same in every run. */
 function generated(length: number, seed: number): Uint8Array {
@@ -31,7 +29,7 @@ function broadcast(soc: Uint8Array, challenge: Uint8Array, index: number): Uint8
 
 describe("chunks agree with bee-js", () => {
   for (const length of LENGTHS) {
-    test(`of ${length} bytes`, { timeout: PATIENCE_MS }, async () => {
+    test(`of ${length} bytes`, async () => {
       for (let seed = 0; seed < 2; seed++) {
         const [payload, id, key] = [generated(length, seed), generated(32, seed + 10), generated(32, seed + 20)];
         const owner = await ownerOf(key);
@@ -64,7 +62,7 @@ describe("chunks agree with bee-js", () => {
     });
   }
 
-  test("a changed byte is caught by both", { timeout: PATIENCE_MS }, async () => {
+  test("a changed byte is caught by both", async () => {
     const [id, key] = [generated(32, 1), generated(32, 2)];
     const owner = await ownerOf(key);
     const chunk = await singleOwnerChunk(hex(id), generated(100, 3), key);

@@ -48,7 +48,7 @@ function undocumented(): string[] {
 
 test("every export, and every method of an exported class, has its own doc comment", () => {
   expect(undocumented()).toEqual([]);
-}, 60_000);
+});
 
 test("every declaration map leads to a file that the package ships", () => {
   const maps = readdirSync(join(PACKAGE, "dist"), { recursive: true }).filter((name) => name.endsWith(".d.ts.map"));

@@ -21,4 +21,4 @@ test("the manual's programs with messages pass a strict type check against the b
   const program = ts.createProgram([...files.keys()], options, host);
   const errors = [...files.keys()].flatMap((name) => program.getSemanticDiagnostics(program.getSourceFile(name)));
   expect(ts.formatDiagnostics(errors, host)).toBe("");
-}, 120_000);
+});

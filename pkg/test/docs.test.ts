@@ -52,4 +52,4 @@ test("every code block of the documentation is compiled against the package", ()
     }
   }
   expect(wrong).toEqual([]);
-}, 60_000);
+});

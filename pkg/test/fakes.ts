@@ -31,8 +31,7 @@ export const LANE = "11".repeat(32);
 export const STREAM = "22".repeat(32);
 export const SPEC: SubscriptionSpec = { lanes: [LANE], verification: "scoped-proofs" };
 
-/** Lets every promise and timer of now run. */
-export const settle = () => new Promise<void>((resolve) => setTimeout(resolve, 5));
+export { settle } from "./stepped-clock.js";
 
 export function record(item: bigint, bytes = 1): Item {
   return {

@@ -175,7 +175,7 @@ describe("a feed", () => {
     const origin = new Origin();
     const next = (await origin.feed()).items().next();
     origin.sources[0]!.fail!(new WebAssembly.RuntimeError("unreachable"));
-    await expect.poll(() => origin.sources[1]?.isRunning, { timeout: 30_000 }).toBe(true);
+    await expect.poll(() => origin.sources[1]?.isRunning).toBe(true);
     origin.sources[1]!.store(1n);
     expect((await next).value).toMatchObject({ item: 1n });
   });

@@ -41,7 +41,7 @@ async function show(children: ReactNode): Promise<void> {
   });
 }
 
-const shows = (text: string) => act(() => vi.waitFor(() => expect(place.textContent).toBe(text)));
+const shows = (text: string) => act(async () => await expect.poll(() => place.textContent).toBe(text));
 
 const happen = (what: () => void) =>
   act(async () => {
@@ -84,9 +84,9 @@ test("a connection is opened once, and closed when its component is gone", async
   await shows("owner ");
   expect([opened.length]).toEqual([1]);
   await show(<Connection name="b" />);
-  await vi.waitFor(() => expect(opened.map(({ status }) => status.connection)).toEqual(["closed", "idle"]));
+  await expect.poll(() => opened.map(({ status }) => status.connection)).toEqual(["closed", "idle"]);
   await show(null);
-  await vi.waitFor(() => expect(opened[1]!.status.connection).toBe("closed"));
+  await expect.poll(() => opened[1]!.status.connection).toBe("closed");
 });
 
 test("a connection that failed is shown with its error, and opened again if that may pass", async () => {
@@ -100,7 +100,7 @@ test("a connection that failed is shown with its error, and opened again if that
     return <p>{`${value?.role} ${error?.code} ${refused.error?.code}`}</p>;
   }
   await show(<Connections />);
-  await act(() => vi.waitFor(() => expect(open).toHaveResolved(), 30_000));
+  await act(async () => await expect.poll(() => open).toHaveResolved());
   await shows("owner undefined client/access-denied");
   expect([seen.has("client/wasm-missing"), open.mock.calls.length, denied.mock.calls.length]).toEqual([true, 2, 1]);
 });
@@ -168,7 +168,7 @@ test("a document is made once, and tells where it stands", async () => {
   await happen(() => made[0]!.doc.getText().insert(0, "a"));
   await shows("11 false 1");
   await show(null);
-  await vi.waitFor(() => expect(made[0]!.shouldConnect).toBe(false));
+  await expect.poll(() => made[0]!.shouldConnect).toBe(false);
 });
 
 test("a server renders what is known before anything was opened", () => {

@@ -18,7 +18,7 @@ describe("the content key", () => {
   test("there are vectors", () => expect(vectors.length).toBeGreaterThan(5));
 
   for (const { name, in: given, expect: expected } of vectors) {
-    test(name, { timeout: 30_000 }, async () => {
+    test(name, async () => {
       const { version, ciphertext, nonce, ephemeral_u, aad } = given.wrapped;
       const wrapped = { version, ciphertext: bytes(ciphertext), nonce: bytes(nonce), ephemeralU: bytes(ephemeral_u), aad: bytes(aad) };
       const answer = await unwrapContentKey({ sigma: bytes(given.sigma), baseAad: bytes(given.base_aad), wrapped, domain: given.dst }).then(

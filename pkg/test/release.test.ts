@@ -6,32 +6,28 @@ import { describe, expect, test } from "vitest";
 const PACKAGE = join(import.meta.dirname, "..");
 const FIXTURES = join(PACKAGE, "../fixtures");
 
+const options = { cwd: PACKAGE, encoding: "utf8", maxBuffer: 1 << 26 } as const;
+const today = new Set(execFileSync(process.execPath, ["scripts/api-report.mjs"], options).split("\n"));
+
 describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("release %s", (release) => {
   const read = (path: string) => readFileSync(join(FIXTURES, release, path), "utf8");
 
   test("every public type, member and error code still exists", () => {
-    const options = { cwd: PACKAGE, encoding: "utf8", maxBuffer: 1 << 26 } as const;
-    const today = new Set(execFileSync(process.execPath, ["scripts/api-report.mjs"], options).split("\n"));
     const released = read("api.txt").split("\n");
     expect(released.length).toBeGreaterThan(1_000);
     expect(released.filter((fact) => !today.has(fact))).toEqual([]);
-  }, 60_000);
+  });
 
   const audits = readdirSync(join(FIXTURES, release, "audits")).filter((name) => name.endsWith(".audit"));
-  test.each(audits)(
-    "%s gets the same report and exit code",
-    (name) => {
-      const file = join(FIXTURES, release, "audits", name);
-      const { stdout, status } = spawnSync(process.execPath, ["bin/remuda.mjs", "audit", file, "--json"], {
-        cwd: PACKAGE,
-      });
-      const expected = JSON.parse(read(`audits/${name}.json`));
-      // A report names the version that made it.
-      if (expected.tool)
-        expected.tool.version = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8")).version;
-      expect(JSON.parse(String(stdout))).toMatchObject(expected);
-      expect(status).toBe(expected.verdict === "consistent" ? 0 : 1);
-    },
-    30_000,
-  );
+  test.each(audits)("%s gets the same report and exit code", (name) => {
+    const file = join(FIXTURES, release, "audits", name);
+    const { stdout, status } = spawnSync(process.execPath, ["bin/remuda.mjs", "audit", file, "--json"], {
+      cwd: PACKAGE,
+    });
+    const expected = JSON.parse(read(`audits/${name}.json`));
+    // A report names the version that made it.
+    if (expected.tool) expected.tool.version = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8")).version;
+    expect(JSON.parse(String(stdout))).toMatchObject(expected);
+    expect(status).toBe(expected.verdict === "consistent" ? 0 : 1);
+  });
 });

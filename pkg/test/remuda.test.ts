@@ -255,7 +255,7 @@ describe("a worker that breaks", () => {
     await settle();
     expect(failures).toEqual(["client/trap"]);
     expect(p.remuda.status.connection).toBe("waiting");
-    await vi.waitFor(() => expect(p.workers).toHaveLength(2), 30_000);
+    await expect.poll(() => p.workers).toHaveLength(2);
     await settle();
     expect(p.tab.client.open).toContain(KEY);
     p.commit(record(1n));
@@ -269,7 +269,7 @@ describe("a worker that breaks", () => {
     await settle();
     // What it became while nobody was there to hear it.
     p.origin.advance(ticket.entry, DURABLE);
-    await vi.waitFor(() => expect(p.workers).toHaveLength(2), 30_000);
+    await expect.poll(() => p.workers).toHaveLength(2);
     expect(await ticket.durable).toEqual(DURABLE.record);
     await p.remuda.close();
   });

@@ -56,4 +56,4 @@ test("every method takes an AbortSignal", () => {
   }
   expect(seen.size).toBeGreaterThan(50);
   expect([...without]).toEqual([]);
-}, 60_000);
+});

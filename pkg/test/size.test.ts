@@ -19,12 +19,18 @@ async function script(entry: string): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("the client's WebAssembly is at most 470 KB", () => {
-  expect(wasm("client/remuda_client")).toBeLessThan(470_000);
-});
-
-test("the client's JavaScript is at most 48 KB, its worker and the SIMD kernels included", async () => {
-  expect((await script("index")) + (await script("worker"))).toBeLessThan(48_000);
+test("a page with a document, authors and presence downloads at most 580 kB of the package", async () => {
+  // The client imports the last two when a stream has authors and a document has presence.
+  const input = ["index", "yjs", "presence", "access/authors", "presence/documents"].map((name) => at(`../dist/${name}.js`));
+  // The application brings Yjs itself.
+  const bundle = await rolldown({ input, external: /^(yjs|y-protocols)(\/|$)/, platform: "browser", logLevel: "silent", preserveEntrySignatures: "allow-extension" });
+  const { output } = await bundle.generate({ format: "esm", minify: true, comments: false });
+  const downloaded = new Set(output.filter(({ isEntry }) => isEntry));
+  for (const { imports } of downloaded) for (const chunk of output) if (imports.includes(chunk.fileName)) downloaded.add(chunk);
+  const scripts = [...[...downloaded].map(({ code }) => code), readFileSync(at("../dist/worker.js"))];
+  const bytes = scripts.reduce((sum, code) => sum + gzipped(code), wasm("client/remuda_client"));
+  console.info(`A page with a document, authors and presence: ${bytes} bytes gzipped`);
+  expect(bytes).toBeLessThanOrEqual(580_000);
 });
 
 test("`remuda/verify` is at most 104 KB in all", async () => {

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import type { FromWorker, ToWorker } from "../src/runtime/service.js";
 import { SyncIncompleteError, openTopics, topicOf } from "../src/streaming/topics.js";
 import type { Message } from "../src/streaming/types.js";
+import "./stepped-clock.js";
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -83,13 +84,13 @@ describe("messages", () => {
     const { worker, topics } = await open(0);
     const first = topics.messages();
     const waiting = first.next();
-    await vi.waitFor(() => expect(worker.calls.at(-1)?.[0]).toBe("next"));
+    await expect.poll(() => worker.calls.at(-1)?.[0]).toBe("next");
     void first.return();
     const second = topics.messages();
     void second.next();
     expect(await waiting).toEqual({ done: true, value: undefined });
     const leases = () => worker.calls.map(([name]) => name).filter((name) => name !== "next");
-    await vi.waitFor(() => expect(leases()).toEqual(["consume", "release", "consume"]));
+    await expect.poll(() => leases()).toEqual(["consume", "release", "consume"]);
     await second.return();
   });
 

@@ -160,10 +160,10 @@ describe("the command", () => {
       const { code, out } = await run("audit", fileFor(name), "--json");
       expect([code, JSON.parse(out)], name).toEqual([codes[report.verdict], report]);
     }
-  }, 60_000);
+  });
 
   test("says what it could not judge, with another exit code", async () => {
     expect((await run("audit", join(folder, "absent"))).code).toBe(3);
     expect(await run()).toMatchObject({ code: 3, out: "" });
-  }, 60_000);
+  });
 });

@@ -58,9 +58,11 @@ test.each(["before", "after"])(
     next.awareness.setLocalStateField("cursor", "next");
     await next.whenSynced;
     last.destroy();
+    const startMs = performance.now();
     await next.remuda?.wait(50);
+    await poll(cursor).toBe("next");
     // A renewal must not be what brings it back.
-    await expect.poll(cursor, { timeout: 10_000 }).toBe("next");
+    expect(performance.now() - startMs).toBeLessThan(10_000);
     for (const doc of [reader.doc, last.doc]) doc.destroy();
   },
 );

@@ -9,8 +9,7 @@ import { CONNECT, LANE } from "./fakes.js";
 import { AWARENESS, ScriptedStream } from "./scripted-stream.js";
 
 export const ROOM = { document: LANE, awareness: AWARENESS };
-export const poll = (read: () => unknown): ReturnType<typeof expect.poll> =>
-  expect.poll(read, { timeout: 30_000, interval: 10 });
+export const poll = (read: () => unknown): ReturnType<typeof expect.poll> => expect.poll(read, { interval: 10 });
 
 export let b: Browser;
 export let stream: ScriptedStream;

@@ -1,7 +1,5 @@
 import "fake-indexeddb/auto";
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
@@ -276,16 +274,4 @@ async function bundleOwnCode() {
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {
   expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
-});
-
-test("`remuda/yjs` has the size that docs/performance.md states", async () => {
-  const [, kB] = /`remuda\/yjs` adds ([\d.]+) kB/.exec(readFileSync(new URL("../../docs/performance.md", import.meta.url), "utf8"));
-  expect(gzipSync((await bundleOwnCode()).code, { level: 9 }).length / 1_000).toBeCloseTo(Number(kB), 0);
-});
-
-// The entry misses this budget, and docs/performance.md gives its size. Remove `fails` once it fits.
-test.fails("`remuda/yjs` is at most 15.5 KB beyond the client and Yjs", async () => {
-  const bytes = gzipSync((await bundleOwnCode()).code, { level: 9 }).length;
-  console.info(`remuda/yjs: ${bytes} bytes gzipped, against a budget of 15,500`);
-  expect(bytes).toBeLessThan(15_500);
 });

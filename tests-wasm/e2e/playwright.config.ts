@@ -12,6 +12,11 @@ export default defineConfig({
   timeout: 120_000,
   retries: 0,
   expect: { timeout: 30_000 },
+  projects: [
+    // The default tier must pass on a machine of any speed, so its time limits only end a test that hangs.
+    { name: "quick", grep: /@quick/, timeout: 600_000, expect: { timeout: 180_000 } },
+    { name: "full", grepInvert: /@quick/ },
+  ],
   forbidOnly: true,
   reporter: [["list"]],
   use: {

@@ -48,4 +48,4 @@ it("every example without raw HTML keeps its text, links and code", () => {
     if (AUTOLINKED.includes(number)) before.links.push(expect.stringMatching(/^link (https|mailto):/));
     expect.soft({ ...after, hasHtml: false }, `example ${number}: ${JSON.stringify(markdown)}`).toEqual(before);
   }
-}, 60_000);
+});

@@ -1,19 +1,5 @@
-//! The crate's integration tests, linked as one binary.
+//! The tests that run the provider as a library, on a virtual clock. `full.rs` has the others.
 
-mod application;
 mod backend;
-mod bps;
 mod common;
-mod control;
-mod errors;
-mod groups;
-mod honest;
-mod keys;
 mod library;
-mod lies;
-mod refusals;
-mod retention;
-mod snapshots;
-mod standard;
-mod watchtower;
-mod websocket;

@@ -1,4 +1,4 @@
-//! The engine on a real PostgreSQL server, which each test starts. `cargo xtask test` installs it.
+//! The engine on a real PostgreSQL server, which each test starts. `cargo xtask test --full` installs it.
 #![cfg(unix)]
 
 mod failover;

@@ -8,46 +8,67 @@ use anyhow::{ensure, Context, Result};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
+use crate::stamp::Stamp;
 use crate::step::{timed, wait};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
 use crate::{process, stamp};
 
-/// The modules that ship. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
-const SHIPPED: [&str; 9] =
-    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "simd", "verifier"];
-/// The modules that the demo pages import.
-const DEMO: [&str; 7] = ["client", "feeds", "inspect", "recovery", "simd", "streaming", "verifier"];
-/// Also shipped, and always built alone: openmls enables features of shared crates that would enlarge the other modules.
-const MLS: &str = "mls";
+/// The modules. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
+const MODULES: [&str; 10] =
+    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "mls", "simd", "verifier"];
 
-/// Which modules to build, and how.
-#[derive(Clone, Copy)]
+/// How the modules are built.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Modules {
-    /// Development builds of the modules that the demo pages import.
-    Demo,
-    /// Development builds of all modules.
-    Dev,
-    /// All modules as they ship.
+    /// Development builds, unless `pkg/generated` holds release builds of the current sources.
+    Quick,
+    /// As they ship.
     Release,
 }
 
 /// Brings `pkg/generated` up to date.
 pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
-    let [others @ .., simd, verifier] = SHIPPED;
-    let groups: &[(Build, &[&str])] = match modules {
-        Modules::Demo => &[(Build::Dev, &[MLS]), (Build::Dev, &DEMO)],
-        Modules::Dev => &[(Build::Dev, &[MLS]), (Build::Dev, &SHIPPED)],
-        // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
-        Modules::Release => &[(Build::Small, &[simd, verifier]), (Build::Release, &[MLS]), (Build::Release, &others)],
-    };
+    let released = release_stamp(workspace)?;
+    if modules == Modules::Quick {
+        if released.is_current() {
+            return Ok(());
+        }
+        released.clear()?;
+        return build_groups(workspace, setup, &[(Build::Dev, &MODULES)]);
+    }
+    // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
+    // openmls enables features of shared crates that would enlarge the other modules.
+    let [others @ .., mls, simd, verifier] = MODULES;
+    let groups: [(_, &[_]); 3] =
+        [(Build::Small, &[simd, verifier]), (Build::Release, &[mls]), (Build::Release, &others)];
+    build_groups(workspace, setup, &groups)?;
+    released.write()
+}
+
+/// The cargo command of the development builds.
+pub fn dev_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
+    wasm::command(workspace, setup, Build::Dev, &MODULES.map(package), &[])
+}
+
+fn package(module: &str) -> String {
+    format!("remuda-wasm-{module}")
+}
+
+/// Names the sources of the release builds in `pkg/generated`.
+fn release_stamp(workspace: &Workspace) -> Result<Stamp> {
+    let sources = ["Cargo.lock", "Cargo.toml", "crate"].iter().map(|path| workspace.root.join(path));
+    let inputs = sources.map(|path| stamp::fingerprint_tree(&path, &["tests", "xtask"])).collect::<Result<Vec<_>>>()?;
+    Ok(Stamp::new(generated(workspace).join(".stamp"), &inputs))
+}
+
+fn build_groups(workspace: &Workspace, setup: &Setup, groups: &[(Build, &[&str])]) -> Result<()> {
     // Cargo compiles one group at a time. The glue of a group is made while the next one compiles.
     std::thread::scope(|scope| {
         let mut steps = vec![scope.spawn(|| setup.node().map(drop)), scope.spawn(|| setup.bindgen().map(drop))];
         for &(build, modules) in groups {
-            let packages: Vec<_> = modules.iter().map(|module| format!("remuda-wasm-{module}")).collect();
-            let names: Vec<_> = packages.iter().map(String::as_str).collect();
-            let compiled = wasm::compile(workspace, setup, build, &names, &[])?;
+            let packages: Vec<_> = modules.iter().map(|module| package(module)).collect();
+            let compiled = wasm::compile(workspace, setup, build, &packages, &[])?;
             for (module, package) in modules.iter().zip(&packages) {
                 let built = compiled.module(package)?.clone();
                 steps.push(scope.spawn(move || finish(workspace, setup, build, module, &built)));
@@ -88,7 +109,7 @@ pub fn install_file(from: &Path, to: &Path) -> Result<()> {
 /// Prints the raw and gzipped sizes of everything generated.
 pub fn print_sizes(workspace: &Workspace) -> Result<()> {
     let mut files = Vec::new();
-    for folder in SHIPPED.into_iter().chain([MLS]) {
+    for folder in MODULES {
         files.extend(shipped_files(&generated(workspace).join(folder))?);
     }
     ensure!(!files.is_empty(), "nothing is built yet: run `cargo xtask wasm` first");

@@ -21,7 +21,7 @@ pub struct Request {
 
 /// Becomes the program, whose exit code is the verdict: 0 consistent, 1 violations, 2 undecodable, 3 not judged.
 pub fn run(workspace: &Workspace, request: &Request) -> Result<()> {
-    let program = native::build(workspace, "audit", "dev")?;
+    let program = native::build(workspace, "audit")?;
     let mut command = Command::new(program);
     command.arg(&request.file).args(request.json.then_some("--json"));
     Err(anyhow::Error::new(command.exec()).context("the auditor could not be started"))

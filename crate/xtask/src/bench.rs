@@ -15,8 +15,6 @@ use crate::{pages, playwright, process};
 
 /// The crate whose program `bench` measures natively.
 const NATIVE: &str = "remuda-testkit";
-/// The crate that measures in wasm.
-const WASM: &str = "remuda-tests-wasm-bench";
 
 /// One line of a measuring program.
 #[derive(Debug, PartialEq)]
@@ -78,8 +76,9 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
 fn wasm(workspace: &Workspace, setup: &Setup, host: Host, script: &str) -> Result<Command> {
     // It has the SIMD kernels.
     pages::build_package(workspace, setup, Modules::Release)?;
-    let compiled = wasm::compile(workspace, setup, Build::Release, &[WASM], &[])?;
-    let glue = Glue { name: "bench", build: Build::Release, host }.make(workspace, setup, compiled.module(WASM)?)?;
+    let compiled = wasm::compile(workspace, setup, Build::Release, &[wasm::BENCH], &[])?;
+    let glue =
+        Glue { name: "bench", build: Build::Release, host }.make(workspace, setup, compiled.module(wasm::BENCH)?)?;
     let mut node = Command::new("node");
     node.current_dir(&workspace.root).arg(format!("tests-wasm/bench/{script}")).arg(glue);
     Ok(node)

@@ -9,10 +9,12 @@ mod bench;
 mod check;
 mod codegen;
 mod demo;
+mod demo_test;
 mod error_codes;
 mod fuzz;
 mod glue;
 mod import_names;
+mod lints;
 mod mutants;
 mod native;
 mod pack;
@@ -42,7 +44,7 @@ use clap::{Parser, Subcommand};
 
 use crate::artefacts::Modules;
 use crate::process::ChildFailed;
-use crate::setup::{Engine, Setup};
+use crate::setup::Setup;
 use crate::suites::Selection;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
@@ -64,9 +66,9 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Run the tests: every suite, or one suite, or one file.
+    /// Run the tests: the default tier, all of them with `--full`, one suite, or one file.
     Test(suites::Request),
-    /// Formatting, layers, clippy, documentation, purity, TypeScript's types.
+    /// Formatting, layers, lints, generated files and TypeScript's types.
     Check,
     /// Only the check that crates name what they may.
     Layers,
@@ -102,7 +104,7 @@ enum Command {
     Mutants(mutants::Request),
     /// Build the wasm that ships, with its glue, into pkg/generated.
     Wasm {
-        /// Use the development build, which compiles quickly and is larger.
+        /// Unless those modules are up to date, use the development build, which compiles quickly and is larger.
         #[arg(long)]
         quick: bool,
     },
@@ -156,10 +158,10 @@ fn run(command: Command) -> anyhow::Result<()> {
     let setup = &Setup::new(workspace);
     let tally = &mut Tally::default();
     match command {
-        Command::Setup => setup.everything(&Engine::ALL),
+        Command::Setup => setup.everything(),
         Command::Demo { arguments } => demo::run(workspace, setup, &arguments),
         Command::Test(request) => suites::run(workspace, setup, &request),
-        Command::Check => check::run(workspace, setup, &[], tally),
+        Command::Check => check::run(workspace, setup, &Selection::default(), tally),
         Command::Layers => check::layers::run(workspace),
         Command::Purity => check::purity::run(workspace, setup),
         Command::Validation { check } => validation::run(workspace, check),
@@ -171,7 +173,7 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Fuzz(request) => fuzz::run(workspace, &request, tally),
         Command::Mutants(request) => mutants::run(workspace, &request),
         Command::Wasm { quick } => {
-            artefacts::build(workspace, setup, if quick { Modules::Dev } else { Modules::Release })?;
+            artefacts::build(workspace, setup, if quick { Modules::Quick } else { Modules::Release })?;
             artefacts::print_sizes(workspace)
         }
         Command::Package { build_only: true, .. } => pages::build_package(workspace, setup, Modules::Release).map(drop),

@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::artifact::{self, Artifact};
+use crate::lints;
 use crate::workspace::Workspace;
 
 /// The provider of the demo and of the browser tests.
@@ -24,12 +25,18 @@ pub fn cargo(workspace: &Workspace, subcommand: &str) -> Command {
     for package in workspace.packages.iter().filter(|package| package.is_wasm_only()) {
         command.args(["--exclude", &package.name]);
     }
+    lints::enable(&mut command);
     command
 }
 
-/// Builds one binary with a cargo profile and returns its path.
-pub fn build(workspace: &Workspace, name: &str, profile: &str) -> Result<PathBuf> {
-    let built = artifact::build(cargo(workspace, "build").args([TEST_FEATURES, "--profile", profile, "--bin", name]))?;
+/// Selects the tests of the default tier.
+pub const DEFAULT_TESTS: &str = "--tests";
+/// Selects the other tests. Their targets have `test = false`, so that [`DEFAULT_TESTS`] leaves them out.
+pub const FULL_TESTS: &str = "--test=full";
+
+/// Builds one binary and returns its path.
+pub fn build(workspace: &Workspace, name: &str) -> Result<PathBuf> {
+    let built = artifact::build(cargo(workspace, "build").args([TEST_FEATURES, "--bin", name]))?;
     executable(&built, name)
 }
 
@@ -69,7 +76,7 @@ impl Providers {
 
 /// Builds one binary and returns a command that runs it at the workspace root.
 pub fn program(workspace: &Workspace, name: &str) -> Result<Command> {
-    let mut command = Command::new(build(workspace, name, "dev")?);
+    let mut command = Command::new(build(workspace, name)?);
     command.current_dir(&workspace.root);
     Ok(command)
 }

@@ -14,7 +14,7 @@ use crate::{playwright, process, tarballs};
 const PROJECTS: &str = "tests-wasm/pack";
 /// Where they are installed.
 const FOLDER: &str = ".cache/pack";
-/// What belongs to every test run; the rest takes minutes.
+/// The projects that run without `--full`. The rest takes minutes.
 const ESSENTIAL: [&str; 11] =
     ["quickstart", "platform", "deploy", "guides", "publint", "types", "node", "command", "plain", "vite", "webpack"];
 

@@ -29,7 +29,7 @@ pub fn build_pages(workspace: &Workspace, setup: &Setup, modules: Modules) -> Re
 
 fn npm_build(workspace: &Workspace, node: &NodeTools, folder: &str, sources: &[&str]) -> Result<()> {
     // `generated/inline` is an output of the package's build.
-    const NOT_INPUTS: [&str; 5] = ["dist", "docs", "inline", "node_modules", "test"];
+    const NOT_INPUTS: [&str; 6] = [".stamp", "dist", "docs", "inline", "node_modules", "test"];
     let paths = sources.iter().chain(&["package-lock.json"]).map(|path| workspace.root.join(path));
     let inputs = paths.map(|path| stamp::fingerprint_tree(&path, &NOT_INPUTS)).collect::<Result<Vec<_>>>()?;
     let dist = workspace.root.join(folder).join("dist");

@@ -35,17 +35,30 @@ pub fn browser(workspace: &Workspace, setup: &Setup, selection: &Selection, tall
     process::run_watched(&mut command, |line| tally.read(Runner::Playwright, line))
 }
 
-/// Drives the pages and the package against the provider. A filtered run uses the development build, unless it is `--full`.
+/// Opens the page of a running demo.
+pub fn demo(setup: &Setup, url: &str, tally: &mut Tally) -> Result<()> {
+    let mut command = setup.node()?.npm();
+    command.args(["test", "-w", E2E, "--", "--config=demo.config.ts"]).env("REMUDA_DEMO", url);
+    set_chromium(&mut command, setup)?;
+    process::run_watched(&mut command, |line| tally.read(Runner::Playwright, line))
+}
+
+/// Drives the pages and the package against the provider. A filtered run may use the development build, unless it is `--full`.
 pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
-    let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Dev };
+    let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Quick };
     pages::build_pages(workspace, setup, modules)?;
     let mut command = script(workspace, setup, selection, "test")?;
     let names_example = selection.filters.iter().any(|filter| filter.contains("example"));
-    if selection.filters.is_empty() || selection.full || names_example {
+    if selection.full || names_example {
         rust_example(workspace, setup)?;
     }
     if selection.full {
         command.env("NGINX", setup.nginx()?);
+    }
+    if selection.is_default_tier() {
+        command.arg("--grep=@quick");
+    } else {
+        command.env("POSTGRES_BIN", setup.postgres()?);
     }
     let mut first_failure = Vec::new();
     let ran = process::run_watched(command.args(&selection.filters), |line| {
@@ -85,6 +98,7 @@ pub fn pictures(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Resu
 pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result<Command> {
     pages::build_pages(workspace, setup, Modules::Release)?;
     let mut command = script(workspace, setup, &Selection::default(), "bench")?;
+    command.env("POSTGRES_BIN", setup.postgres()?);
     if file.is_none_or(|file| "jetstream.ts".contains(file)) {
         command.env("NATS_SERVER", setup.nats()?);
     }
@@ -95,9 +109,14 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
 
 fn script(workspace: &Workspace, setup: &Setup, selection: &Selection, name: &str) -> Result<Command> {
     let mut command = setup.node()?.npm();
-    command.args(["run", name, "-w", E2E, "--"]).env("POSTGRES_BIN", setup.postgres()?);
+    command.args(["run", name, "-w", E2E, "--"]);
     set_environment(&mut command, workspace, setup, selection)?;
     Ok(command)
+}
+
+fn set_chromium(command: &mut Command, setup: &Setup) -> Result<()> {
+    command.env("CHROMIUM", setup.chromium()?).envs(setup.headless_shell()?.map(|shell| ("HEADLESS_SHELL", shell)));
+    Ok(())
 }
 
 /// Passes the browsers, the providers and the test depth to tests in Node.js.
@@ -108,7 +127,7 @@ pub fn set_environment(
     selection: &Selection,
 ) -> Result<()> {
     setup.sqlite()?;
-    command.env("CHROMIUM", setup.chromium()?).envs(setup.headless_shell()?.map(|shell| ("HEADLESS_SHELL", shell)));
+    set_chromium(command, setup)?;
     for engine in selection.engines() {
         let (browser, program, driver) = match engine {
             Engine::Chromium => continue,
@@ -118,7 +137,8 @@ pub fn set_environment(
         command.env(program, browser.program).env(driver, browser.driver);
     }
     let engines: Vec<_> = selection.engines().iter().map(|engine| format!("{engine:?}").to_lowercase()).collect();
-    command.env("REMUDA_ENGINES", engines.join(",")).env("REMUDA_FULL", if selection.full { "1" } else { "" });
+    command.env("REMUDA_ENGINES", engines.join(","));
+    selection.export(command);
     Providers::build(workspace)?.export(command);
     Ok(())
 }

@@ -9,10 +9,10 @@ use clap::ValueEnum;
 use crate::artefacts::Modules;
 use crate::parts::Part;
 use crate::setup::{Engine, Setup};
-use crate::step::{join, timed};
+use crate::step::join;
 use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
-use crate::{check, fuzz, native, pack, pages, playwright, process, simulate, vectors};
+use crate::{check, demo_test, fuzz, native, pack, pages, playwright, process, simulate, vectors};
 
 /// Arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -29,7 +29,7 @@ pub struct Request {
 /// Which tests of a suite run.
 #[derive(clap::Args, Default)]
 pub struct Selection {
-    /// Add 10,000 schedules, long kill runs, Firefox, WebKit and all bundlers.
+    /// Add real processes, PostgreSQL, installs, long runs, the other browser tests, Firefox and WebKit.
     #[arg(long)]
     pub full: bool,
     /// Run the cross-browser tests in this engine only.
@@ -40,6 +40,16 @@ pub struct Selection {
 }
 
 impl Selection {
+    /// Whether only the default tier runs. A filter selects from both tiers.
+    pub fn is_default_tier(&self) -> bool {
+        !self.full && self.filters.is_empty()
+    }
+
+    /// Tells tests in Node.js whether this is `--full`.
+    pub fn export(&self, command: &mut Command) {
+        command.env("REMUDA_FULL", if self.full { "1" } else { "" });
+    }
+
     /// The engines of the cross-browser tests.
     pub fn engines(&self) -> &[Engine] {
         match &self.engine {
@@ -50,55 +60,68 @@ impl Selection {
     }
 }
 
-/// One test runner's tests.
+/// One test runner's tests. The suites run in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Suite {
+    /// `cargo xtask demo`, and its page in a browser.
+    Demo,
     /// Native Rust tests, including 100 simulated schedules.
     Rust,
-    /// Conformance vectors, natively and in wasm.
+    /// Conformance vectors. With `--full` they also run in wasm.
     Vectors,
-    /// A short fuzzing run.
+    /// A short fuzzing run. Runs by name or with `--full`.
     Fuzz,
-    /// Formatting, lints, layers, generated files, rustdoc and types.
+    /// Formatting, lints, layers, generated files and types.
     Check,
     /// Unit tests of the npm package and the pages, size budgets and the API report.
     Npm,
-    /// The packed package in small projects.
+    /// The package and a provider in one thread, on a virtual clock.
+    World,
+    /// The packed package in small projects. Runs by name or with `--full`.
     Pack,
-    /// Rust tests in a browser page and a worker.
+    /// Rust tests in a browser page and a worker. Runs by name or with `--full`.
     Browser,
-    /// End-to-end tests, including the release fixtures.
+    /// End-to-end tests. The default tier has those with the tag `@quick`.
     E2e,
     /// 10,000 simulated schedules. Runs by name or with `--full`.
     Simulate,
 }
 
 impl Suite {
+    const FULL_ONLY: [Self; 4] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate];
+
     fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
         let filters = &selection.filters;
         match self {
-            Self::Rust => {
-                // One test of the provider runs a client written in JavaScript.
-                setup.node()?;
-                let mut cargo = native::cargo(workspace, "test");
-                cargo.env("POSTGRES_BIN", setup.postgres()?).args(["--no-fail-fast", "--"]).args(filters);
-                process::run_watched(&mut cargo, |line| tally.read(Runner::Cargo, line))
+            Self::Demo => demo_test::run(workspace, setup, tally),
+            Self::Rust => rust(workspace, setup, selection, tally),
+            Self::Vectors => {
+                let request =
+                    |wasm| vectors::Request { wasm, json: false, files: filters.iter().map(Into::into).collect() };
+                vectors::run(workspace, setup, &request(false), tally)?;
+                if !selection.full {
+                    return Ok(());
+                }
+                // Each vector counts once.
+                let mut in_wasm = Tally::default();
+                vectors::run(workspace, setup, &request(true), &mut in_wasm)?;
+                ensure!(in_wasm == *tally, "the counts in wasm differ: {in_wasm}");
+                Ok(())
             }
-            Self::Vectors => [false, true].into_iter().try_for_each(|wasm| {
-                let files = filters.iter().map(Into::into).collect();
-                vectors::run(workspace, setup, &vectors::Request { wasm, json: false, files }, tally)
-            }),
             Self::Fuzz => {
                 let seconds = (!selection.full).then_some(5);
                 fuzz::run(workspace, &fuzz::Request { smoke: true, seconds, targets: filters.clone() }, tally)
             }
-            Self::Check => check::run(workspace, setup, filters, tally),
+            Self::Check => check::run(workspace, setup, selection, tally),
             Self::Npm => {
-                setup.sqlite()?;
-                let mut npm = pages::build_package(workspace, setup, Modules::Release)?.npm();
-                npm.args(["test", "-w", "pkg", "-w", "www", "--"]).args(filters);
                 // A filter usually matches in only one of the two workspaces.
-                npm.args((!filters.is_empty()).then_some("--passWithNoTests"));
+                let flags = (!filters.is_empty()).then_some("--passWithNoTests").into_iter();
+                let flags = flags.chain(selection.is_default_tier().then_some("--exclude=**/*.full.test.*"));
+                let mut npm = vitest(workspace, setup, selection, &["pkg", "www"])?;
+                process::run_watched(npm.args(flags), |line| tally.read(Runner::Vitest, line))
+            }
+            Self::World => {
+                let mut npm = vitest(workspace, setup, selection, &["tests-wasm/world"])?;
                 process::run_watched(&mut npm, |line| tally.read(Runner::Vitest, line))
             }
             Self::Pack => pack::run(workspace, setup, selection, tally),
@@ -130,6 +153,31 @@ impl Suite {
     }
 }
 
+fn rust(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
+    let mut run = |cargo: &mut Command| {
+        cargo.args(["--no-fail-fast", "--"]).args(&selection.filters);
+        process::run_watched(cargo, |line| tally.read(Runner::Cargo, line))
+    };
+    let default = run(native::cargo(workspace, "test").arg(native::DEFAULT_TESTS));
+    if selection.is_default_tier() {
+        return default;
+    }
+    // One test of the provider runs a client written in JavaScript.
+    setup.node()?;
+    let full = run(native::cargo(workspace, "test").arg(native::FULL_TESTS).env("POSTGRES_BIN", setup.postgres()?));
+    let examples = if selection.full { run(native::cargo(workspace, "test").arg("--doc")) } else { Ok(()) };
+    default.and(full).and(examples)
+}
+
+/// Builds the package, and returns the command that runs the tests of these npm workspaces.
+fn vitest(workspace: &Workspace, setup: &Setup, selection: &Selection, folders: &[&str]) -> Result<Command> {
+    setup.sqlite()?;
+    let mut npm = pages::build_package(workspace, setup, Modules::Release)?.npm();
+    npm.arg("test").args(folders.iter().flat_map(|folder| ["-w", folder])).arg("--").args(&selection.filters);
+    selection.export(&mut npm);
+    Ok(npm)
+}
+
 /// Runs the requested suites. It continues after a failure, so one run shows every failure.
 pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selection }: &Request) -> Result<()> {
     let reports = match (suite, part) {
@@ -152,20 +200,19 @@ pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selectio
 }
 
 fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<(Tally, String)>> {
-    join(
-        || timed("native build", || process::run(native::cargo(workspace, "test").arg("--no-run"))),
-        || setup.everything(selection.engines()),
-    )?;
     let report = |suites: &[Suite]| {
-        let selected = suites.iter().filter(|suite| selection.full || **suite != Suite::Simulate);
+        let selected = suites.iter().filter(|suite| selection.full || !Suite::FULL_ONLY.contains(suite));
         selected.map(|suite| suite.report(workspace, setup, selection)).collect::<Vec<_>>()
     };
+    // The demo runs alone and first, so that no other build can hide a step that it lacks.
+    let (demo, suites) = Suite::value_variants().split_at(1);
+    let mut reports = report(demo);
     // The suites before `check` do not need the package. It builds meanwhile, in the time that they leave unused.
-    let suites = Suite::value_variants();
     let (early, late) = suites.split_at(suites.iter().take_while(|suite| **suite != Suite::Check).count());
     let mut package = Command::new("nice");
     package.arg(std::env::current_exe()?).args(["package", "--build-only"]).current_dir(&workspace.root);
-    let (mut reports, ()) = join(|| Ok(report(early)), || process::run(&mut package))?;
+    let (early, _) = join(|| Ok(report(early)), || join(|| process::run(&mut package), || setup.sqlite()))?;
+    reports.extend(early);
     reports.extend(report(late));
     Ok(reports)
 }

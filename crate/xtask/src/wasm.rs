@@ -1,10 +1,12 @@
 //! Cargo builds for wasm32. Each build selects several crates at once, so they share their compiled dependencies.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::{Context, Result};
 
 use crate::artifact::{self, Artifact};
+use crate::lints;
 use crate::setup::Setup;
 use crate::step::timed;
 use crate::workspace::Workspace;
@@ -19,7 +21,7 @@ pub enum Build {
     Release,
     /// As the verifier ships: optimised for size except in hashes and signature tables, with minified glue.
     Small,
-    /// The profile `dev`, without LTO or wasm-opt.
+    /// The profile `dev`, with lints, and without LTO or wasm-opt.
     Dev,
 }
 
@@ -49,19 +51,35 @@ impl Compiled {
     }
 }
 
-/// Compiles the libraries of `packages`, and any further cargo `targets`.
+/// The command that compiles the libraries of `packages`, and any further cargo `targets`.
+pub fn command(
+    workspace: &Workspace,
+    setup: &Setup,
+    build: Build,
+    packages: &[impl AsRef<str>],
+    targets: &[&str],
+) -> Result<Command> {
+    let toolchain = setup.wasm_toolchain()?;
+    let mut cargo = toolchain.cargo(workspace, "build");
+    cargo.arg("--lib").args(targets).args(build.arguments());
+    cargo.args(packages.iter().flat_map(|package| ["-p", package.as_ref()])).args(["-p", WORKSPACE_HACK]);
+    cargo.args((build != Build::Small).then(|| format!("--features={WORKSPACE_HACK}/std")));
+    // Another compiler than the native one has other lints.
+    if build == Build::Dev && toolchain.is_active() {
+        lints::enable(&mut cargo);
+    }
+    Ok(cargo)
+}
+
+/// Runs [`command`].
 pub fn compile(
     workspace: &Workspace,
     setup: &Setup,
     build: Build,
-    packages: &[&str],
+    packages: &[impl AsRef<str>],
     targets: &[&str],
 ) -> Result<Compiled> {
-    let mut cargo = setup.wasm_toolchain()?.cargo(workspace, "build");
-    cargo.arg("--lib").args(targets).args(build.arguments()).args(packages.iter().flat_map(|package| ["-p", package]));
-    cargo
-        .args(["-p", WORKSPACE_HACK])
-        .args((build != Build::Small).then(|| format!("--features={WORKSPACE_HACK}/std")));
+    let mut cargo = command(workspace, setup, build, packages, targets)?;
     timed(&format!("wasm, {build:?}"), || artifact::build(&mut cargo).map(Compiled))
 }
 
@@ -73,7 +91,16 @@ pub const VECTORS: &str = "remuda-tests-wasm-vectors";
 /// The crate of `examples/rust-page`.
 pub const EXAMPLE: &str = "remuda-wasm-example";
 
-/// Compiles [`BROWSER_TESTS`], [`VECTORS`] and [`EXAMPLE`].
+/// The crate of the benchmarks.
+pub const BENCH: &str = "remuda-tests-wasm-bench";
+
+/// The command that compiles the wasm crates that do not ship.
+pub fn tests_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
+    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, BENCH], &["--test", "browser"])
+}
+
+/// Runs [`tests_command`].
 pub fn compile_tests(workspace: &Workspace, setup: &Setup) -> Result<Compiled> {
-    compile(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE], &["--test", "browser"])
+    let mut cargo = tests_command(workspace, setup)?;
+    timed("wasm tests", || artifact::build(&mut cargo).map(Compiled))
 }

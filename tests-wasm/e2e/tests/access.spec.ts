@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { BrowserContext } from "@playwright/test";
 import { createStream } from "remuda/admin";
 import sirv from "sirv";
@@ -25,10 +26,9 @@ async function tab(context: BrowserContext, url: string, user?: string) {
   return page;
 }
 
-test("an offline start appends to new lanes, which arrive after a reload and a key rotation", async ({
-  context,
-  programs,
-}) => {
+test("an offline start appends to new lanes, which arrive after a reload and a key rotation", {
+  tag: "@quick",
+}, async ({ context, programs }) => {
   const team = await startHosted(programs, KIND);
   await (await tab(context, team.url, "alice")).close();
   await team.admin.revokeGrants();
@@ -144,17 +144,32 @@ test("an application supplies its own chain and Watchtower readers", async ({ pa
 
 test("an append waits for the key that a slow renewal brings", async ({ programs }) => {
   const team = await startHosted(programs, KIND);
-  let delayMs = 0;
-  const token = () => new Promise((resolve) => setTimeout(resolve, delayMs, "alice"));
+  let [renewal, requests, release] = [Promise.resolve(), 0, () => {}];
+  const token = async () => {
+    requests += 1;
+    await renewal;
+    return "alice";
+  };
   const alice = await team.join("alice", { token });
   await put(alice, "before");
-  delayMs = 2_000;
+  renewal = new Promise((resolve) => (release = resolve));
+  requests = 0;
   await team.admin.removeMember("bob");
-  for (let count = 0; count < 10; count++) {
-    await alice.append({ lane: "chat", payload: "during" });
-    await new Promise((resolve) => setTimeout(resolve, 100));
+  await expect.poll(() => requests).toBeGreaterThan(0);
+
+  const during = put(alice, "during");
+  expect(await Promise.race([during, sleep(1_000, "waiting")])).toBe("waiting");
+  release();
+  expect(await during).toMatchObject({ durable: true });
+  const stored = [];
+  for await (const item of alice.subscribe({ lanes: ["chat"], from: "start" })) {
+    if (item.record !== "application") continue;
+    if (stored.push([new TextDecoder().decode(item.payload), item.encryptionGeneration]) === 2) break;
   }
-  expect(await put(alice, "after")).toMatchObject({ durable: true });
+  expect(stored).toEqual([
+    ["before", 0n],
+    ["during", 1n],
+  ]);
 });
 
 test("the manual's recipe loads the package from another origin, under Trusted Types", async ({ page, programs }) => {

@@ -34,10 +34,10 @@ async function tryOut(page: Page, file: string): Promise<void> {
 }
 
 async function drawn(page: Page): Promise<void> {
-  await expect(part(page, "result")).toHaveAttribute("data-state", "drawn", { timeout: 60_000 });
+  await expect(part(page, "result")).toHaveAttribute("data-state", "drawn");
 }
 
-test("an honest file: the verdict in words, the history, the lane map, and what was not checked", async ({ page, provide }) => {
+test("an honest file: the verdict in words, the history, the lane map, and what was not checked", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await tryOut(page, "honest-fast.audit");
@@ -89,7 +89,7 @@ test("every sample is judged as it should be, and names its rule", async ({ page
   }
 });
 
-test("a finding has its item's bytes beside what they say, and what came later is not called judged", async ({ page, provide }) => {
+test("a finding has its item's bytes beside what they say, and what came later is not called judged", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await tryOut(page, "withheld-record.audit");
@@ -136,7 +136,7 @@ test("of two signed statements it shows where they differ", async ({ page, provi
   await expect(difference, "both follow one and the same").not.toContainText("previous_checkpoint");
 });
 
-test("files of evidence of feeds and broadcasts are judged by their own rules", async ({ page, provide }) => {
+test("files of evidence of feeds and broadcasts are judged by their own rules", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await tryOut(page, "feed-equivocation.audit");
@@ -224,7 +224,7 @@ test("a provider that is not there is said not to be", async ({ page, provide })
   await expect(part(page, "record-start")).toBeEnabled();
 });
 
-test("it works after the network is gone: reloaded, with samples and evidence of every family", async ({ page, context, provide }) => {
+test("it works after the network is gone: reloaded, with samples and evidence of every family", { tag: "@quick" }, async ({ page, context, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await expect(part(page, "offline")).toHaveAttribute("data-state", "ready");

@@ -1,4 +1,4 @@
-import type { Page } from "@playwright/test";
+import type { Page, WebSocket } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
 import type { Provider } from "../support/provider.js";
 import { SCREENS, expect, test } from "../support/test.js";
@@ -19,7 +19,7 @@ async function publish(page: Page, text: string): Promise<void> {
 const item = (page: Page) => page.getByTestId("item");
 
 for (const transport of ["bridge", "direct"]) {
-  test(`updates are sent, verified and stored over the ${transport} frames, and no index twice`, async ({ page, provide }) => {
+  test(`updates are sent, verified and stored over the ${transport} frames, and no index twice`, { tag: "@quick" }, async ({ page, provide }) => {
     const provider = await provide({ writer: 0 });
     await open(page, provider, { transport });
     for (const [index, text] of ["one", "two"].entries()) {
@@ -81,10 +81,22 @@ for (const [lie, code] of Object.entries(LIES)) {
   });
 }
 
-test("other topics than the derived ones are not signed for", async ({ page, provide }) => {
+test("other topics than the derived ones are not signed for", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide({ writer: 0, more: ["--bps-lie", "other-topics"] });
+  const sockets: WebSocket[] = [];
+  const [offers, signed]: unknown[][] = [[], []];
+  page.on("websocket", (socket) => {
+    if (!socket.url().includes("/bps/publish/")) return;
+    sockets.push(socket);
+    socket.on("framereceived", ({ payload }) => offers.push(JSON.parse(String(payload))));
+    socket.on("framesent", ({ payload }) => signed.push(payload));
+  });
   await page.goto(`${provider.url}/bps.html`);
   await expect(page.getByTestId("failure")).toHaveAttribute("data-code", "bps/offered-topics");
+  // A publisher answers an honest offer with a signed claim. This one hangs up without sending a frame.
+  await expect.poll(() => sockets.map((socket) => socket.isClosed())).toEqual([true]);
+  expect(offers).toMatchObject([{ type: "challenge" }]);
+  expect(signed).toEqual([]);
 });
 
 test("a broker that goes away is come back to, under another challenge and the next index", async ({ page, provide }) => {

@@ -74,7 +74,7 @@ test("an expired token keeps the queue, and a token function is called once per 
   expect([calls, connect.rows.map(({ envelope }) => textOf(envelope))]).toEqual([4, ["a", "b", "c", "d"]]);
 });
 
-test("HTTP errors have gRPC codes and discard nothing", async ({ page, site, connect }) => {
+test("HTTP errors have gRPC codes and discard nothing", { tag: "@quick" }, async ({ page, site, connect }) => {
   const codes = {
     400: "INTERNAL",
     401: "UNAUTHENTICATED",
@@ -229,7 +229,11 @@ test("sender state survives refusals and reloads, and a refused welcome spares t
   expect(connect.rows.slice(-4).map(({ meta }) => meta.topic.topic[1])).toEqual([1, 3, 4, 5]);
 });
 
-test("text and buffers are sent whole, and a mistake names its argument", async ({ page, site, connect }) => {
+test("text and buffers are sent whole, and a mistake names its argument", { tag: "@quick" }, async ({
+  page,
+  site,
+  connect,
+}) => {
   await openTopics(page, site, connect.url, [1]);
   const messages = await page.evaluate(async (topic) => {
     for (const content of ["text", Uint8Array.of(104, 105).buffer]) {

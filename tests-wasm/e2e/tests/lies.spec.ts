@@ -12,9 +12,10 @@ const LIES: Record<string, string> = {
   "wrong-key": "verify/signature",
   "void-without-transition": "protocol/epoch-without-transition",
 };
+const QUICK = ["withhold-record", "wrong-key"];
 
 for (const [lie, code] of Object.entries(LIES)) {
-  test(`${lie} is caught as ${code}, and the position stays`, async ({ page, provide }) => {
+  test(`${lie} is caught as ${code}, and the position stays`, { tag: QUICK.includes(lie) ? "@quick" : [] }, async ({ page, provide }) => {
     const provider = await provide({ lie, lieAfter: 3 });
     const lanes = await Lanes.open(page, provider);
     const failure = lanes.part("failure");

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { DEMO_PAGES } from "../support/pages.js";
 import { expect, test } from "../support/test.js";
 
-test("the first demo page links to every other page", async ({ page, provide }) => {
+test("the first demo page links to every other page", { tag: "@quick" }, async ({ page, provide }) => {
   await page.goto((await provide({ writer: 0 })).url);
   const links = page.getByRole("navigation", { name: "Other demos" }).getByRole("link");
   const targets = await links.evaluateAll((all) => all.map((link) => link.getAttribute("href")));

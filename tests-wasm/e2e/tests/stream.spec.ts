@@ -1,7 +1,7 @@
 import { FULL } from "../../support/machine.mjs";
 import { Lanes, SCREENS, expect, expectWhole, test } from "../support/test.js";
 
-test("records arrive in every lane, verified and durable", async ({ page, provide }) => {
+test("records arrive in every lane, verified and durable", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide();
   const lanes = await Lanes.open(page, provider);
   await expect(lanes.part("connection")).toHaveAttribute("data-state", "open");
@@ -22,7 +22,7 @@ test("records arrive in every lane, verified and durable", async ({ page, provid
 });
 
 for (const [transport, words] of [["web-socket", "live, WebSocket"], ["long-poll", "live, long-poll"]] as const) {
-  test(`the same stream over ${transport} alone`, async ({ page, provide }) => {
+  test(`the same stream over ${transport} alone`, { tag: "@quick" }, async ({ page, provide }) => {
     const provider = await provide();
     const lanes = await Lanes.open(page, provider, { transport });
     await expect(lanes.part("connection")).toHaveText(words);
@@ -36,7 +36,7 @@ for (const [transport, words] of [["web-socket", "live, WebSocket"], ["long-poll
   });
 }
 
-test("every lane at once, verified as a whole", async ({ page, provide }) => {
+test("every lane at once, verified as a whole", { tag: "@quick" }, async ({ page, provide }) => {
   const lanes = await Lanes.open(page, await provide(), { lanes: "all" });
   await lanes.pass(20);
   await expect(lanes.records.first()).toHaveAttribute("data-assurance", "full-batch");
@@ -68,7 +68,7 @@ test("an append is provisional, then durable", async ({ page, provide }) => {
   await expect(page.locator(`[data-testid=record][data-message="${message}"]`)).toContainText("written by the page");
 });
 
-test("stored rows are shown while the node is away", async ({ page, provide }) => {
+test("stored rows are shown while the node is away", { tag: "@quick" }, async ({ page, provide }) => {
   const pages = await provide({ writer: 0 });
   const node = await provide();
   const lanes = await Lanes.open(page, pages, { node: node.url });

@@ -19,7 +19,7 @@ function cursorOf(body: Buffer): number {
 const item = (page: Page) => page.getByTestId("item");
 const stored = (page: Page) => page.getByTestId("stored");
 
-test("a feed is followed, across a new key and a reload", async ({ page, provide }) => {
+test("a feed is followed, across a new key and a reload", { tag: "@quick" }, async ({ page, provide }) => {
   const provider = await provide({ writer: 0, more: ["--feed-backlog", "30"] });
   await open(page, provider);
   await expect(stored(page)).toHaveAttribute("data-item", "30");

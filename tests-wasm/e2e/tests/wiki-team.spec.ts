@@ -3,9 +3,10 @@ import { FULL } from "../../support/machine.mjs";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 120_000 });
-
-test("only invited people get in, and a removed member gets nothing new", async ({ team, visit }) => {
+test("only invited people get in, and a removed member gets nothing new", { tag: "@quick" }, async ({
+  team,
+  visit,
+}) => {
   const ada = await team.join("Ada", team.ownerLink);
   await ada.addPage("Plans", "Before the removal.");
   const link = await ada.invite();

@@ -6,8 +6,6 @@ import { joinWithoutBrowser } from "../support/member.js";
 import { SCREENS, expect } from "../support/test.js";
 import { Member, WIKI, test } from "../support/wiki.js";
 
-test.describe.configure({ timeout: 120_000 });
-
 test("two members and two tabs write one page; one is offline for a while, the provider crashes, and nothing is lost", async ({ join, provide }) => {
   const provider = await provide(WIKI);
   const ines = await join(provider, "Ines Okafor");
@@ -70,7 +68,7 @@ async function picture({ page }: Member): Promise<void> {
   await page.setViewportSize(before);
 }
 
-test("a provider that lies turns the badge red, in words, and the auditor opens the evidence", async ({ join, provide }) => {
+test("a provider that lies turns the badge red, in words, and the auditor opens the evidence", { tag: "@quick" }, async ({ join, provide }) => {
   const provider = await provide(WIKI);
   const ada = await join(provider, "Ada");
   await ada.write("This one is true.");

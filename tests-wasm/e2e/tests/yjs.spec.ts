@@ -29,7 +29,7 @@ class Document {
   }
 }
 
-test("two browsers edit one document, and both have it when they come back", async ({ browser, provide, watch }) => {
+test("two browsers edit one document, and both have it when they come back", { tag: "@quick" }, async ({ browser, provide, watch }) => {
   const provider = await provide({ writer: 0, pages: PAGES });
   const [one, two] = await Promise.all([browser.newContext(), browser.newContext()]);
   for (const context of [one, two]) watch(context);

@@ -1,7 +1,6 @@
-//! The backend of the streaming document, asked as a page asks it, in virtual time; and by a client of other people.
+//! The backend of the streaming document, asked as a page asks it, in virtual time.
 
 mod faults;
-mod foreign;
 mod journal;
 mod reader;
 mod streams;

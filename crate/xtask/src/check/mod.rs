@@ -12,11 +12,13 @@ use std::time::Instant;
 
 use anyhow::{bail, Result};
 
-use crate::artefacts::Modules;
+use crate::artefacts::{self, Modules};
 use crate::setup::Setup;
+use crate::step::join;
+use crate::suites::Selection;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{codegen, native, pages, process, validation, version, wasm};
+use crate::{codegen, lints, native, pages, process, validation, version, wasm};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
 const PURE: [&str; 8] = [
@@ -30,10 +32,14 @@ const PURE: [&str; 8] = [
     "remuda-bps",
 ];
 
-/// Runs the named checks, or all. It continues after a failure, so one run shows every failure.
-pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut Tally) -> Result<()> {
+/// The checks that need a build of their own. They run by name or with `--full`.
+const FULL_ONLY: [&str; 4] = ["clippy-full", "docs", "features", "purity"];
+
+/// Runs the named checks, or those of the tier. It continues after a failure, so one run shows every failure.
+pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     type Check = fn(&Workspace, &Setup) -> Result<()>;
-    let checks: [(&str, Check); 11] = [
+    let names = &selection.filters;
+    let checks: [(&str, Check); 13] = [
         ("format", |workspace, _| {
             process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
         }),
@@ -47,7 +53,9 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
         ("codegen", |workspace, _| codegen::run(workspace, true)),
         ("validation", |workspace, _| validation::run(workspace, true)),
         ("clippy", clippy),
+        ("clippy-full", clippy_full),
         ("docs", docs),
+        ("features", features),
         ("purity", purity::run),
         ("types", types),
     ];
@@ -55,7 +63,11 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
         bail!("there is no check {unknown:?}: use {}", checks.map(|(name, _)| name).join(", "));
     }
     let mut failed = Vec::new();
-    for (name, check) in checks.into_iter().filter(|(name, _)| names.is_empty() || names.iter().any(|it| it == name)) {
+    let is_selected = |name: &str| match names.as_slice() {
+        [] => selection.full || !FULL_ONLY.contains(&name),
+        names => names.iter().any(|it| it == name),
+    };
+    for (name, check) in checks.into_iter().filter(|(name, _)| is_selected(name)) {
         let started = Instant::now();
         println!("--- {name}");
         if let Err(error) = check(workspace, setup) {
@@ -73,32 +85,47 @@ pub fn run(workspace: &Workspace, setup: &Setup, names: &[String], tally: &mut T
     bail!("failed: {}", failed.join(", "))
 }
 
-/// `cargo SUBCOMMAND` for every crate that has code for wasm32 only.
-fn wasm_cargo(workspace: &Workspace, setup: &Setup, subcommand: &str) -> Result<Command> {
-    let mut cargo = setup.wasm_toolchain()?.cargo(workspace, subcommand);
-    let packages = workspace.packages.iter().filter(|package| package.is_for_wasm());
-    cargo.args(packages.flat_map(|package| ["-p", &package.name])).args(["-p", wasm::WORKSPACE_HACK]);
-    Ok(cargo)
+/// Reads the lints of the builds that the demo and the Rust tests use.
+fn clippy(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    lints::deny_warnings(native::cargo(workspace, "test").args(["--no-run", native::DEFAULT_TESTS]))?;
+    lints::deny_warnings(&mut artefacts::dev_command(workspace, setup)?)
 }
 
-fn clippy(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    process::run(native::cargo(workspace, "clippy").args(["--all-targets", "--", "-D", "warnings"]))?;
-    // The lints of another compiler than everyone's are advice.
-    let warnings = if setup.wasm_toolchain()?.is_active() { "-D" } else { "-W" };
-    process::run(wasm_cargo(workspace, setup, "clippy")?.args(["--lib", "--test", "*", "--", warnings, "warnings"]))
+/// Reads the lints of the builds that only `--full` uses.
+fn clippy_full(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    lints::deny_warnings(native::cargo(workspace, "test").args(["--no-run", native::FULL_TESTS]))?;
+    lints::deny_warnings(&mut wasm::tests_command(workspace, setup)?)
+}
+
+fn wasm_crates(workspace: &Workspace) -> impl Iterator<Item = &str> {
+    workspace.packages.iter().filter(|package| package.is_for_wasm()).map(|package| package.name.as_str())
 }
 
 fn docs(workspace: &Workspace, setup: &Setup) -> Result<()> {
     let mut native = native::cargo(workspace, "doc");
     native.args(["--lib", native::TEST_FEATURES]);
-    [native, wasm_cargo(workspace, setup, "doc")?]
+    let mut wasm = setup.wasm_toolchain()?.cargo(workspace, "doc");
+    wasm.args(wasm_crates(workspace).chain([wasm::WORKSPACE_HACK]).flat_map(|name| ["-p", name]));
+    [native, wasm]
         .iter_mut()
         .try_for_each(|cargo| process::run(cargo.arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings")))
+}
+
+/// Checks each wasm crate alone. In a shared build, a crate can use a feature that only another one declares.
+fn features(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    let toolchain = setup.wasm_toolchain()?;
+    wasm_crates(workspace).try_for_each(|name| {
+        process::run(toolchain.cargo(workspace, "check").args(["--lib", "-p", name, "-p", wasm::WORKSPACE_HACK]))
+    })
 }
 
 /// Type-checks the sources against the declarations that wasm-bindgen generated.
 fn types(workspace: &Workspace, setup: &Setup) -> Result<()> {
     let node = pages::build_package(workspace, setup, Modules::Release)?;
-    process::run(node.npm().args(["run", "check", "-w", "pkg", "-w", "www"]))?;
-    process::run(node.npm().args(["exec", "--", "tsc", "-p", "examples"]))
+    let check = |project: &str| {
+        let mut tsc = node.program("tsc");
+        tsc.current_dir(&workspace.root).args(["-p", project, "--noEmit", "--incremental", "--tsBuildInfoFile"]);
+        process::run(tsc.arg(workspace.target.join("tsc").join(project)))
+    };
+    join(|| check("pkg").and_then(|()| check("examples")), || check("www")).map(drop)
 }

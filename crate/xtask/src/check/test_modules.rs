@@ -1,4 +1,5 @@
-//! Each crate links its integration tests as one binary. A file that `tests/main.rs` does not declare would never run.
+//! Each crate links its integration tests as one binary for each tier.
+//! A file that neither `tests/main.rs` nor `tests/full.rs` declares would never run.
 
 use std::fs;
 
@@ -13,10 +14,15 @@ pub fn run(workspace: &Workspace) -> Result<()> {
         if !main.is_file() {
             continue;
         }
-        let declarations = fs::read_to_string(&main)?;
+        let full = package.dir.join("tests/full.rs");
+        let mut declarations = fs::read_to_string(&main)?;
+        if full.is_file() {
+            declarations += &fs::read_to_string(&full)?;
+        }
         for entry in fs::read_dir(package.dir.join("tests"))? {
             let path = entry?.path();
-            let is_module = path != main && (path.is_dir() || path.extension().is_some_and(|it| it == "rs"));
+            let is_module =
+                path != main && path != full && (path.is_dir() || path.extension().is_some_and(|it| it == "rs"));
             let line = format!("mod {};", path.file_stem().unwrap_or_default().to_string_lossy());
             ensure!(!is_module || declarations.lines().any(|it| it == line), "add `{line}` to {}", main.display());
         }

@@ -55,12 +55,12 @@ impl<'a> Setup<'a> {
         Self { workspace }
     }
 
-    /// Makes every tool available, with the browsers of these engines.
-    pub fn everything(&self, engines: &[Engine]) -> Result<()> {
+    /// Makes every tool available.
+    pub fn everything(&self) -> Result<()> {
         self.wasm_toolchain()?;
         self.sqlite()?;
         self.postgres()?;
-        engines.iter().try_for_each(|engine| match engine {
+        Engine::ALL.iter().try_for_each(|engine| match engine {
             Engine::Chromium => self.chromium().map(drop),
             Engine::Firefox => self.firefox().map(drop),
             Engine::Webkit => self.webkit().map(drop),
