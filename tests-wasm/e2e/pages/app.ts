@@ -37,13 +37,12 @@ async function open({
   holder = undefined,
   schemes = ["ws", "http"],
   grant = {},
-  isMember = false,
   isRenewing = false,
   ...options
 } = {}) {
   const info = await demo(stream, "info");
   const { publicKey, privateKey } = holder ?? (await remuda.holderKey(name));
-  const memberKey = (isMember || options.dataKeys) && (await remuda.memberKey(name));
+  const memberKey = options.dataKeys && (await remuda.memberKey(name));
   const granted = async (more: object) =>
     bytes((await demo(stream, "grant", { holderKey: hex(publicKey), ...more })).grant);
   const client = await remuda.connect({
@@ -55,9 +54,6 @@ async function open({
     signer: privateKey,
     allowLoopback: true,
     endpoint: schemes.map((scheme) => `${scheme}://${location.host}/s${stream}/cbqs`),
-    ...(isMember && {
-      keyStream: { memberKey, grant: await granted({ stream: info.keyStreamId, verbs: ["APPEND", "REPLAY"] }) },
-    }),
     ...options,
   });
   const failures: string[] = [];

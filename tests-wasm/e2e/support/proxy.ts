@@ -10,14 +10,8 @@ export class FaultyProxy {
   readonly providers: Provider[] = [];
   /** Answers protocol requests with a web page in the provider's place. */
   page: { status: number; headers?: Record<string, string> } | null = null;
-  /** When each such page was served. */
-  readonly pagesAtMs: number[] = [];
   latencyMs = 0;
-  /** Turns compression off for new WebSockets, so that `holdAfter` can read their frames. */
-  readsFrames = false;
-  #hold: { text: string; released: Promise<void> } | null = null;
   readonly #open = new Set<Duplex | ServerResponse>();
-  readonly #silenced = new WeakSet<object>();
   readonly #server = createServer((near, response) => this.#forward(near, response)).on("upgrade", (near, socket) =>
     this.#tunnel(near, socket),
   );
@@ -32,18 +26,6 @@ export class FaultyProxy {
     for (const line of this.#open) line.destroy();
   }
 
-  /** Leaves every open protocol connection half-open. */
-  silence() {
-    for (const line of this.#open) this.#silenced.add(line);
-  }
-
-  /** Withholds what follows the WebSocket frame that contains `text`, until the returned function is called. */
-  holdAfter(text: string) {
-    let release: () => void;
-    this.#hold = { text, released: new Promise((resolve) => (release = resolve)) };
-    return release;
-  }
-
   close() {
     this.cut();
     this.#server.close().closeAllConnections();
@@ -53,28 +35,17 @@ export class FaultyProxy {
     const [, index, path = url] = /^\/s(\d+)(\/.*)/.exec(url) ?? [];
     const port = Number(new URL(this.providers[Number(index ?? 0)].url).port);
     const isProtocol = index !== undefined && !path.startsWith("/demo");
-    if (isProtocol && this.page) this.pagesAtMs.push(Date.now());
     return { port, path, isProtocol, page: isProtocol ? this.page : null };
   }
 
   #link(line: Duplex | ServerResponse) {
     this.#open.add(line.on("close", () => this.#open.delete(line)));
-    const link = new Transform({
+    return new Transform({
       transform: async (chunk: Buffer, _, done) => {
         await sleep(this.latencyMs);
-        const marked = this.#hold ? chunk.indexOf(this.#hold.text) : -1;
-        let passed = 0;
-        // A server's WebSocket frame has a 7-bit length, or 126 and then a 16-bit length.
-        while (passed <= marked)
-          passed += chunk[passed + 1] === 126 ? 4 + chunk.readUInt16BE(passed + 2) : 2 + chunk[passed + 1];
-        if (passed > 0) {
-          link.push(chunk.subarray(0, passed));
-          await this.#hold.released;
-        }
-        if (!this.#silenced.has(line)) done(null, chunk.subarray(passed));
+        done(null, chunk);
       },
     });
-    return link;
   }
 
   #forward(near: IncomingMessage, response: ServerResponse) {
@@ -97,7 +68,6 @@ export class FaultyProxy {
     const { port, path, page } = this.#route(near);
     socket.on("error", () => socket.destroy());
     if (page) return socket.end(`HTTP/1.1 ${page.status} Portal\r\ncontent-length: 0\r\n\r\n`);
-    if (this.readsFrames) delete near.headers["sec-websocket-extensions"];
     const far = connect(port, "127.0.0.1").on("error", () => socket.destroy());
     far.write(
       [`GET ${path} HTTP/1.1`, ...Object.entries(near.headers).map((header) => header.join(": ")), "", ""].join("\r\n"),

@@ -1,54 +1,9 @@
 /** What a browser does to a page and its database, in a real one. */
 import type { Page } from "@playwright/test";
 import { join } from "node:path";
-import { FULL } from "../../support/machine.mjs";
 import { follow, life, openClient } from "../support/client.js";
 import { ROOT } from "../support/root.js";
 import { Lanes, expect, test } from "../support/test.js";
-
-/** Longer than the lease of an owner that is silent. */
-const FROZEN_MS = 18_000;
-
-test("an owner that is closed is replaced at once, and one that is frozen within its lease; it follows when it wakes", async ({ context, provide }) => {
-  test.skip(!FULL, "runs with --full");
-  test.setTimeout(90_000);
-  const provider = await provide();
-  const [first, second, third] = [await context.newPage(), await context.newPage(), await context.newPage()];
-  const closing = await Lanes.open(first, provider);
-  await closing.pass(5);
-  const frozen = await Lanes.open(second, provider);
-  await expect(frozen.part("role")).toHaveAttribute("data-state", "follower");
-  const owned = second.evaluate(() => new Promise<number>((resolve) => {
-    const role = document.querySelector('[data-testid="role"]') as HTMLElement;
-    new MutationObserver(() => role.dataset["state"] === "owner" && resolve(Date.now())).observe(role, { attributes: true });
-  }));
-  const closed = Date.now();
-  await first.close();
-  console.log(`an owner that was closed was replaced after ${(await owned) - closed} ms`);
-
-  const other = await Lanes.open(third, provider);
-  await expect(other.part("role")).toHaveAttribute("data-state", "follower");
-  // Its worker stands still and keeps its lock, as in a page that the system put to sleep.
-  const asleep = Promise.all(second.workers().map((worker) => worker.evaluate(async (ms) => {
-    // An open transaction would lock the database for every tab, so the worker stops between two.
-    const { transaction } = IDBDatabase.prototype;
-    let [begun, ended] = [0, 0];
-    IDBDatabase.prototype.transaction = function (...args) {
-      const made = transaction.apply(this, args);
-      begun += 1;
-      for (const type of ["complete", "abort"]) made.addEventListener(type, () => (ended += 1));
-      return made;
-    };
-    while (ended < 2 || ended < begun) await new Promise((resolve) => setTimeout(resolve, 1));
-    const { buffer } = new WebAssembly.Memory({ initial: 1, maximum: 1, shared: true });
-    Atomics.wait(new Int32Array(buffer), 0, 0, ms);
-  }, FROZEN_MS).catch(() => undefined)));
-  await expect(other.part("role")).toHaveAttribute("data-state", "owner", { timeout: 2 * FROZEN_MS });
-  await other.pass((await other.item()) + 20);
-  await asleep;
-  await expect(frozen.part("role")).toHaveAttribute("data-state", "follower");
-  await frozen.pass(await other.item());
-});
 
 test("without a network it waits, and with one it tries at once", async ({ page, context, provide }) => {
   const provider = await provide({ writer: 0, control: true });

@@ -1,15 +1,14 @@
-/** `remuda watch`, `remuda tail` and trust in nodes, against real providers. */
+/** `remuda watch` and `remuda tail` as real processes. The world tests `watch` on both classes of stream. */
 import { spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
-import { type WatchEvent, watch } from "remuda/monitor";
-import { audit, auditTogether, type JointReport } from "remuda/verify";
+import type { WatchEvent } from "remuda/monitor";
+import type { JointReport } from "remuda/verify";
 import { BIN, remuda } from "../../../pkg/test/audit-support.js";
-import { FULL } from "../../support/machine.mjs";
-import { CLASSES, copyData, infoOf, quiet, write } from "../support/auditing.js";
+import { copyData, infoOf, quiet, write } from "../support/auditing.js";
 import type { Provider } from "../support/provider.js";
 import { test as base, expect } from "../support/test.js";
 
@@ -67,81 +66,68 @@ async function feed(provider: Provider, { events }: Watcher): Promise<void> {
   }).toPass(POLL);
 }
 
-for (const kind of CLASSES) {
-  test(`a ${kind} watch survives its own kill and an outage without missing a record`, async ({
-    provide,
-    start,
-    folder,
-  }) => {
-    test.skip(kind === "standard" && !FULL, "runs with --full");
-    const provider = await provide({ ...quiet(kind), writer: 100 });
-    const first = start(provider);
-    await feed(provider, first);
-    await first.end("SIGKILL");
-    await write(provider, "while it was down", 20);
-    const second = start(provider, "--stall", "1", "--node", provider.url);
-    await second.saw("recording", 2);
-    expect(second.events[0]).toMatchObject({ type: "started", isResumed: true });
-    second.events.length = 0;
-    await provider.end("SIGKILL");
-    await second.saw("stall");
-    await provider.start();
-    await second.saw("recovered");
-    second.events.length = 0;
-    await feed(provider, second);
-    expect(await second.end("SIGINT")).toBe(0);
-    expect(second.events.at(-1)).toMatchObject({ result: "verified" });
+test("a fast watch survives its own kill and an outage without missing a record", async ({
+  provide,
+  start,
+  folder,
+}) => {
+  const provider = await provide({ ...quiet("fast"), writer: 100 });
+  const first = start(provider);
+  await feed(provider, first);
+  await first.end("SIGKILL");
+  await write(provider, "while it was down", 20);
+  const second = start(provider, "--stall", "1", "--node", provider.url);
+  await second.saw("recording", 2);
+  expect(second.events[0]).toMatchObject({ type: "started", isResumed: true });
+  second.events.length = 0;
+  await provider.end("SIGKILL");
+  await second.saw("stall");
+  await provider.start();
+  await second.saw("recovered");
+  second.events.length = 0;
+  await feed(provider, second);
+  expect(await second.end("SIGINT")).toBe(0);
+  expect(second.events.at(-1)).toMatchObject({ result: "verified" });
 
-    const { code, out } = await remuda(["audit", folder, "--json", "--node", provider.url, "--strict"]);
-    const { files }: JointReport = JSON.parse(out);
-    expect(code, JSON.stringify(files.filter(({ result }) => result !== "verified"))).toBe(0);
-    const ends = new Map<string | null, number>();
-    for (const { epoch, first, last } of files.flatMap(({ covered }) => covered)) {
-      if (ends.size > 0) expect(Number(first)).toBeLessThanOrEqual((ends.get(epoch) ?? -1) + 1);
-      ends.set(epoch, Math.max(Number(last), ends.get(epoch) ?? 0));
-    }
-    expect(ends.size).toBe(kind === "fast" ? 2 : 1);
-  });
+  const { code, out } = await remuda(["audit", folder, "--json", "--node", provider.url, "--strict"]);
+  const { files }: JointReport = JSON.parse(out);
+  expect(code, JSON.stringify(files.filter(({ result }) => result !== "verified"))).toBe(0);
+  const ends = new Map<string | null, number>();
+  for (const { epoch, first, last } of files.flatMap(({ covered }) => covered)) {
+    if (ends.size > 0) expect(Number(first)).toBeLessThanOrEqual((ends.get(epoch) ?? -1) + 1);
+    ends.set(epoch, Math.max(Number(last), ends.get(epoch) ?? 0));
+  }
+  expect(ends.size).toBe(2);
+});
 
-  test(`a ${kind} watch reports a provider restored from a backup`, async ({ provide, start, folder }) => {
-    const [provider, backup] = [await provide(quiet(kind)), await provide(quiet(kind))];
-    await copyData(provider, backup);
-    const watcher = start(provider, "--stall", "1");
-    await feed(provider, watcher);
-    await copyData(backup, provider);
-    await watcher.saw("rollback");
-    await write(provider, "second history", 1);
-    if (kind === "standard") {
-      const last = Math.max(
-        ...watcher.events.flatMap((event) =>
-          event.type === "recording" ? event.report.covered.map(({ last }) => Number(last)) : [],
-        ),
-      );
-      await write(provider, "second history", last + 1);
-    }
-    expect((await watcher.exited)[0]).toBe(1);
-    expect(watcher.events.at(-2)).toMatchObject({ isSigned: true });
-    expect(await remuda(["audit", folder])).toMatchObject({ code: 1, out: expect.stringContaining("split view") });
-  });
+test("a fast watch reports a provider restored from a backup", async ({ provide, start, folder }) => {
+  const [provider, backup] = [await provide(quiet("fast")), await provide(quiet("fast"))];
+  await copyData(provider, backup);
+  const watcher = start(provider, "--stall", "1");
+  await feed(provider, watcher);
+  await copyData(backup, provider);
+  await watcher.saw("rollback");
+  await write(provider, "second history", 1);
+  expect((await watcher.exited)[0]).toBe(1);
+  expect(watcher.events.at(-2)).toMatchObject({ isSigned: true });
+  expect(await remuda(["audit", folder])).toMatchObject({ code: 1, out: expect.stringContaining("split view") });
+});
 
-  test(`a ${kind} watch reports records that expired while it was down`, async ({ provide, start }) => {
-    test.skip(kind === "fast" && !FULL, "runs with --full");
-    const provider = await provide(quiet(kind));
-    const first = start(provider);
-    await feed(provider, first);
-    await first.end("SIGINT");
-    await write(provider, "missed", 5);
-    await provider.end("SIGTERM");
-    await provider.start();
-    await provider.control("collect", { keepMs: 0 });
-    const second = start(provider);
-    await second.saw("gap");
-    await feed(provider, second);
-    expect(await second.end("SIGINT")).toBe(0);
-    if (kind === "standard")
-      expect((await remuda(["tail", provider.url, "--count", "2"])).out).toMatch(/^gap: .*\n.* receipt /);
-  });
-}
+test("a standard watch reports records that expired while it was down", async ({ provide, start }) => {
+  const provider = await provide(quiet("standard"));
+  const first = start(provider);
+  await feed(provider, first);
+  await first.end("SIGINT");
+  await write(provider, "missed", 5);
+  await provider.end("SIGTERM");
+  await provider.start();
+  await provider.control("collect", { keepMs: 0 });
+  const second = start(provider);
+  await second.saw("gap");
+  await feed(provider, second);
+  expect(await second.end("SIGINT")).toBe(0);
+  expect((await remuda(["tail", provider.url, "--count", "2"])).out).toMatch(/^gap: .*\n.* receipt /);
+});
 
 test("tail takes a scoped grant with a DER key, and refuses another stream", async ({ provide }, info) => {
   const provider = await provide({ ...quiet("standard"), writer: 20 });
@@ -183,34 +169,4 @@ test("tail follows a provider that has only the released demo routes", async ({ 
   const { code, out, err } = await remuda(["tail", `http://127.0.0.1:${released.address().port}`, "--count", "3"]);
   released.close();
   expect([code, out], err).toEqual([0, expect.stringContaining(" full-batch ")]);
-});
-
-test("a recording that was not saved moves no position, and a stranger's is not verified", async ({ provide }) => {
-  const [provider, stranger] = [await provide(quiet("standard")), await provide(quiet("standard"))];
-  const state = new Map<string, string>();
-  const files: Uint8Array[] = [];
-  const onEvent = (event: WatchEvent): void => {
-    if (event.type !== "recording") return;
-    files.push(event.file);
-    throw new Error("the disk is full");
-  };
-  for (const source of [provider, stranger]) {
-    await write(source, source.url);
-    await expect(watch(source.url, { state, onEvent, segmentMs: 1 })).rejects.toThrow("the disk is full");
-  }
-  expect(state.size).toBe(0);
-  const pinned = await auditTogether(files, { trust: { providerKey: (await infoOf(provider)).providerKey } });
-  expect(pinned).toMatchObject({ forks: [], files: [{ result: "verified" }, { result: "violations" }] });
-  const unknown = { result: "unconfirmed", trust: { errors: [expect.stringContaining("no record of this stream")] } };
-  expect((await auditTogether(files, { trust: { node: provider.url } })).files).toMatchObject([
-    { result: "verified" },
-    unknown,
-  ]);
-  // No signature covers a chain read. Only a node can tell that its admin key was changed.
-  const edited = Buffer.from(files[0] ?? []);
-  edited.fill(7, 270, 274);
-  expect((await audit(edited)).result).toBe("unconfirmed");
-  expect((await audit(edited, { trust: { node: provider.url } })).findings).toMatchObject([
-    { code: "verify/chain-inconsistent" },
-  ]);
 });

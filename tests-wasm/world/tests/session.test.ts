@@ -1,0 +1,343 @@
+/** Two users on one device: nothing is shown, signed or stored as the other. */
+import { join } from "node:path";
+import { outcome } from "../support/demo-user.js";
+import { deleteDatabase } from "../support/storage-faults.js";
+import { storedText } from "../support/stored-text.js";
+import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const jwt = (sub, iat) => `e30.${Buffer.from(JSON.stringify({ sub, iat })).toString("base64url")}.x`;
+const subjectOf = (token) => JSON.parse(Buffer.from(token.split(".")[1], "base64url").toString()).sub;
+const nextFailure = (remuda) =>
+  new Promise((resolve) => remuda.addEventListener("failure", ({ detail }) => resolve(detail.failure.code)));
+const announce = (tab, type) => tab.realm.scope.dispatchEvent(new Event(type));
+
+async function start(world, kind = { encrypted: true, authors: true }) {
+  const [team, device] = [await startTeam(world, kind), world.device()];
+  /** A new tab, after `user` has signed in by cookie. */
+  const newTab = (user = undefined) => {
+    if (user) device.cookie = `user=${user}`;
+    return device.open();
+  };
+  /** Starts to connect in a new tab, and opens a document. */
+  const open = (user = undefined, options = {}) => {
+    const tab = newTab(user);
+    const connecting = tab.imports.remuda.connect("/access", options);
+    return Object.assign(openDocument(tab.imports, connecting), { tab, connecting });
+  };
+  const type = async (page, words, until = "whenDurable") => {
+    await page.whenLoaded;
+    await page.type(words)[until]();
+    return page;
+  };
+  return {
+    team,
+    device,
+    newTab,
+    open,
+    type,
+    visit: async (user, words, options = {}) => (await type(open(user, options), words)).tab.close(),
+    halts: (page, code) => world.eventually(() => expect(page.remuda?.status.halted?.code).toBe(code)),
+    shows: (page, text) => world.eventually(() => expect(page.text).toBe(text)),
+    /** Types into a page that the endpoint never answers, and closes it. */
+    async typeWhileConnecting(user, words, options) {
+      const { requests } = team;
+      team.delay = new Promise(() => null);
+      const page = open(user, options).type("Early ");
+      await world.eventually(() => expect(team.requests).toBeGreaterThan(requests));
+      announce(page.type(words).tab, "pagehide");
+      await world.sleep(1_000);
+      if (options.unconfirmed !== "hide") expect(await storedText(page.tab)).toContain("remuda/yjs/");
+      await page.tab.close();
+      team.delay = null;
+    },
+    async syncedText(user, options) {
+      const page = open(user, options);
+      await page.whenSynced;
+      await page.whenDurable();
+      await page.tab.close();
+      return page.text;
+    },
+  };
+}
+
+/** Opens the document again on the same client, and returns the text of its stored rows. */
+async function reopenedText(page) {
+  page.destroy();
+  const again = openDocument(page.tab.imports, await page.connecting);
+  await again.whenLoaded;
+  return again.text;
+}
+
+test("cached access opens only for the token that obtained it, or for its renewal", async (world) => {
+  const { team, open, type, visit } = await start(world);
+  team.userOf = subjectOf;
+  await visit(null, "salary", { token: jwt("alice", 1) });
+  team.portal = 503;
+  let page = null;
+  for (const [options, expected] of [
+    [{ token: jwt("bob", 1) }, "client/access-unreachable"],
+    [{ token: jwt("bob", 1), unconfirmed: "show" }, "client/access-unreachable"],
+    [{ token: jwt("bob", 1), offline: true }, "client/invalid-argument"],
+    [{ token: jwt("alice", 2), unconfirmed: "hide" }, "client/access-unreachable"],
+    [{ token: jwt("alice", 2) }, "ok"],
+    [{ token: jwt("alice", 1), unconfirmed: "hide" }, "ok"],
+  ]) {
+    await page?.tab.close();
+    page = open(null, options);
+    expect(await outcome(page.connecting)).toBe(expected);
+    await world.sleep(1_000);
+    expect(page.text).toBe(expected === "ok" ? "salary" : "");
+  }
+  await type(page, " sent with the cached grant");
+});
+
+for (const hasOpenTab of [false, true]) {
+  test(`an unconfirmed user's changes are never sent as the last user's${hasOpenTab ? ", whose tab is open" : ""}`, async (world) => {
+    const { team, open, type, halts, shows } = await start(world);
+    const alice = await type(open("alice"), "Alice.");
+    if (!hasOpenTab) await alice.tab.close();
+    team.portal = 503;
+    const bob = await type(open("bob"), " Bob.", "whenStored");
+    void outcome(bob.remuda.append({ lane: "chat", payload: "by Bob" }));
+    const { requests } = team;
+    await world.eventually(() => expect(team.requests).toBeGreaterThan(requests));
+    if (hasOpenTab) {
+      expect(alice.text, "through the channel between tabs").toBe("Alice.");
+      expect(await reopenedText(alice), "through the database").toBe("Alice.");
+    }
+    team.portal = 0;
+    await halts(bob, "client/user-changed");
+    await shows(bob, "");
+    await Promise.all([alice.tab.close(), bob.tab.close()]);
+
+    const again = await type(open("alice"), " Alice again.");
+    await put(again.remuda, "last");
+    expect(again.text).toBe("Alice. Alice again.");
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(["last"]));
+  });
+}
+
+for (const [user, expected] of [
+  ["bob", ["last"]],
+  ["alice", ["unconfirmed", "last"]],
+]) {
+  test(`after an outage, Alice's open tab asks who is signed in before it sends appends by ${user}`, async (world) => {
+    const { team, newTab, open, type, halts } = await start(world);
+    const alice = await type(open("alice"), "Alice.");
+    team.portal = 503;
+    await team.provider.stop();
+    const unconfirmed = newTab(user);
+    const remuda = await unconfirmed.imports.remuda.connect("/access");
+    // An unconfirmed follower stores an append only while it knows that the connection is down.
+    await world.eventually(() => expect(remuda.status.connection).toBe("waiting"));
+    await remuda.append({ lane: "chat", payload: "unconfirmed" });
+    await unconfirmed.close();
+    team.provider.start();
+    team.portal = 0;
+    if (user === "bob") await halts(alice, "client/user-changed");
+    else await world.eventually(() => expect(alice.remuda.status.connection).toBe("open"));
+
+    const carol = await team.join("carol");
+    const { texts } = follow(carol, "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(expected.slice(0, -1)));
+    await put(carol, "last");
+    await world.eventually(() => expect(texts).toEqual(expected));
+  });
+}
+
+test("on an unencrypted stream, an open tab does not take the edits that an unconfirmed or connecting page left", async (world) => {
+  const { team, device, open, type } = await start(world, {});
+  const items = () => Object.keys(device.localStorage).length;
+  const typeAndUnload = async (page, words) => {
+    const before = items();
+    await Promise.resolve(void page.type(words));
+    announce(page.tab, "pagehide");
+    return items() - before;
+  };
+  const alice = await type(open("alice"), "Alice.");
+
+  team.portal = 503;
+  const unconfirmed = open("bob");
+  await unconfirmed.whenLoaded;
+  expect(await typeAndUnload(unconfirmed, "Unconfirmed. ")).toBe(1);
+  await unconfirmed.tab.close();
+
+  team.delay = new Promise(() => null);
+  const { requests } = team;
+  const connecting = open();
+  await world.eventually(() => expect(team.requests).toBeGreaterThan(requests));
+  expect(await typeAndUnload(connecting, "Connecting. ")).toBe(1);
+  await world.eventually(async () => expect(await storedText(connecting.tab)).toContain("remuda/yjs/"));
+  await connecting.tab.close();
+
+  expect(await reopenedText(alice)).toBe("Alice.");
+  expect(items(), "nothing is deleted").toBeGreaterThanOrEqual(2);
+});
+
+test("the edits of a page that never connected go to the user of its token", async (world) => {
+  const { team, visit, typeWhileConnecting, syncedText } = await start(world);
+  team.userOf = subjectOf;
+  await visit(null, "Alice.", { token: jwt("alice", 1) });
+  await typeWhileConnecting(null, "Bob.", { token: async () => jwt("bob", 1) });
+  expect(await syncedText(null, { token: jwt("alice", 2) })).toBe("Alice.");
+  expect(await syncedText(null, { token: jwt("bob", 2) })).toMatch(/^(Early Bob.Alice.|Alice.Early Bob.)$/);
+});
+
+test("with `hide`, nobody adopts the edits of a page with a cookie that never connected", async (world) => {
+  const { visit, typeWhileConnecting, syncedText } = await start(world);
+  const options = { unconfirmed: "hide" };
+  await visit("alice", "Alice.", options);
+  await typeWhileConnecting("bob", "Bob.", options);
+  expect(await syncedText("alice", options)).toBe("Alice.");
+});
+
+for (const isOwn of [false, true]) {
+  test(`the unconfirmed changes of a closed page wait until their user ${isOwn ? "claims" : "disowns"} them`, async (world) => {
+    const { team, device, newTab, open, type, visit } = await start(world);
+    device.skewMs = isOwn ? -600_000 : 600_000;
+    await visit("alice", "Alice.");
+    team.portal = 503;
+    const unknown = await type(open(isOwn ? "alice" : "bob"), " Unknown.", "whenStored");
+    // The outbox gets a copy of the edit. The client dates its appends by the provider's clock.
+    await world.eventually(() => {
+      expect(unknown.remuda.status.outbox.queued).toBeGreaterThan(0);
+      expect(unknown.remuda.status.clockOffsetMs).toBeTruthy();
+    });
+    await unknown.remuda.append({ lane: "chat", payload: "unknown" });
+    await unknown.tab.close();
+    team.portal = 0;
+    await visit("bob", " Bob.");
+
+    const { imports } = newTab("alice");
+    const undecided = await imports.remuda.connect("/access");
+    expect(await nextFailure(undecided)).toBe("client/changes-disputed");
+    await put(undecided, "first");
+    await undecided.close();
+
+    const asked = [];
+    const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
+    const deciding = await imports.remuda.connect("/access", { onDisputed });
+    // A fast stream may repeat an append that is in flight when its client closes.
+    await put(deciding, "last");
+    await deciding.close();
+    const page = openDocument(imports, imports.remuda.connect("/access", { onDisputed }));
+    await page.whenSynced;
+    await page.whenDurable();
+    expect([asked, page.text.includes("Unknown")]).toEqual([[[1, 1]], isOwn]);
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(isOwn ? ["first", "unknown", "last"] : ["first", "last"]));
+  });
+}
+
+test("the same user's unconfirmed edits are sent once the endpoint answers", async (world) => {
+  const { team, open, type, visit, shows } = await start(world);
+  await visit("alice", "Before.");
+  team.portal = 503;
+  const page = await type(open(), " Offline.", "whenStored");
+  team.portal = 0;
+  await page.whenDurable();
+  await shows(team.open(team.join("carol")), "Before. Offline.");
+});
+
+test("signing out ends and clears running, suspended, starting and in-memory clients", async (world) => {
+  const { newTab, open, type, halts, shows } = await start(world);
+  const running = await type(open("alice"), "Notes");
+  const [suspended, memory] = [open(), open(null, { storage: "memory" })];
+  for (const page of [suspended, memory]) await shows(page, "Notes");
+  expect(await storedText(running.tab)).toContain("alice");
+  await suspended.tab.leave();
+  const { remuda } = newTab().imports;
+  let starting = null;
+  await new Promise((asked) => {
+    starting = outcome(remuda.connect("/access", { token: () => new Promise(() => asked()) }));
+  });
+  await remuda.signOut();
+  suspended.tab.back();
+  expect(await starting).toBe("client/signed-out");
+  for (const page of [running, suspended, memory]) {
+    await halts(page, "client/signed-out");
+    await shows(page, "");
+    expect(page.tab.imports.Y.encodeStateAsUpdate(page.doc).length, "no deletion is left").toBe(2);
+  }
+  expect(await storedText(running.tab)).not.toContain("alice");
+});
+
+test("a client in memory creates no database, also for edits made before it has connected", async (world) => {
+  const page = (await start(world)).open("alice", { storage: "memory" }).type("early");
+  await page.whenDurable();
+  announce(page.tab, "pagehide");
+  const { indexedDB, localStorage, sessionStorage } = page.tab.realm.scope;
+  expect([await indexedDB.databases(), Object.keys(localStorage), Object.keys(sessionStorage)]).toEqual([[], [], []]);
+});
+
+test("a database that vanished between two visits is reported", async (world) => {
+  const { newTab, visit } = await start(world);
+  await visit("alice", "Notes");
+  const tab = newTab();
+  await deleteDatabase(tab, "remuda");
+  expect(await nextFailure(await tab.imports.remuda.connect("/access"))).toBe("client/data-lost");
+});
+
+for (const role of ["owner", "follower"]) {
+  test(`a reload leaves no second cursor, in the tab of the ${role}`, async (world) => {
+    const { team, newTab, open } = await start(world);
+    const bob = team.open(team.join("bob"));
+    const lives = () => [...bob.awareness.getStates().values()].flatMap(({ life }) => life ?? []);
+    if (role === "follower") await newTab("alice").imports.remuda.connect("/access");
+    // A cursor that nobody withdraws expires after 30 s.
+    for (const life of [1, 2]) {
+      const page = open("alice");
+      page.awareness.setLocalState({ life });
+      await world.eventually(() => expect(lives()).toEqual([life]), 15_000);
+      expect(page.remuda.role).toBe(role);
+      await page.tab.close();
+    }
+    await world.eventually(() => expect(lives()).toEqual([]), 15_000);
+  });
+}
+
+test("a forbidden or removed user's client halts, and one who is not signed in waits", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const clients = await Promise.all(["ann", "bob", "cat"].map((user) => team.join(user)));
+  for (const client of clients) await put(client, "before");
+  const [ann, bob, cat] = clients.map((client) => follow(client));
+  Object.assign(team.decisions, { ann: "forbidden", bob: null, cat: null });
+  await team.admin.removeMember("bob");
+  expect([await ann.ended, await bob.ended]).toEqual(["client/access-denied", "client/access-denied"]);
+  expect(await refusal(team.join("ann"))).toContain("HTTP 403");
+  delete team.decisions.cat;
+  await put(clients[2], "after");
+  await world.eventually(() => expect(cat.texts).toContain("after"));
+});
+
+test("a group on a new lane is created after the grants were revoked", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  team.rights.ann = { verbs: ["APPEND", "CONSUME", "ACKNOWLEDGE", "GROUP_ADMIN", "LANE_ADMIN"] };
+  const ann = await team.join("ann");
+  await put(ann, "before");
+  await team.admin.revokeGrants();
+  expect((await ann.createGroup({ lane: "jobs", group: "workers" })).config.lane).toBe(await ann.lane("jobs"));
+});
+
+test("clients of one user with other rights from other URLs each keep their grant", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const { connect, signOut } = team.node.imports.remuda;
+  const storage = { path: join(world.folder, "client") };
+  const openBoard = async (board) => {
+    team.rights.bob = { documents: [board] };
+    const page = team.open(await connect(`${team.url}/access?${board}`, { token: "bob", storage }), board);
+    // A session that opens later would ask for the right to send the other board's stored edit.
+    await page.whenSynced;
+    await world.eventually(() => expect(page.remuda.status.connection).toBe("open"));
+    return page;
+  };
+  const boards = [await openBoard("roadmap"), await openBoard("hiring")];
+  await Promise.all(boards.map((board) => board.type("edit").whenDurable()));
+  const { requests } = team;
+  await Promise.all(boards.map((board) => board.type("more").whenDurable()));
+  expect([boards.map(({ remuda }) => remuda.role), team.requests]).toEqual([["owner", "owner"], requests]);
+  await signOut("default", { storage });
+  await world.eventually(() => expect(boards.map(({ text }) => text)).toEqual(["", ""]));
+});
