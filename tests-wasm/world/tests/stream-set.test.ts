@@ -1,51 +1,53 @@
 /** Each `streamSet` stands for a server process: they share nothing but the state. */
-import { afterAll, expect, test } from "vitest";
-import type { StateStore, StreamAdmin, StreamSetOptions } from "../dist/admin-node.js";
-import { accessHandler, generateOwnerKeys, streamSet } from "../dist/admin-node.js";
-import { connect, generateHolderKey, generateMemberKey } from "../dist/node.js";
-import { startProvider } from "../dist/testing/node.js";
+import { MemoryState, put } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import { APP } from "../support/world.js";
 
-const provider = await startProvider();
-afterAll(() => provider.close());
-
-const [holder, member] = await Promise.all([generateHolderKey(), generateMemberKey()]);
-const admit = (stream: StreamAdmin, user: string) =>
-  stream.access({ user, holderKey: holder.publicKey, memberKey: member.publicKey });
-const generationOf = async (stream: StreamAdmin) => (await stream.read()).stream.authorizationGeneration;
+const generationOf = async (stream) => (await stream.read()).stream.authorizationGeneration;
 const REMOVED = { code: "admin/member-removed" };
 
-/** An owner of its own. `beforeWrite` can delay or fail a write to the state. */
-function newOwner() {
-  const values = new Map<string, string>();
-  const hooks = { beforeWrite: async (_value: string): Promise<unknown> => undefined };
-  const state: StateStore = {
-    get: (key) => values.get(key),
-    async compareAndSet(key, expected, value) {
-      await hooks.beforeWrite(value);
-      return (values.get(key) ?? null) === expected && Boolean(values.set(key, value));
+/** `hooks.beforeWrite` can delay or fail a write to the state. */
+async function newOwner(world) {
+  const [provider, server, rows] = [world.provider(), world.process("server"), new MemoryState()];
+  const { admin, remuda } = server.imports;
+  const hooks = { beforeWrite: async () => undefined };
+  const state = {
+    get: (key) => rows.get(key),
+    async compareAndSet(...args) {
+      await hooks.beforeWrite();
+      return rows.compareAndSet(...args);
     },
   };
-  const keys = generateOwnerKeys();
+  const [keys, holder, member] = [
+    admin.generateOwnerKeys(),
+    await remuda.generateHolderKey(),
+    await remuda.generateMemberKey(),
+  ];
   return {
+    server,
     hooks,
-    start: (more?: Partial<StreamSetOptions>) => streamSet({ node: provider.url, keys, state, ...more }),
+    start: (more = {}) => admin.streamSet({ node: provider.url, keys, state, ...more }),
+    admit: (stream, user) => stream.access({ user, holderKey: holder.publicKey, memberKey: member.publicKey }),
   };
 }
 
-test("one handler creates streams on demand, and one call removes a user from all", async () => {
-  const start = () => streamSet({ ...provider.owner, encrypted: true });
+test("one handler creates streams on demand, and one call removes a user from all", async (world) => {
+  const { server, admit, ...owner } = await newOwner(world);
+  const start = () => owner.start({ encrypted: true });
   const [one, other] = [start(), start()];
   const [acme, same, elsewhere] = await Promise.all([one.get("acme"), one.get("acme"), other.get("acme")]);
   expect(same).toBe(acme);
   expect(elsewhere.streamId).toBe(acme.streamId);
-  const url = await provider.serveAccess(
-    accessHandler({
+  server.serve(
+    APP,
+    server.imports.admin.accessHandler({
       authorize: () => ({ user: "bob" }),
       stream: (request) => other.get(new URL(request.url).search.slice(1)),
     }),
   );
-  await using bob = await connect(`${url}?globex`);
-  await (await bob.append({ lane: "chat", payload: "hello" })).durable;
+  const { connect } = world.process().imports.remuda;
+  const bob = await connect(`${APP}/access?globex`);
+  await put(bob, "hello");
   await bob
     .subscribe({ lanes: ["chat"], from: "start" })
     [Symbol.asyncIterator]()
@@ -55,12 +57,13 @@ test("one handler creates streams on demand, and one call removes a user from al
   expect(await start().removeMember("bob")).toEqual(["globex"]);
   expect((await (await one.get("globex")).read()).stream.encryptionGeneration).toBe(1n);
   expect(await generationOf(acme)).toBe(1n);
-  await expect.poll(() => bob.status.halted?.code, { timeout: 30_000 }).toBe("client/access-denied");
-  for (const name of ["acme", "globex", "later"]) await expect(connect(`${url}?${name}`)).rejects.toThrow(/removed/);
+  await world.eventually(() => expect(bob.status.halted?.code).toBe("client/access-denied"), 30_000);
+  for (const name of ["acme", "globex", "later"])
+    await expect(connect(`${APP}/access?${name}`)).rejects.toThrow(/removed/);
 });
 
-test("a removal resumes after a failure of the provider or of the state", async () => {
-  const { hooks, start } = newOwner();
+test("a removal resumes after a failure of the provider or of the state", async (world) => {
+  const { hooks, start, admit } = await newOwner(world);
   const streams = await Promise.all(["a", "b", "c"].map((name) => start().get(name)));
   for (const stream of streams) await Promise.all([admit(stream, "alice"), admit(stream, "bob")]);
   let writes = 0;
@@ -80,8 +83,8 @@ test("a removal resumes after a failure of the provider or of the state", async 
   expect(await Promise.all(streams.map(generationOf))).toEqual(generations);
 });
 
-test("a first request that overlaps a removal gets no grant", async () => {
-  const { hooks, start } = newOwner();
+test("a first request that overlaps a removal gets no grant", async (world) => {
+  const { hooks, start, admit } = await newOwner(world);
   const stream = await start().get("a");
   hooks.beforeWrite = async () => {
     hooks.beforeWrite = async () => undefined;
@@ -91,8 +94,9 @@ test("a first request that overlaps a removal gets no grant", async () => {
   expect(await stream.members()).toEqual([{ user: "bob", memberKeys: [], isRemoved: true }]);
 });
 
-test("a readmission leaves a single stream's removal, and closed or deleted streams block nothing", async () => {
-  const streams = newOwner().start();
+test("a readmission leaves a single stream's removal, and closed or deleted streams block nothing", async (world) => {
+  const { start, admit } = await newOwner(world);
+  const streams = start();
   const [kept, banned, closed, deleted] = await Promise.all(["a", "b", "c", "d"].map((name) => streams.get(name)));
   for (const stream of [kept, banned, closed, deleted]) await admit(stream, "bob");
   await Promise.all([banned.removeMember("bob"), closed.closeStream(), deleted.deleteStream()]);
@@ -104,15 +108,15 @@ test("a readmission leaves a single stream's removal, and closed or deleted stre
   await expect(admit(banned, "bob")).rejects.toMatchObject(REMOVED);
 });
 
-test("a failed opening is tried again, and bad arguments are refused", async () => {
-  const { hooks, start } = newOwner();
+test("a failed opening is tried again, and bad arguments are refused", async (world) => {
+  const { hooks, start, admit } = await newOwner(world);
   const streams = start();
   hooks.beforeWrite = () => Promise.reject(new Error("disk full"));
   await expect(streams.get("a")).rejects.toMatchObject({ code: "admin/state" });
   hooks.beforeWrite = async () => undefined;
   expect(await admit(await streams.get("a"), "bob")).toMatchObject({ user: "bob" });
 
-  for (const name of ["", "x".repeat(257), 1]) await expect(streams.get(name as string)).rejects.toThrow(/`name`/);
+  for (const name of ["", "x".repeat(257), 1]) await expect(streams.get(name)).rejects.toThrow(/`name`/);
   await expect(streams.removeMember("")).rejects.toThrow(/`user`/);
   for (const state of [undefined, new Map()]) expect(() => start({ state })).toThrow(/`state`/);
 });
