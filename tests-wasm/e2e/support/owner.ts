@@ -1,4 +1,4 @@
-/** Documents in Node.js, and the owner's commands as the manual shows them. */
+/** Documents in Node.js, and the owner's commands. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Remuda } from "remuda";
@@ -7,7 +7,6 @@ import { type ProviderOptions, RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
 import { startHosted } from "./hosted.js";
 import { type Programs, REMUDA } from "./programs.js";
-import { ROOT } from "./root.js";
 
 export interface Outcome {
   code: number | string;
@@ -65,12 +64,5 @@ export async function startOwned(programs: Programs, kind: Partial<CreateStreamO
       .filter((path) => readFileSync(path).includes(text));
   }
 
-  return Object.assign(team, { keyFile, open, newcomerText, run, filesWith });
-}
-
-/** The commands of the first `console` block under a heading of the owner's pages. */
-export function documented(heading: string): string[] {
-  const pages = ["admin", "deleting", "secrets"].map((name) => readFileSync(join(ROOT, `pkg/docs/${name}.md`), "utf8"));
-  const [, section] = pages.join("").split(`# ${heading}\n`);
-  return /```console\n(.*?)```/s.exec(section)[1].match(/^npx .*/gm);
+  return Object.assign(team, { open, newcomerText, run, filesWith });
 }

@@ -1,9 +1,9 @@
-/** Recovery after a restore or a lost provider, and moving one document. */
+/** Recovery after a restore or a lost provider, with the manual's shell commands and a real browser. */
 import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
-import { createStream, moveDocument, openStream, recoverStream } from "remuda/admin";
-import { follow, put, refusal } from "../support/hosted.js";
+import { createStream, openStream, recoverStream } from "remuda/admin";
+import { put, refusal } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
 import { expect, PRODUCTION, type Programs, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
@@ -150,56 +150,4 @@ test("a browser that missed two recoveries returns its text, but only for the ow
   rmSync(team.owner.state, { recursive: true });
   team.admin = await createStream(team.owner);
   expect(await refusal(team.join("anybody"))).toMatch(/admin\/stream-closed/);
-});
-
-test("a provider that lost a removal admits nobody, and its recovery resumes after every failed write", async ({
-  programs,
-}) => {
-  const team = await startOwned(programs, { class: "standard" }, ["--backups", "backups"]);
-  const rows = new Map<string, string>();
-  const owner = { ...team.owner, state: rows };
-  team.admin = await openStream(owner);
-  const alice = await team.join("alice");
-  await put(alice, "kept");
-  await alice.close();
-  const { folder } = (await team.run("stream backup")).json;
-  await team.admin.removeMember("bob");
-  await team.host.end();
-  await programs.start([PRODUCTION, "--data", folder, "--listen", new URL(team.host.url).host]);
-  expect(await refusal(team.join("alice"))).toMatch(/admin\/rolled-back/);
-
-  let failures = 0;
-  for (; ; failures++) {
-    let writes = 0;
-    const set = (key: string, value: string) =>
-      writes++ < failures ? rows.set(key, value) : Promise.reject(new Error("no space"));
-    const outcome = await refusal(
-      recoverStream({ ...owner, state: { get: (key) => rows.get(key), set }, confirm: () => true }),
-    );
-    if (outcome === "accepted") break;
-    expect(outcome).toMatch(/^admin\/state.*no space/);
-  }
-  expect([failures > 3, (await team.run("stream usage")).json.length]).toEqual([true, 2]);
-  const { texts } = follow(await team.join("alice"));
-  await expect.poll(() => texts).toEqual(["kept"]);
-  expect(await refusal(team.join("bob"))).toMatch(/removed/);
-  await team.admin.removeMember("alice");
-  expect(await (await openStream(owner)).members()).toMatchObject([{ isRemoved: true }, { isRemoved: true }]);
-});
-
-test("one document moves with its last edit, and the move resumes", async ({ programs }) => {
-  const team = await startOwned(programs, { encrypted: true });
-  const other = await createStream({ ...team.owner, name: "private", encrypted: true });
-  const page = (await team.open(await team.join("author"))).type("x".repeat(70_000));
-  await page.whenArchived();
-  const [from, to] = await Promise.all([team.admin, other].map((stream) => programs.own(stream.connect())));
-  const move = { from, to, document: "plan", as: "secret" };
-  expect(await refusal(moveDocument({ ...move, document: "Plan" }))).toMatch(/^admin\/no-document/);
-  expect(await refusal(moveDocument({ ...move, redirect: () => Promise.reject(new Error("crash")) }))).toBe("crash");
-  await moveDocument({ ...move, redirect: () => page.type(" last").whenDurable() });
-  await moveDocument(move);
-  const moved = page.text;
-  expect(await refusal(page.type(" too late").whenDurable())).toMatch(/^provider\/lane-closed/);
-  team.admin = other;
-  expect([moved.endsWith(" last"), (await team.newcomerText("secret")) === moved]).toEqual([true, true]);
 });

@@ -1,13 +1,12 @@
-/** Verified authors on `remuda-provider`, through `connect(url)`. */
+/** Verified authors, through `connect(url)`. */
+
 import { rmSync } from "node:fs";
-import { connect, type Remuda } from "remuda";
-import { createStream, migrateStream, moveDocument, openStream, recoverStream } from "remuda/admin";
-import * as Y from "yjs";
+import type { Remuda } from "remuda";
 import { blocks } from "../../../pkg/test/blocks.js";
-import { FULL } from "../../support/machine.mjs";
-import { put, refusal } from "../support/hosted.js";
-import { type Page, startOwned } from "../support/owner.js";
-import { expect, type Programs, test } from "../support/programs.js";
+import { type OwnedTeam, startOwned } from "../support/owner.js";
+import { type Page, put, refusal } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
 
 const textOf = ({ payload }) => new TextDecoder().decode(payload);
 
@@ -20,10 +19,15 @@ async function history(remuda: Remuda, options = {}): Promise<string[]> {
 }
 
 /** A member whose client neither signs nor checks, so it can append any bytes. */
-async function tamperer(programs: Programs, team, user = "mallory"): Promise<Remuda> {
+async function tamperer(team, user = "mallory"): Promise<Remuda> {
   const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join(user)).setup.options;
   const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: team.class };
-  return programs.own(connect({ ...options, ...(dataKeys && { dataKeys }), allowLoopback: true, laneNames: true }));
+  return team.node.imports.remuda.connect({
+    ...options,
+    ...(dataKeys && { dataKeys }),
+    allowLoopback: true,
+    laneNames: true,
+  });
 }
 
 async function rawRecords(remuda: Remuda) {
@@ -33,14 +37,15 @@ async function rawRecords(remuda: Remuda) {
 }
 
 for (const kind of ["standard", "fast"]) {
-  test(`${kind}: only a current member's own record has a name, also after a recovery`, async ({ programs }) => {
-    const team = await startOwned(programs, { class: kind, encrypted: true, authors: true });
+  test(`${kind}: only a current member's own record has a name, also after a recovery`, async (world) => {
+    const team = await startOwned(world, { class: kind, encrypted: true, authors: true });
+    const { recoverStream } = team.server.imports.admin;
     team.class = kind;
     const [alice, bob] = await Promise.all([team.join("alice"), team.join("bob")]);
     await put(alice, "hello");
     await put(bob, "before");
 
-    let mallory = await tamperer(programs, team);
+    let mallory = await tamperer(team);
     const [{ payload, messageId }] = await rawRecords(mallory);
     expect(payload.length).toBe(84 + "hello".length);
     const append = async (record) => (await mallory.append({ lane: "chat", ...record })).durable;
@@ -48,14 +53,14 @@ for (const kind of ["standard", "fast"]) {
     await append({ payload });
     await append({ payload, messageId });
     // Bob signs a record that he hands to Mallory, who appends it after his removal.
-    await team.host.end();
+    team.provider.kill();
     const { entry } = await bob.append({ lane: "chat", payload: "after" });
     const [withheld] = await bob.worker.send("outbox", [entry - 1n, 1]);
     expect(textOf((await bob.worker.call("outbox", [entry - 1n, 1]))[0])).toBe("after");
     await bob.close();
-    await team.host.start();
+    team.provider.start();
     await team.admin.removeMember("bob");
-    mallory = await tamperer(programs, team);
+    mallory = await tamperer(team);
     await append({ payload: withheld.payload, messageId: withheld.messageId });
     await team.admin.addMember({ user: "bob" });
     await put(await team.join("bob"), "back");
@@ -75,21 +80,21 @@ for (const kind of ["standard", "fast"]) {
   });
 }
 
-test("the manual's sample names each message's author", async ({ programs }) => {
-  const team = await startOwned(programs, { class: "fast", encrypted: true, authors: true });
+test("the manual's sample names each message's author", async (world) => {
+  const team = await startOwned(world, { class: "fast", encrypted: true, authors: true });
   team.class = "fast";
   const [alice, shown] = [await team.join("alice"), []];
   const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/authors"));
   const reading = new Function("remuda", "console", `return (async () => { ${code} })()`);
   void reading(alice, { log: (author, text) => shown.push(`${author}: ${text}`) });
   await put(alice, '"hello"');
-  await put(await tamperer(programs, team), '"plain"');
-  await expect.poll(() => shown).toEqual(["alice: hello", "unknown (unsigned): plain"]);
+  await put(await tamperer(team), '"plain"');
+  await world.eventually(() => expect(shown).toEqual(["alice: hello", "unknown (unsigned): plain"]));
 });
 
-test("jobs and dead letters have authors, and a worker waits for the endpoint", async ({ programs }) => {
-  const team = await startOwned(programs, { class: "standard", authors: true });
-  const [owner, group] = [await programs.own(team.admin.connect()), { lane: "jobs", group: "workers" }];
+test("jobs and dead letters have authors, and a worker waits for the endpoint", async (world) => {
+  const team = await startOwned(world, { class: "standard", authors: true });
+  const [owner, group] = [await team.admin.connect(), { lane: "jobs", group: "workers" }];
   await owner.createGroup(group);
   const [alice, worker] = await Promise.all([team.join("alice"), team.join("worker")]);
   await Promise.all(["one", "two", "three"].map((text) => put(alice, text, "jobs")));
@@ -108,47 +113,46 @@ test("jobs and dead letters have authors, and a worker waits for the endpoint", 
 });
 
 /** The author of each character. A name that comes from a snapshot is in brackets. */
-function authors(page: Page): (string | null)[] {
+function authors(team: OwnedTeam, page: Page): (string | null)[] {
   const text = page.doc.getText();
   return Array.from({ length: text.length }, (_, index) => {
-    const author = page.authorOf(Y.createRelativePositionFromTypeIndex(text, index).item);
+    const author = page.authorOf(team.node.imports.Y.createRelativePositionFromTypeIndex(text, index).item);
     return author && (author.vouchedBy ? `(${author.user})` : author.user);
   });
 }
 
-test("a document names its authors, refuses unsigned edits, and keeps its authors in a recovery", async ({
-  programs,
-}) => {
-  const team = await startOwned(programs, { encrypted: true, authors: true });
-  const [alice, bob] = await Promise.all(["alice", "bob"].map(async (user) => team.open(await team.join(user))));
+test("a document names its authors, refuses unsigned edits, and keeps its authors in a recovery", async (world) => {
+  const team = await startOwned(world, { encrypted: true, authors: true });
+  const { recoverStream } = team.server.imports.admin;
+  const [alice, bob] = await Promise.all(["alice", "bob"].map(async (user) => team.load(await team.join(user))));
   await alice.type("a").whenDurable();
-  await expect.poll(() => bob.text).toBe("a");
+  await world.eventually(() => expect(bob.text).toBe("a"));
   await bob.type("b").whenDurable();
-  await expect.poll(() => authors(alice)).toEqual(["alice", "bob"]);
+  await world.eventually(() => expect(authors(team, alice)).toEqual(["alice", "bob"]));
 
   const failures = [];
   alice.remuda.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
-  const intruder = await team.open(await tamperer(programs, team));
-  await expect.poll(() => intruder.historyError?.code).toBe("client/authors-off");
+  const intruder = await team.load(await tamperer(team));
+  await world.eventually(() => expect(intruder.historyError?.code).toBe("client/authors-off"));
   intruder.type("X");
-  await expect.poll(() => failures).toContain("client/author-rejected");
+  await world.eventually(() => expect(failures).toContain("client/author-rejected"));
   await Promise.all([intruder.remuda.close(), bob.remuda.close()]);
   await team.admin.removeMember("bob");
   await alice.type("c").whenArchived();
-  expect([alice.text, authors(alice)]).toEqual(["abc", ["alice", "bob", "alice"]]);
+  expect([alice.text, authors(team, alice)]).toEqual(["abc", ["alice", "bob", "alice"]]);
 
   await alice.remuda.close();
   // This edit follows the snapshot, unless its page has had the time to publish another.
-  const dave = await team.open(await team.join("dave"));
+  const dave = await team.load(await team.join("dave"));
   await dave.whenSynced;
   await dave.type("d").whenDurable();
   await dave.remuda.close();
 
   await recoverStream({ ...team.owner, confirm: () => true });
-  const carol = await team.open(await team.join("carol"));
+  const carol = await team.load(await team.join("carol"));
   await carol.whenSynced;
   const expected = ["(alice)", "(bob)", "(alice)", expect.stringContaining("dave")];
-  expect([carol.text, authors(carol), team.errors]).toEqual(["abcd", expected, []]);
+  expect([carol.text, authors(team, carol), team.errors]).toEqual(["abcd", expected, []]);
 });
 
 /** A page whose snapshots never arrive, as if it were closed after each edit. */
@@ -156,27 +160,28 @@ async function withoutSnapshots(team, user: string): Promise<Page> {
   const remuda = await team.join(user);
   const call = remuda.worker.call.bind(remuda.worker);
   remuda.worker.call = (name, args) => (name === "putSnapshot" ? new Promise(() => undefined) : call(name, args));
-  const page = await team.open(remuda);
+  const page = await team.load(remuda);
   await page.whenSynced;
   return page;
 }
 
 /** Afterwards a new reader has only snapshots and the archive. */
-async function expireRecords({ admin }) {
+async function expireRecords(world: World, { admin }: OwnedTeam) {
   await admin.configure({ retentionMs: 1_000 });
-  await expect.poll(async () => Number((await admin.usage()).recordBytes)).toBe(0);
+  await world.eventually(async () => expect(Number((await admin.usage()).recordBytes)).toBe(0));
   await admin.configure({ retentionMs: 3_600_000 });
 }
 
-test("a document without a snapshot keeps its authors through an interrupted migration", async ({ programs }) => {
+test("a document without a snapshot keeps its authors through an interrupted migration", async (world) => {
   const kind = { encrypted: true, authors: true };
-  const team = await startOwned(programs, kind);
+  const team = await startOwned(world, kind);
+  const { createStream, migrateStream } = team.server.imports.admin;
   for (const user of ["alice", "bob"]) {
     const page = await withoutSnapshots(team, user);
     await page.type(user[0]).whenDurable();
     await page.remuda.close();
   }
-  await expireRecords(team);
+  await expireRecords(world, team);
   const to = await createStream({ ...team.owner, ...kind, name: "next" });
   const migration = { from: team.admin, to, redirect: () => Object.assign(team, { admin: to }) };
   const onProgress = ({ step }) => {
@@ -184,51 +189,55 @@ test("a document without a snapshot keeps its authors through an interrupted mig
   };
   expect(await refusal(migrateStream({ ...migration, onProgress }))).toContain("crash");
   await migrateStream(migration);
-  await expireRecords(team);
-  const carol = await team.open(await team.join("carol"));
+  await expireRecords(world, team);
+  const carol = await team.load(await team.join("carol"));
   await carol.whenSynced;
-  expect([carol.text, authors(carol), await carol.whenProven()]).toEqual(["ab", ["alice", "bob"], "expired"]);
+  expect([carol.text, authors(team, carol), await carol.whenProven()]).toEqual(["ab", ["alice", "bob"], "expired"]);
 });
 
 for (const [mover, author] of [
   ["owner", "alice"],
   ["member", null],
 ]) {
-  test(`a document that its ${mover} moves names ${author ?? "nobody"} as its author`, async ({ programs }) => {
+  test(`a document that its ${mover} moves names ${author ?? "nobody"} as its author`, async (world) => {
     const kind = { encrypted: true, authors: true };
-    const team = await startOwned(programs, kind);
+    const team = await startOwned(world, kind);
+    const { createStream, moveDocument } = team.server.imports.admin;
     await (await withoutSnapshots(team, "alice")).type("a").whenDurable();
-    const first = await team.open(await team.join("dave"), "other");
+    const first = await team.load(await team.join("dave"), "other");
     await first.type("d").whenArchived();
     await first.remuda.close();
     const { remuda } = await withoutSnapshots(team, "alice");
-    const second = await team.open(remuda, "other");
+    const second = await team.load(remuda, "other");
     await second.whenSynced;
     await second.type("a").whenDurable();
 
-    const from = await programs.own(team.admin.connect());
+    const from = await team.admin.connect();
     team.admin = await createStream({ ...team.owner, ...kind, name: "private" });
-    const to = await (mover === "owner" ? programs.own(team.admin.connect()) : team.join("bob"));
+    const to = await (mover === "owner"
+      ? team.admin.connect()
+      : team.server.imports.remuda.connect(team.url, { token: "bob" }));
     for (const document of ["plan", "other"]) await moveDocument({ from, to, document });
-    await expireRecords(team);
+    await expireRecords(world, team);
     const carol = await team.join("carol");
-    const pages = await Promise.all(["plan", "other"].map((name) => team.open(carol, name)));
+    const pages = await Promise.all(["plan", "other"].map((name) => team.load(carol, name)));
     await Promise.all(pages.map((page) => page.whenSynced));
-    expect(pages.map((page) => [page.text, ...authors(page)])).toEqual([
+    expect(pages.map((page) => [page.text, ...authors(team, page)])).toEqual([
       ["a", author],
       ["da", "(dave)", author],
     ]);
   });
 }
 
-test("a move keeps the authors of edits that reach the copy before the original is closed", async ({ programs }) => {
+test("a move keeps the authors of edits that reach the copy before the original is closed", async (world) => {
   const kind = { encrypted: true, authors: true };
-  const team = await startOwned(programs, kind);
-  const dave = await team.open(await team.join("dave"));
+  const team = await startOwned(world, kind);
+  const { createStream, moveDocument } = team.server.imports.admin;
+  const dave = await team.load(await team.join("dave"));
   await dave.type("d").whenArchived();
-  const from = await programs.own(team.admin.connect());
+  const from = await team.admin.connect();
   team.admin = await createStream({ ...team.owner, ...kind, name: "private" });
-  const to = await programs.own(team.admin.connect());
+  const to = await team.admin.connect();
   const redirect = async () => {
     await dave.type("e").whenArchived();
     const alice = await withoutSnapshots(team, "alice");
@@ -237,14 +246,15 @@ test("a move keeps the authors of edits that reach the copy before the original 
     await Promise.all([alice.remuda.close(), dave.remuda.close()]);
   };
   await moveDocument({ from, to, document: "plan", redirect });
-  await expireRecords(team);
-  const carol = await team.open(await team.join("carol"));
+  await expireRecords(world, team);
+  const carol = await team.load(await team.join("carol"));
   await carol.whenSynced;
-  expect([carol.text, ...authors(carol)]).toEqual(["ade", "alice", "(dave)", "(dave)"]);
+  expect([carol.text, ...authors(team, carol)]).toEqual(["ade", "alice", "(dave)", "(dave)"]);
 });
 
-test("the option can be added later, needs state, and outlasts its loss when it is passed", async ({ programs }) => {
-  const team = await startOwned(programs, { class: "standard" });
+test("the option can be added later, needs state, and outlasts its loss when it is passed", async (world) => {
+  const team = await startOwned(world, { class: "standard" });
+  const { createStream, openStream, recoverStream } = team.server.imports.admin;
   const plain = await team.join("alice");
   await put(plain, "old");
   const [first] = await rawRecords(plain);
@@ -264,40 +274,32 @@ test("the option can be added later, needs state, and outlasts its loss when it 
   expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "unknown-key: new"]);
 });
 
-test("a second tab learns of a removal, and a reload without a network still has the names", async ({
-  context,
-  programs,
-}) => {
-  test.skip(!FULL, "runs with --full");
-  const team = await startOwned(programs, { class: "standard", authors: true });
-  await context.addCookies([{ name: "user", value: "alice", url: team.url }]);
-  async function tab() {
-    const page = await context.newPage();
-    await page.goto(`${team.url}/app.html`);
-    await page.evaluate(async () => {
-      window.lines = [];
-      const client = await app.remuda.connect("/access");
-      void (async () => {
-        for await (const item of client.subscribe({ lanes: ["chat"] })) lines.push(item.author ?? item.authorship);
-      })();
-    });
-    return () => page.evaluate(() => lines);
+test("a second tab learns of a removal, and a reload without a network still has the names", async (world) => {
+  const team = await startOwned(world, { class: "standard", authors: true });
+  const device = team.device("alice");
+  async function tab(): Promise<string[]> {
+    const [client, lines] = [await device.open().imports.remuda.connect("/access"), []];
+    void (async () => {
+      for await (const item of client.subscribe({ lanes: ["chat"] })) lines.push(item.author ?? item.authorship);
+    })();
+    return lines;
   }
   const [, second] = [await tab(), await tab()];
   const bob = await team.join("bob");
   await put(bob, "before");
-  await expect.poll(second).toEqual(["bob"]);
-  await team.host.end();
+  await world.eventually(() => expect(second).toEqual(["bob"]));
+  team.provider.kill();
   const { entry } = await bob.append({ lane: "chat", payload: "after" });
   const [{ payload, messageId }] = await bob.worker.send("outbox", [entry - 1n, 1]);
   await bob.close();
-  await team.host.start();
+  team.provider.start();
   await team.admin.removeMember("bob");
-  await (await (await tamperer(programs, team)).append({ lane: "chat", payload, messageId })).durable;
-  await expect.poll(second).toEqual(["bob", "removed"]);
+  await (await (await tamperer(team)).append({ lane: "chat", payload, messageId })).durable;
+  await world.eventually(() => expect(second).toEqual(["bob", "removed"]));
 
-  await Promise.all(context.pages().map((page) => page.close()));
-  await team.host.end();
+  await Promise.all([...device.tabs].map((page) => page.close()));
+  team.provider.kill();
   team.portal = 503;
-  await expect.poll(await tab()).toEqual(["bob", "removed"]);
+  const reloaded = await tab();
+  await world.eventually(() => expect(reloaded).toEqual(["bob", "removed"]));
 });

@@ -1,16 +1,16 @@
-/** A work queue on `remuda-provider`, through `connect(url)` with the default settings. */
-import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Delivery, type Remuda } from "remuda";
-import { refusal, startHosted } from "../support/hosted.js";
-import { expect, type Programs, test } from "../support/programs.js";
+/** A work queue through `connect(url)`, with the default settings. */
+import type { Delivery, Remuda } from "remuda";
+import { refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
 
 const GROUP = { lane: "jobs", group: "workers" };
 const VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 
 const textOf = ({ record }) => new TextDecoder().decode(record.payload);
 
-async function startQueue(programs: Programs, jobs: number, settings = {}) {
-  const team = await startHosted(programs, { class: "standard" });
+async function startQueue(world: World, jobs: number, settings = {}) {
+  const team = await startTeam(world, { class: "standard" });
   team.rights.operator = { verbs: VERBS };
   const operator = await team.join("operator");
   await operator.createGroup({ ...GROUP, ...settings });
@@ -23,8 +23,8 @@ async function startQueue(programs: Programs, jobs: number, settings = {}) {
   return { team, operator, add, depth };
 }
 
-test("each worker leases only what it asks for, and leaving costs no attempt", async ({ programs }) => {
-  const { team, depth } = await startQueue(programs, 10);
+test("each worker leases only what it asks for, and leaving costs no attempt", async (world) => {
+  const { team, depth } = await startQueue(world, 10);
   const workers = await Promise.all(["a", "b", "c"].map((user) => team.join(user)));
   const [a, b] = workers.slice(0, 2).map((worker) => worker.group(GROUP));
   const taken = [await a.next(), await b.next(), await a.next()].map(({ value }) => value);
@@ -40,11 +40,11 @@ test("each worker leases only what it asks for, and leaving costs no attempt", a
   }
   expect([attempts, await depth()]).toEqual([[1, 1, 1, 1], { waiting: 3, leased: 0, dead: 0 }]);
   await workers[2].group({ ...GROUP, prefetch: 1 }).next();
-  await expect.poll(depth).toEqual({ waiting: 1, leased: 2, dead: 0 });
+  await world.eventually(async () => expect(await depth()).toEqual({ waiting: 1, leased: 2, dead: 0 }));
 });
 
-test("a default group fits a short retention, and still exists after that has changed", async ({ programs }) => {
-  const team = await startHosted(programs, { class: "standard", config: { retentionMs: 3_600_000 } });
+test("a default group fits a short retention, and still exists after that has changed", async (world) => {
+  const team = await startTeam(world, { class: "standard", config: { retentionMs: 3_600_000 } });
   team.rights.operator = { verbs: VERBS };
   const operator = await team.join("operator");
   const tooLong = { ...GROUP, deadLetterTtlMs: 86_400_000n };
@@ -56,11 +56,11 @@ test("a default group fits a short retention, and still exists after that has ch
   expect(await refusal(later.createGroup({ ...GROUP, deadLetterTtlMs: 1_000n }))).toMatch(/idempotency-conflict/);
 });
 
-test("a request that was given up leases nothing", async ({ programs }) => {
-  const { team, add, depth } = await startQueue(programs, 1);
+test("a request that was given up leases nothing", async (world) => {
+  const { team, add, depth } = await startQueue(world, 1);
   const worker = await team.join("a");
   const { value: held } = await worker.group(GROUP).next();
-  const impatient = worker.group({ ...GROUP, signal: AbortSignal.timeout(1_000) });
+  const impatient = worker.group({ ...GROUP, signal: team.node.realm.scope.abortAfter(1_000) });
   expect(await refusal(impatient.next())).toMatch(/timeout/);
   await held.extend(30_000n);
   await add("late");
@@ -68,9 +68,10 @@ test("a request that was given up leases nothing", async ({ programs }) => {
   expect(await depth()).toEqual({ waiting: 1, leased: 0, dead: 0 });
 });
 
-test("handlers run concurrently, outlast their leases, and are retried or rejected", async ({ programs }) => {
-  const { team, operator, depth } = await startQueue(programs, 6, { visibilityTimeoutMs: 6_000n });
+test("handlers run concurrently, outlast their leases, and are retried or rejected", async (world) => {
+  const { team, operator, depth } = await startQueue(world, 6);
   const [runs, errors, end] = [[], [], new AbortController()];
+  const leaseMs = Number((await operator.readGroup(GROUP)).config.visibilityTimeoutMs);
   let [running, most] = [0, 0];
   async function handler(delivery: Delivery) {
     const run = `${textOf(delivery)}/${delivery.record.attempt}`;
@@ -78,12 +79,12 @@ test("handlers run concurrently, outlast their leases, and are retried or reject
     if (run === "4/1") throw new Error("try again");
     if (run === "5/1") return delivery.reject("no such user: Zoë, who left long ago");
     most = Math.max(most, ++running);
-    await sleep(run === "0/1" ? 9_000 : 500);
+    await world.sleep(run === "0/1" ? 2 * leaseMs : 500);
     running -= 1;
   }
   const options = { ...GROUP, concurrency: 3, signal: end.signal, onError: ({ message }) => errors.push(message) };
   const consuming = refusal((await team.join("a")).consume(options, handler));
-  await expect.poll(() => runs).toContain("4/2");
+  await world.eventually(() => expect(runs).toContain("4/2"));
   end.abort(new Error("shutdown"));
   expect([await consuming, running, most, errors]).toEqual(["shutdown", 0, 3, ["try again"]]);
   expect(runs.sort()).toEqual(["0/1", "1/1", "2/1", "3/1", "4/1", "4/2", "5/1"]);
@@ -92,8 +93,8 @@ test("handlers run concurrently, outlast their leases, and are retried or reject
   expect(await refusal(operator.consume({ ...GROUP, concurrency: 0 }, handler))).toMatch(/`concurrency` must be/);
 });
 
-test("a busy group leaves the grant's leases to another group", async ({ programs }) => {
-  const { team, operator, add } = await startQueue(programs, 5);
+test("a busy group leaves the grant's leases to another group", async (world) => {
+  const { team, operator, add } = await startQueue(world, 5);
   const mail = { lane: "mail", group: "senders" };
   await operator.createGroup(mail);
   team.rights.a = { maxInFlight: 2 };
@@ -103,8 +104,8 @@ test("a busy group leaves the grant's leases to another group", async ({ program
   expect(textOf((await worker.group(mail).next()).value)).toBe("hello");
 });
 
-test("createGroup is safe at every start, and updates keep the other settings", async ({ programs }) => {
-  const { team, depth } = await startQueue(programs, 0, { maxInFlight: 8 });
+test("createGroup is safe at every start, and updates keep the other settings", async (world) => {
+  const { team, depth } = await startQueue(world, 0, { maxInFlight: 8 });
   const failures = [];
   async function start(settings: object): Promise<number> {
     const service: Remuda = await team.join("operator");
@@ -113,10 +114,10 @@ test("createGroup is safe at every start, and updates keep the other settings", 
     await service.close();
     return config.maxAttempts;
   }
-  await team.host.end();
-  await team.host.start();
+  team.provider.kill();
+  team.provider.start();
   expect(await start({})).toBe(10);
-  await expect.poll(() => refusal(depth())).toBe("accepted");
+  await world.eventually(async () => expect(await refusal(depth())).toBe("accepted"));
   await team.admin.revokeGrants();
   expect(await depth(), "an idle client renews its grant").toEqual({ waiting: 0, leased: 0, dead: 0 });
   expect(await start({})).toBe(10);
@@ -132,17 +133,17 @@ test("createGroup is safe at every start, and updates keep the other settings", 
   expect(await refusal((await team.join("outsider")).readGroup(GROUP))).toMatch(/does not cover lane/);
 });
 
-test("over long-poll, a request does not wait for a held poll", async ({ programs }) => {
-  const { team, depth } = await startQueue(programs, 6);
+test("over long-poll, a request does not wait for a held poll", async (world) => {
+  const { team, depth } = await startQueue(world, 6);
   const { context, streamId, nodes, grant, key } = (await team.join("a")).setup.options;
-  const endpoint = `${team.host.url}/streams/${streamId}/cbqs`;
+  const endpoint = `${team.provider.url}/streams/${streamId}/cbqs`;
   const options = { context, streamId, node: nodes, endpoint, grant, signer: key };
-  const worker = await programs.own(connect({ ...options, allowLoopback: true, laneNames: true }));
+  const worker = await team.node.imports.remuda.connect({ ...options, allowLoopback: true, laneNames: true });
   // The provider holds a poll for longer than this.
-  const deliveries = worker.group({ ...GROUP, signal: AbortSignal.timeout(15_000) });
+  const deliveries = worker.group({ ...GROUP, signal: team.node.realm.scope.abortAfter(15_000) });
   const taken = [];
   for (const pauseMs of [0, 0, 500, 500]) {
-    await sleep(pauseMs);
+    await world.sleep(pauseMs);
     taken.push((await deliveries.next()).value);
     if (pauseMs === 0) await taken.at(-1).ack();
   }

@@ -1,33 +1,30 @@
 /** Readers and producers continue in a successor stream where they were. */
 import { createHash } from "node:crypto";
-import { cpSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { backUpProvider, createStream, migrateStream, recoverStream } from "remuda/admin";
-import { FULL } from "../../support/machine.mjs";
-import { put, startHosted } from "../support/hosted.js";
-import { expect, type Programs, test } from "../support/programs.js";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import type { Subscription } from "remuda";
+import { Folder } from "../support/folder.js";
+import { put, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
 
 const idOf = (text: string) => createHash("sha256").update(text).digest("hex");
 const send = async (client, payload: string, lane = "chat") =>
   (await client.append({ lane, payload, messageId: idOf(payload) })).durable;
 
-async function start(programs: Programs, kind: object) {
-  const team = await startHosted(programs, kind, ["--backups", "backups"]);
+async function start(world: World, kind: object) {
+  const team = await startTeam(world, kind);
+  const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
   let moves = 0;
   return Object.assign(team, {
-    device: (user: string) => team.join(user, { storage: { path: join(programs.folder, user) } }),
+    /** A client that keeps its storage between starts. */
+    stored: (user: string) => team.join(user, { storage: { path: join(world.folder, user) } }),
     async recover() {
       team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
     },
     async migrate() {
       const to = await createStream({ ...team.owner, ...kind, name: `move ${++moves}` });
       await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
-    },
-    async restore({ folder }) {
-      await team.host.end();
-      rmSync(join(programs.folder, "data"), { recursive: true });
-      cpSync(resolve(programs.folder, folder), join(programs.folder, "data"), { recursive: true });
-      await team.host.start();
     },
   });
 }
@@ -58,15 +55,12 @@ class Reader {
   }
 }
 
-for (const streamClass of ["standard", "fast"]) {
-  test(`readers and a producer of a ${streamClass} stream follow a recovery and two migrations`, async ({
-    programs,
-  }) => {
-    test.skip(!FULL && streamClass === "standard", "Only the full run covers both classes.");
-    const team = await start(programs, { class: streamClass, encrypted: true, authors: streamClass === "fast" });
-    let writer = await team.device("writer");
+for (const streamClass of process.env.REMUDA_FULL ? ["standard", "fast"] : ["fast"]) {
+  test(`readers and a producer of a ${streamClass} stream follow a recovery and two migrations`, async (world) => {
+    const team = await start(world, { class: streamClass, encrypted: true, authors: streamClass === "fast" });
+    let writer = await team.stored("writer");
     for (const lane of ["chat", "side"]) await put(writer, "before the readers", lane);
-    let client = await team.device("reader");
+    let client = await team.stored("reader");
     const [behind, latest] = [new Reader({ from: "start" }), new Reader({ from: { last: 1 } })];
     const [now, idle] = [new Reader({ from: "now" }), new Reader({ from: "now", lanes: ["quiet"] })];
     await put(writer, "too early", "quiet");
@@ -85,10 +79,10 @@ for (const streamClass of ["standard", "fast"]) {
     await writer.close();
 
     await team.recover();
-    writer = await team.device("writer");
+    writer = await team.stored("writer");
     for (const text of "dg") await send(writer, text);
     await writer.close();
-    client = await team.device("reader");
+    client = await team.stored("reader");
     expect((await behind.read(client, "f")).join("")).toBe("bcdef");
     expect((await latest.read(client, "g")).join("")).toBe("defg");
     expect((await now.read(client, "e")).filter((it) => it !== "gap")).toEqual(["e"]);
@@ -97,9 +91,9 @@ for (const streamClass of ["standard", "fast"]) {
 
     await team.migrate();
     await team.migrate();
-    writer = await team.device("writer");
+    writer = await team.stored("writer");
     for (const text of "agh") await send(writer, text);
-    client = await team.device("reader");
+    client = await team.stored("reader");
     expect(await behind.read(client, "h", { prunes: true })).toEqual(["g", "h"]);
     expect(await latest.read(client, "h")).toEqual(["h"]);
     expect(await now.read(client, "h")).toEqual(["f", "g", "h"]);
@@ -108,34 +102,33 @@ for (const streamClass of ["standard", "fast"]) {
     await Promise.all([client.close(), writer.close()]);
 
     await team.migrate();
-    await send(await team.device("writer"), "i");
+    await send(await team.stored("writer"), "i");
     behind.after = 0n;
-    expect(await behind.read(await team.device("reader"), "i"), "pruned items stay pruned").toEqual(["i"]);
+    expect(await behind.read(await team.stored("reader"), "i"), "pruned items stay pruned").toEqual(["i"]);
   });
+}
 
-  test(`a reader of a ${streamClass} stream that was ahead of the backup is told what is lost`, async ({
-    programs,
-  }) => {
-    test.skip(!FULL && streamClass === "fast", "Only the full run covers both classes.");
-    const team = await start(programs, { class: streamClass });
-    let [client, writer] = [await team.device("reader"), await team.device("writer")];
+for (const streamClass of ["standard", "fast"]) {
+  test(`a reader of a ${streamClass} stream that was ahead of the backup is told what is lost`, async (world) => {
+    const team = await start(world, { class: streamClass });
+    let [client, writer] = [await team.stored("reader"), await team.stored("writer")];
     const [ahead, behind] = [new Reader({}), new Reader({})];
     await put(writer, "makes the lane", "side");
     await ahead.open(client);
     await send(writer, "a");
     await send(writer, "b");
-    const backup = await backUpProvider(team.owner);
+    const backup = team.provider.folder.copy();
     for (const text of "cde") await send(writer, text);
     await ahead.read(client, "e");
     await behind.read(client, "a");
     await Promise.all([client.close(), writer.close()]);
-    await team.restore(backup);
+    team.provider.restart(backup);
     // These take the places of lost records.
     const early = await team.join("early");
     for (const text of "xy") await send(early, text);
     await team.recover();
 
-    [client, writer] = [await team.device("reader"), await team.device("writer")];
+    [client, writer] = [await team.stored("reader"), await team.stored("writer")];
     for (const text of "bcz") await send(writer, text);
     const lost = [..."cde"].map(idOf);
     expect(await ahead.read(client, "z")).toEqual([lost, ..."xycz"]);
@@ -143,97 +136,90 @@ for (const streamClass of ["standard", "fast"]) {
   });
 }
 
-test("a reader continues in a second successor of one backup, and is told of a lost provider", async ({ programs }) => {
-  test.skip(!FULL, "It recovers three times.");
-  const team = await start(programs, {});
+test("a reader continues in a second successor of one backup, and is told of a lost provider", async (world) => {
+  const team = await start(world, {});
+  const { recoverStream } = team.server.imports.admin;
   const reader = new Reader({ lanes: ["chat"] });
   /** Writes the texts while the reader is away, and returns what it then reads. */
   const exchange = async (texts: string) => {
     const writer = await team.join("writer");
     for (const text of texts) await send(writer, text);
-    const client = await team.device("reader");
+    const client = await team.stored("reader");
     const seen = await reader.read(client, texts.at(-1));
     await Promise.all([client.close(), writer.close()]);
     return seen;
   };
   await put(await team.join("writer"), "before the reader");
-  const first = await team.device("reader");
+  const first = await team.stored("reader");
   await reader.open(first);
   await first.close();
   expect(await exchange("ab")).toEqual([..."ab"]);
-  const backup = await backUpProvider(team.owner);
-  cpSync(team.owner.state, `${team.owner.state}.backup`, { recursive: true });
+  const backup = team.provider.folder.copy();
+  const rows = new Map(team.owner.state.rows);
   await team.recover();
   await send(await team.join("writer"), "c");
-  const client = await team.device("reader");
+  const client = await team.stored("reader");
   for await (const item of client.live({ lanes: ["chat"], after: reader.after })) {
     expect(item.messageId).toBe(idOf("c"));
     break;
   }
   await client.close();
 
-  await team.restore(backup);
-  rmSync(team.owner.state, { recursive: true });
-  cpSync(`${team.owner.state}.backup`, team.owner.state, { recursive: true });
+  team.provider.restart(backup);
+  team.owner.state.rows = rows;
   await team.recover();
   expect(await exchange("d")).toEqual(["d"]);
 
-  await team.host.end();
-  rmSync(join(programs.folder, "data"), { recursive: true });
-  await team.host.start();
+  team.provider.restart(new Folder());
   team.admin = (await recoverStream({ ...team.owner, lost: true, confirm: () => true })).stream;
   expect(await exchange("e")).toEqual([[..."abd"].map(idOf), "e"]);
 });
 
-test("an append whose answer was lost is not repeated in the successor", async ({ programs }) => {
-  test.skip(process.platform === "win32", "It pauses the provider with a signal.");
-  const team = await start(programs, { class: "standard" });
-  const writer = await team.device("writer");
+test("an append whose answer was lost is not repeated in the successor", async (world) => {
+  const team = await start(world, { class: "standard" });
+  const writer = await team.stored("writer");
   await put(writer, "first");
-  team.host.child.kill("SIGSTOP");
+  team.node.link.stall(1_000, ["down"]);
   const ticket = await writer.append({ lane: "chat", payload: "once", messageId: idOf("once") });
-  await expect.poll(() => ticket.state).toBe("sent");
-  cpSync(join(programs.folder, "writer"), join(programs.folder, "crashed"), { recursive: true });
-  team.host.child.kill("SIGCONT");
+  await world.sleep(500);
+  expect(ticket.state).toBe("sent");
+  cpSync(join(world.folder, "writer"), join(world.folder, "crashed"), { recursive: true });
   await ticket.durable;
   await writer.close();
   await team.migrate();
-  const restarted = await team.join("writer", { storage: { path: join(programs.folder, "crashed") } });
+  const restarted = await team.join("writer", { storage: { path: join(world.folder, "crashed") } });
   for (const text of ["once", "last"]) await send(restarted, text);
   expect(await new Reader({ lanes: ["chat"] }).read(restarted, "last")).toEqual(["first", "once", "last"]);
 });
 
-test("a page continues after its last item, and pages back from there", async ({ context, programs }) => {
-  const team = await start(programs, {});
-  await context.addCookies([{ name: "user", value: "alice", url: team.url }]);
-  const page = await context.newPage();
+test("a page continues after its last item, and pages back from there", async (world) => {
+  const team = await start(world, {});
+  const device = team.device("alice");
+  let [tab, after] = [device.open(), 0n];
+  let chat: Subscription;
   const open = async () => {
-    await page.goto(`${team.url}/app.html`);
-    await page.evaluate(async () => {
-      const client = await app.remuda.connect("/access");
-      window.chat = client.subscribe({ lanes: ["chat"], after: BigInt(localStorage.after ?? 0) });
-      await chat.caughtUp();
-    });
+    tab = await tab.reload();
+    chat = (await tab.imports.remuda.connect("/access")).subscribe({ lanes: ["chat"], after });
+    await chat.caughtUp();
   };
   const write = async (texts: string) => {
     const bob = await team.join("bob");
     for (const text of texts) await put(bob, text);
     await bob.close();
   };
-  const readThrough = (last: string) =>
-    page.evaluate(async (last) => {
-      let texts = "";
-      for await (const item of chat) {
-        localStorage.after = item.item;
-        if (item.kind !== "transition") texts += item.payload ? new TextDecoder().decode(item.payload) : item.kind;
-        if (texts.endsWith(last)) return texts;
-      }
-    }, last);
+  const readThrough = async (last: string) => {
+    let texts = "";
+    for await (const item of chat) {
+      after = item.item;
+      if (item.kind !== "transition") texts += item.payload ? new TextDecoder().decode(item.payload) : item.kind;
+      if (texts.endsWith(last)) return texts;
+    }
+  };
   await write("a");
   await open();
   await write("bc");
   expect(await readThrough("b")).toBe("b");
-  await page.goto("about:blank");
+  await tab.close();
   await write("d");
   await team.recover();
   await write("e");
@@ -241,5 +227,5 @@ test("a page continues after its last item, and pages back from there", async ({
   expect(await readThrough("e")).toBe("cde");
   await open();
   const earlier = () => chat.loadEarlier(9).then((all) => all.map((it) => new TextDecoder().decode(it.payload)));
-  expect((await page.evaluate(earlier)).join("")).toBe("abcde");
+  expect((await earlier()).join("")).toBe("abcde");
 });

@@ -1,34 +1,26 @@
 /** The owner's keys are replaced as the manual says, while members work. */
+
 import { readFileSync, statSync, writeFileSync } from "node:fs";
-import { generateHolderKey, generateMemberKey } from "remuda";
-import {
-  createStream,
-  generateOwnerKeys,
-  issueGrant,
-  migrateStream,
-  type OwnerKeys,
-  openStream,
-  verifyGrant,
-  withNewAdminKey,
-} from "remuda/admin";
-import { RemudaProvider } from "remuda/yjs";
-import { refusal } from "../support/hosted.js";
+import type { OwnerKeys } from "remuda/admin";
 import { documented, startOwned } from "../support/owner.js";
-import { expect, test } from "../support/programs.js";
+import { openDocument, refusal } from "../support/team.js";
+import { expect, test } from "../support/test.js";
 
 /** Records and earlier snapshots go at once, so that a newcomer depends on the current snapshot. */
 const FORGETFUL: [object, string[]] = [{ encrypted: true, config: { retentionMs: 1_000 } }, ["--history-ms", "0"]];
 
-test("the admin key is rotated by the commands of the manual", async ({ programs }) => {
-  const team = await startOwned(programs, ...FORGETFUL);
+test("the admin key is rotated by the commands of the manual", async (world) => {
+  const team = await startOwned(world, ...FORGETFUL);
+  const { issueGrant, openStream, verifyGrant } = team.server.imports.admin;
   const [newKey, rotate] = documented("The admin key");
   const storedKeys = (): OwnerKeys => JSON.parse(readFileSync(team.keyFile, "utf8"));
   const [old, author] = [team.admin, await team.join("author")];
-  const idle = (await team.open(author, "idle")).type("from before");
+  const idle = (await team.load(author, "idle")).type("from before");
   await idle.whenArchived();
   idle.destroy();
-  const page = (await team.open(author)).type("one");
+  const page = (await team.load(author)).type("one");
   await page.whenDurable();
+  const { generateHolderKey, generateMemberKey } = team.node.imports.remuda;
   const request = {
     holderKey: (await generateHolderKey()).publicKey,
     memberKey: (await generateMemberKey()).publicKey,
@@ -57,43 +49,45 @@ test("the admin key is rotated by the commands of the manual", async ({ programs
   expect(team.errors).toEqual([]);
 });
 
-test("a snapshot from between two rotations opens after the second, which resumes", async ({ programs }) => {
-  const team = await startOwned(programs, ...FORGETFUL);
+test("a snapshot from between two rotations opens after the second, which resumes", async (world) => {
+  const team = await startOwned(world, ...FORGETFUL);
+  const { openStream, withNewAdminKey } = team.server.imports.admin;
   const renew = async (): Promise<void> => {
     team.owner.keys = withNewAdminKey(team.owner.keys);
     team.admin = await openStream(team.owner);
   };
   const author = await team.join("author");
-  await (await team.open(author, "plan", { presence: false })).type("unchanged").whenArchived();
+  await (await team.load(author, "plan", { presence: false })).type("unchanged").whenArchived();
   await author.close();
   await renew();
   await team.admin.rotateAdminKey();
   // A new data key makes a member publish again, under the second admin key for a checkpoint of the first.
   await team.admin.revokeGrants();
   const member = await team.join("member");
-  await (await team.open(member, "plan", { presence: false })).whenArchived();
+  await (await team.load(member, "plan", { presence: false })).whenArchived();
   await member.close();
 
   await renew();
   const interrupted = await openStream({ ...team.owner, submit: () => Promise.reject(new Error("no power")) });
   expect(await refusal(interrupted.rotateAdminKey())).toBe("no power");
   expect(await team.admin.rotateAdminKey()).toMatchObject({ isChanged: true, republished: [] });
-  await expect.poll(async () => (await team.admin.usage()).recordBytes).toBe(0);
+  await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
   expect(await team.newcomerText()).toBe("unchanged");
 });
 
-test("the root is replaced by a migration to new keys", async ({ programs }) => {
-  const team = await startOwned(programs, { encrypted: true });
-  await (await team.open(await team.join("author"))).type("moved").whenDurable();
+test("the root is replaced by a migration to new keys", async (world) => {
+  const team = await startOwned(world, { encrypted: true });
+  const { createStream, generateOwnerKeys, migrateStream } = team.server.imports.admin;
+  await (await team.load(await team.join("author"))).type("moved").whenDurable();
   await team.admin.removeMember("author");
   const from = team.admin;
   await migrateStream({
     from,
     to: await createStream({ ...team.owner, keys: generateOwnerKeys(), encrypted: true }),
     async copy(source, target) {
-      const page = await team.open(source);
+      const page = openDocument(team.server.imports, source, "plan");
       await page.whenSynced;
-      await new RemudaProvider(target, "plan", page.doc).whenArchived();
+      await new team.server.imports.yjs.RemudaProvider(target, "plan", page.doc).whenArchived();
     },
     redirect: (admin) => Object.assign(team, { admin }),
   });

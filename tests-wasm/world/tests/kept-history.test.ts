@@ -1,21 +1,35 @@
 /** Streams that keep their records, as `pkg/docs/history.md` describes them. */
-import { createStream, migrateStream, recoverStream } from "remuda/admin";
-import { FULL } from "../../support/machine.mjs";
-import { follow, put, refusal, startHosted } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
-import { expect, PRODUCTION, test } from "../support/programs.js";
-import { readQuietLane } from "../support/quiet-lane.js";
+import { follow, put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
 
 const FOREVER = BigInt(Number.MAX_SAFE_INTEGER);
 const KEPT = { config: { retentionMs: Infinity } };
 const retentionOf = async (admin) => (await admin.read()).stream.config.retentionMs;
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index);
 
-test("the latest 50 messages of a quiet lane cost under 200 kB, and say that they rest on claims", async ({
-  programs,
-}) => {
-  test.setTimeout(FULL ? 600_000 : 120_000);
-  const { team, feed, latest, bytes } = await readQuietLane(programs, FULL ? 10_000 : 600);
+test("the latest 50 messages of a quiet lane cost under 200 kB, and say that they rest on claims", async (world) => {
+  const config = { retentionMs: Infinity, fastBatchMaxRecords: 1 };
+  const team = await startTeam(world, { encrypted: true, authors: true, config });
+  const writer = await team.join("writer");
+  const written = await writer.messages<number>("feed");
+  // Each record is a batch. The other batches lie evenly between the feed's 100 messages.
+  const [batches, tickets] = [process.env.REMUDA_FULL ? 10_000 : 600, []];
+  for (let number = 0; number < 100; number++) {
+    const edits = range(1, batches / 100).map(() => writer.append({ lane: "busy", payload: "an edit" }));
+    const round = await Promise.all([written.append(number), ...edits]);
+    await Promise.all(round.map((ticket) => ticket.provisional));
+    // The outbox holds 1,024 appends.
+    if (tickets.push(...round) >= 500 || number === 99) await Promise.all(tickets.splice(0).map((it) => it.durable));
+  }
+  await writer.close();
+
+  const { imports, link } = world.process("reader");
+  const reader = await imports.remuda.connect(team.url, { token: "reader" });
+  const [feed, latest] = [await reader.messages<number>("feed", { from: { last: 50 } }), []];
+  for await (const message of feed) if (latest.push(message) === 50) break;
+  await feed.subscription.caughtUp();
+  const bytes = link.bytes.down;
   expect(bytes).toBeGreaterThan(20_000);
   expect(bytes).toBeLessThan(200_000);
   const all = [...(await feed.loadEarlier(100)), ...latest];
@@ -30,16 +44,11 @@ test("the latest 50 messages of a quiet lane cost under 200 kB, and say that the
 });
 
 for (const kind of ["fast", "standard"] as const)
-  test(`a ${kind} stream keeps its retention through a backup, a recovery and a migration`, async ({ programs }) => {
-    const team = await startHosted(programs, { class: kind, ...KEPT }, ["--backups", "backups"]);
+  test(`a ${kind} stream keeps its retention through a restore, a recovery and a migration`, async (world) => {
+    const team = await startTeam(world, { class: kind, ...KEPT });
+    const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
     await put(await team.join("writer"), "kept");
-    const backup = await fetch(`${team.host.url}/admin/backups`, {
-      method: "POST",
-      headers: { authorization: `Bearer ${team.owner.token}` },
-    });
-    const { folder } = await backup.json();
-    await team.host.end("SIGTERM");
-    await programs.start([PRODUCTION, "--data", folder, "--listen", new URL(team.host.url).host]);
+    team.provider.restart(team.provider.folder.copy());
     expect(await retentionOf(team.admin)).toBe(FOREVER);
 
     // Another state stands for a provider that names a retention which the owner has not set.
@@ -53,19 +62,19 @@ for (const kind of ["fast", "standard"] as const)
     await migrateStream({ from, to, redirect: () => (team.admin = to) });
     expect(await retentionOf(to)).toBe(FOREVER);
     const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
-    await expect.poll(() => texts).toEqual(["kept"]);
+    await world.eventually(() => expect(texts).toEqual(["kept"]));
   });
 
-test("deleting a document never takes the kept history with it", async ({ programs }) => {
-  const team = await startOwned(programs);
+test("deleting a document never takes the kept history with it", async (world) => {
+  const team = await startOwned(world);
   expect((await team.run("stream configure team --set retentionMs=Infinity")).code).toBe(0);
   const writer = await team.join("writer");
   await put(writer, "kept");
-  const page = await team.open(writer);
+  const page = await team.load(writer);
   page.doc.getText().insert(0, "A plan");
   await page.whenArchived();
   expect(await refusal(team.admin.deleteDocument("plan", { now: true }))).toMatch(/^admin\/refused.*retentionMs/);
   expect((await team.admin.deleteDocument("plan")).goneAtMs).toBe(Infinity);
   const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
-  await expect.poll(() => texts).toEqual(["kept"]);
+  await world.eventually(() => expect(texts).toEqual(["kept"]));
 });

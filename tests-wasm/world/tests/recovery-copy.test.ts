@@ -1,12 +1,6 @@
 /** A recovery or a migration moves the groups of a stream, and finishes on a stream that is full. */
-import { randomBytes } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import { connect } from "remuda";
-import { createStream, listStreams, migrateStream, openStream, recoverStream } from "remuda/admin";
-import { folderStore } from "../../../pkg/dist/admin/folder-store.js";
-import { follow, put, refusal, startHosted } from "../support/hosted.js";
-import { expect, PRODUCTION, test } from "../support/programs.js";
+import { follow, put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
 
 const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN", "GROUP_ADMIN", "REDRIVE"];
 const JOBS = { lane: "jobs", group: "workers" };
@@ -14,17 +8,14 @@ const textOf = ({ payload }) => new TextDecoder().decode(payload);
 
 /** The owner's state, and the provider's streams with their records and bytes. */
 async function stored(team) {
-  const { state } = team.owner;
+  const { listStreams } = team.server.imports.admin;
   const streams = (await listStreams(team.owner)).map((it) => [it.streamId, it.status, it.recordBytes]);
-  return [
-    readdirSync(state).map((name) => readFileSync(join(state, name), "utf8")),
-    streams,
-    (await team.admin.read()).stream,
-  ];
+  return [[...team.owner.state.rows.values()], streams, (await team.admin.read()).stream];
 }
 
 /** A dry run comes first. It must change nothing, and give the same counts. */
 async function recover(team, options = {}) {
+  const { recoverStream } = team.server.imports.admin;
   const before = await stored(team);
   const forecast = await recoverStream({ ...team.owner, dryRun: true });
   expect(await stored(team)).toEqual(before);
@@ -35,14 +26,14 @@ async function recover(team, options = {}) {
 }
 
 /** Aborts a recovery during its copy, and waits until it has stopped. */
-async function abortRecovery(team, records = 0) {
+async function abortRecovery(world, team, records = 0) {
   const stop = new AbortController();
   await refusal(recover(team, { signal: stop.signal, onProgress: ({ count }) => count >= records && stop.abort() }));
-  await expect(async () => expect(String((await stored(team))[0])).not.toContain("copyLease")).toPass();
+  await world.eventually(async () => expect(String((await stored(team))[0])).not.toContain("copyLease"));
 }
 
-test("groups keep their settings, jobs, attempts and dead letters through two recoveries", async ({ programs }) => {
-  const team = await startHosted(programs, { class: "standard", encrypted: true, authors: true });
+test("groups keep their settings, jobs, attempts and dead letters through two recoveries", async (world) => {
+  const team = await startTeam(world, { class: "standard", encrypted: true, authors: true });
   team.rights.worker = { verbs: ALL_VERBS };
   const before = await team.join("worker");
   const created = { ...JOBS, mode: "concurrent", maxAttempts: 2 };
@@ -97,8 +88,9 @@ test("groups keep their settings, jobs, attempts and dead letters through two re
   expect([await after.readGroup(JOBS), failures]).toMatchObject([{ waiting: 0, leased: 0, dead: 1 }, []]);
 });
 
-test("two migrations at once copy each record once", async ({ programs }) => {
-  const team = await startHosted(programs, { class: "fast" });
+test("two migrations at once copy each record once", async (world) => {
+  const team = await startTeam(world, { class: "fast" });
+  const { createStream, migrateStream, openStream } = team.server.imports.admin;
   const alice = await team.join("alice");
   for (const text of ["a", "b", "c"]) await put(alice, text);
   const to = await createStream({ ...team.owner, name: "next", class: "fast", encrypted: true });
@@ -113,15 +105,16 @@ test("two migrations at once copy each record once", async ({ programs }) => {
   expect(await Promise.all([migrate(), migrate()])).toMatchObject([{ records: 3 }, { records: 3 }]);
   expect(obstacles).toContain("admin/migrating: Another call is copying the stream.");
   const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
-  await expect.poll(() => texts).toEqual(["a", "b", "c"]);
+  await world.eventually(() => expect(texts).toEqual(["a", "b", "c"]));
 });
 
-test("a recovery whose successor got a stray record starts again with another", async ({ programs }) => {
-  const team = await startHosted(programs, { class: "standard" });
+test("a recovery whose successor got a stray record starts again with another", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const { listStreams, openStream, recoverStream } = team.server.imports.admin;
   await put(await team.join("alice"), "kept");
-  await abortRecovery(team);
+  await abortRecovery(world, team);
   const { streamId } = (await listStreams(team.owner)).find((it) => it.streamId !== team.admin.streamId);
-  await using stray = await (await openStream({ ...team.owner, name: undefined, streamId })).connect();
+  const stray = await (await openStream({ ...team.owner, name: undefined, streamId })).connect();
   await put(stray, "stray");
   const again = () => recoverStream({ ...team.owner, confirm: () => true });
   expect(await refusal(again())).toContain("admin/migration-mismatch");
@@ -129,17 +122,13 @@ test("a recovery whose successor got a stray record starts again with another", 
   expect([first.records, second.records, second.stream.streamId]).toEqual([1, 1, first.stream.streamId]);
   team.admin = first.stream;
   const { texts } = follow(await team.join("reader"));
-  await expect.poll(() => texts).toEqual(["kept"]);
+  await world.eventually(() => expect(texts).toEqual(["kept"]));
 });
 
-test("records may expire while a recovery runs, and no finished job runs again", async ({ programs }) => {
+test("records may expire while a recovery runs, and no finished job runs again", async (world) => {
   const config = { retentionMs: 3_600_000, idempotencyHorizonMs: 3_600_000 };
-  const team = await startHosted(programs, { class: "standard", config }, ["--clock-ahead-ms=-4800000"]);
-  const setClock = async (aheadMs: number) => {
-    await team.host.end();
-    const flags = ["--data", "data", "--listen", new URL(team.host.url).host, `--clock-ahead-ms=${aheadMs}`];
-    team.host = await programs.start([PRODUCTION, ...flags]);
-  };
+  const team = await startTeam(world, { class: "standard", config });
+  const { recoverStream } = team.server.imports.admin;
   const work = async (client, count: number) => {
     const ran = [];
     for await (const delivery of client.group(JOBS)) {
@@ -153,31 +142,31 @@ test("records may expire while a recovery runs, and no finished job runs again",
   for (const job of ["old", "same"]) await put(early, job, "jobs");
   await work(early, 2);
   await early.close();
-  await setClock(-2_400_000);
+  await world.skip(2_400_000);
   const late = await team.join("worker");
   for (const job of ["same", "new", "newest"]) await put(late, job, "jobs");
   await late.close();
-  await abortRecovery(team, 3);
+  await abortRecovery(world, team, 3);
 
-  await setClock(0);
-  await expect.poll(async () => (await recoverStream({ ...team.owner, dryRun: true })).records).toBe(3);
+  await world.skip(2_400_000);
+  await world.eventually(async () => expect((await recoverStream({ ...team.owner, dryRun: true })).records).toBe(3));
   const result = await recoverStream({ ...team.owner, confirm: () => true });
   expect(result).toMatchObject({ records: 5, hasGap: true, groups: { waiting: 3 } });
   team.admin = result.stream;
   expect(await work(await team.join("worker"), 3)).toEqual(["same", "new", "newest"]);
   const { texts } = follow(await team.join("reader"), "jobs");
-  await expect.poll(() => texts).toEqual(["old", "same", "same", "new", "newest"]);
+  await world.eventually(() => expect(texts).toEqual(["old", "same", "same", "new", "newest"]));
 });
 
-test("a recovery that another overtakes leaves the other's copy in place", async ({ programs }) => {
-  const team = await startHosted(programs, { class: "standard" });
+test("a recovery that another overtakes leaves the other's copy in place", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
   await put(await team.join("alice"), "kept");
   const confirm = async () => (await recover(team)).records === 1;
   expect(await refusal(recover(team, { confirm }))).toContain("another recovery of this stream has finished");
 
   // The other run finishes just after this one has read that a recovery is under way.
-  await abortRecovery(team);
-  const store = folderStore(team.owner.state);
+  await abortRecovery(world, team);
+  const store = team.owner.state;
   let other: Promise<unknown>;
   const get = async (key: string) => {
     const value = await store.get(key);
@@ -185,29 +174,30 @@ test("a recovery that another overtakes leaves the other's copy in place", async
     await other;
     return value;
   };
-  expect((await recover(team, { state: { ...store, get } })).records).toBe(1);
+  expect((await recover(team, { state: { get, compareAndSet: store.compareAndSet.bind(store) } })).records).toBe(1);
   expect(await other).toMatchObject({ records: 1 });
   const { texts } = follow(await team.join("reader"));
-  await expect.poll(() => texts).toEqual(["kept"]);
+  await world.eventually(() => expect(texts).toEqual(["kept"]));
 });
 
 for (const streamClass of ["standard", "fast"]) {
-  test(`a ${streamClass} stream that its members have filled is recovered, with progress`, async ({ programs }) => {
-    const team = await startHosted(programs, { class: streamClass, config: { retainedBytesLimit: 1 << 20 } });
+  test(`a ${streamClass} stream that its members have filled is recovered, with progress`, async (world) => {
+    const team = await startTeam(world, { class: streamClass, config: { retainedBytesLimit: 1 << 20 } });
     // A member who holds nothing may write whatever fits.
     const sizes = [500_000, 250_000, 200_000, 90_000].flatMap((bytes) => [bytes / 2, bytes / 2]);
-    for (const [index, bytes] of sizes.entries()) await put(await team.join(`user${index}`), randomBytes(bytes));
+    for (const [index, bytes] of sizes.entries()) await put(await team.join(`user${index}`), world.random.bytes(bytes));
     const steps = new Map();
     const result = await recover(team, { onProgress: ({ step, count }) => steps.set(step, count) });
     expect([result.records, steps.get("copy")]).toEqual([8, 8]);
     const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
-    await expect.poll(() => texts.length).toBe(8);
+    await world.eventually(() => expect(texts.length).toBe(8));
   });
 
-  test(`a migration to a smaller ${streamClass} stream says at once that it is full`, async ({ programs }) => {
-    const team = await startHosted(programs, { class: streamClass });
+  test(`a migration to a smaller ${streamClass} stream says at once that it is full`, async (world) => {
+    const team = await startTeam(world, { class: streamClass });
+    const { createStream, migrateStream } = team.server.imports.admin;
     const alice = await team.join("alice");
-    for (let count = 0; count < 8; count++) await put(alice, randomBytes(200_000));
+    for (let count = 0; count < 8; count++) await put(alice, world.random.bytes(200_000));
     const config = { retainedBytesLimit: 1 << 20 };
     const to = await createStream({ ...team.owner, name: "small", class: streamClass, config });
     const migrate = () => migrateStream({ from: team.admin, to, redirect: () => null });
@@ -219,20 +209,18 @@ for (const streamClass of ["standard", "fast"]) {
   });
 }
 
-test("a copy passes an unreadable record and an overdue one, and outlasts a crash of the provider", async ({
-  programs,
-}) => {
-  const team = await startHosted(programs, { encrypted: true });
+test("a copy passes an unreadable record and an overdue one, and outlasts a crash of the provider", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
   const alice = await team.join("alice");
   const texts = Array.from({ length: 40 }, (_, index) => `text ${index}`);
   await Promise.all(texts.map((text, index) => put(alice, text, index % 2 ? "chat" : "side")));
   await alice.send({ lane: "chat", payload: "overdue", expiresAtMs: 1n });
   const { options } = alice.setup;
-  const dataKeys = options.dataKeys.map(({ generation }) => ({ generation, key: randomBytes(32) }));
+  const dataKeys = options.dataKeys.map(({ generation }) => ({ generation, key: world.random.bytes(32) }));
   const { context, streamId, grant, key: signer, endpoints: endpoint } = options;
-  const kind = { node: team.host.url, laneNames: true, allowLoopback: true };
+  const kind = { node: team.provider.url, laneNames: true, allowLoopback: true };
   await put(
-    await programs.own(connect({ ...kind, context, streamId, grant, signer, endpoint, dataKeys })),
+    await team.node.imports.remuda.connect({ ...kind, context, streamId, grant, signer, endpoint, dataKeys }),
     "wrong key",
   );
   const order = async (client) => {
@@ -243,9 +231,13 @@ test("a copy passes an unreadable record and an overdue one, and outlasts a cras
   const before = await order(alice);
   let crash: Promise<unknown>;
   const onProgress = ({ step, count }) => {
-    if (step === "copy" && count === 20) crash ??= team.host.end().then(() => team.host.start());
+    if (step === "copy" && count === 20) {
+      if (crash) return;
+      team.provider.kill();
+      crash = world.sleep(1_000).then(() => team.provider.start());
+    }
   };
   expect(await recover(team, { onProgress })).toMatchObject({ records: 41, proven: 41, unreadable: 1 });
-  await crash;
+  expect(await crash).toBe(team.provider);
   expect(await order(await team.join("bob"))).toEqual(before);
 });
