@@ -1,7 +1,6 @@
 /** One member with any number of documents. It stores its grants, so that it also opens offline. */
 import { connect, holderKey, memberKey, type Remuda, signOut } from "remuda";
-import { httpSnapshotStore, lanesOf, type ProviderOptions, RemudaProvider, type Room } from "remuda/yjs";
-import { keepDocuments } from "remuda/yjs/keeper";
+import { lanesOf, type ProviderOptions, RemudaProvider, type Room } from "remuda/yjs";
 import * as Y from "yjs";
 
 const parameters = new URLSearchParams(location.search);
@@ -55,14 +54,13 @@ async function start(): Promise<Remuda> {
 let connection: Promise<Remuda> | undefined;
 
 export const team = {
-  ...{ Y, RemudaProvider, httpSnapshotStore, keepDocuments, lanesOf, connect, signOut },
+  ...{ Y, RemudaProvider, lanesOf, connect, signOut },
   /** The codes of all `connection-error` events. */
   errors: [] as string[],
   /** The document that was opened last. */
   provider: undefined as unknown as RemudaProvider,
   text: undefined as unknown as Y.Text,
   connection: (): Promise<Remuda> => (connection ??= access ? connect(access) : start()),
-  memberKey: async (): Promise<string> => hex((await memberKey()).publicKey),
   open(room: Room = "page", options: ProviderOptions = {}): RemudaProvider {
     team.provider = new RemudaProvider(team.connection(), room, new Y.Doc(), options);
     team.provider.on("connection-error", ({ code }) => team.errors.push(code));
@@ -71,20 +69,6 @@ export const team = {
   },
   async until(holds: () => unknown): Promise<void> {
     while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 2));
-  },
-  /** As the stream's owner, gives the data key of a generation to these members. */
-  async publishKeys(generation: number, members: string[]): Promise<void> {
-    const seed = unhex(`302e020100300506032b657004220420${(await ask("/demo/info")).rotationSeed}`);
-    const batch = {
-      generation: BigInt(generation),
-      recipients: members.map(unhex),
-      dataKey: new Uint8Array(32).fill(generation + 1),
-      rotationKey: await crypto.subtle.importKey("pkcs8", seed, "Ed25519", false, ["sign"]),
-    };
-    const remuda = await team.connection();
-    const isEarly = (error: { code: string }): unknown =>
-      /membership-unknown|not-started/.test(error.code) ? false : Promise.reject(error);
-    await team.until(() => remuda.status.connection === "open" && remuda.publishKeyBatch(batch).catch(isEarly));
   },
   /** All values in this origin's IndexedDB, as one character for each byte. */
   async stored(): Promise<string> {

@@ -13,8 +13,6 @@ export class Line {
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
   #isHeld = false;
-  /** The connections whose WebSocket handshake waits; null while none has to. */
-  #heldSockets: Socket[] | null = null;
 
   private constructor(private readonly to: URL) {}
 
@@ -44,12 +42,6 @@ export class Line {
     for (const socket of this.#sockets) socket[isHeld ? "pause" : "resume"]();
   }
 
-  /** Delays new WebSockets, and lets HTTP requests pass. */
-  holdSockets(isHeld: boolean): void {
-    for (const socket of this.#heldSockets ?? []) socket.uncork();
-    this.#heldSockets = isHeld ? [] : null;
-  }
-
   close(): void {
     this.cut(true);
     this.#server.close();
@@ -68,7 +60,6 @@ export class Line {
     }
     far.on("data", (bytes) => (this.bytesDown += bytes.length));
     near.on("data", (bytes) => (this.bytesUp += bytes.length));
-    near.once("data", (bytes) => /^upgrade: websocket/im.test(`${bytes}`) && this.#heldSockets?.push(near) && near.cork());
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
     else for (const [from, to] of [[near, far], [far, near]] as const) from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.latencyMs / 2));

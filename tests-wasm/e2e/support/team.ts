@@ -9,8 +9,6 @@ declare global {
   const team: typeof import("../pages/team.js").team;
 }
 
-export const READ_ONLY = { grant: JSON.stringify({ verbs: ["CONSUME", "REPLAY"] }) };
-
 export class Teammate {
   readonly run: Page["evaluate"];
 
@@ -60,9 +58,6 @@ export class Teammate {
 export interface Team {
   provider: Provider;
   join(parameters?: Record<string, string>): Promise<Teammate>;
-  /** Lets retention pass for every record. */
-  expire(): Promise<void>;
-  crash(): Promise<void>;
 }
 
 export const test = base.extend<{ isOnDisk: boolean; startTeam(...flags: string[]): Promise<Team> }>({
@@ -72,7 +67,7 @@ export const test = base.extend<{ isOnDisk: boolean; startTeam(...flags: string[
       isOnDisk ? browser.browserType().launchPersistentContext("", launchOptions) : browser.newContext();
     const opened: (BrowserContext | Line)[] = [];
     await use(async (...more) => {
-      const provider = await provide({ writer: 0, batchMs: 30, control: true, pages: PAGES, more });
+      const provider = await provide({ writer: 0, batchMs: 30, pages: PAGES, more });
       return {
         provider,
         async join(parameters) {
@@ -83,8 +78,6 @@ export const test = base.extend<{ isOnDisk: boolean; startTeam(...flags: string[
           await page.goto(`${provider.url}/team.html?${new URLSearchParams({ node: line.url, ...parameters })}`);
           return new Teammate(page, line);
         },
-        expire: () => provider.control("collect", { keepMs: 0 }),
-        crash: () => provider.end("SIGKILL").then(() => provider.start()),
       };
     });
     for (const each of opened) await each.close();
