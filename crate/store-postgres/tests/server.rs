@@ -15,7 +15,8 @@ use tempfile::TempDir;
 pub struct Server(TempDir);
 
 fn output(command: &mut Command) -> String {
-    let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}. Run `cargo xtask test rust --full`."));
+    let output =
+        command.output().unwrap_or_else(|error| panic!("{command:?}: {error}. Run `cargo xtask test rust --full`."));
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
