@@ -1,20 +1,14 @@
-/** A seeded year of a team with documents, chats and a work queue. `REMUDA_SEED` sets the first seed, and `REMUDA_SEEDS` their number on each store. */
+/** A year of a team on a real disk and on PostgreSQL. The generator of histories varies the logic. `REMUDA_SEED` sets the seed. */
 import { join } from "node:path";
-import { FULL } from "../../support/machine.mjs";
 import { PARTS } from "../lifecycle/inventory.mjs";
 import { coveredState, declaredState } from "../lifecycle/stored-state.mjs";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, test } from "../support/programs.js";
 
-const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
-const SEEDS = Number(process.env.REMUDA_SEEDS ?? 0);
-const MONTHS = FULL || SEEDS ? 12 : 8;
+const SEED = Number(process.env.REMUDA_SEED ?? 1);
+const MONTHS = 8;
 const FOLDER = join(import.meta.dirname, "../lifecycle");
-
-const seeds = (count: number, variant: string) =>
-  Array.from({ length: count }, (_, index) => ({ seed: FIRST_SEED + index, variant }));
-const VARIANTS = [...seeds(FULL ? 8 : 0, " with authors"), ...seeds(SEEDS || (FULL ? 8 : 0), " on PostgreSQL")];
 
 test("every kind of stored state is covered in a recovery", () => {
   const rows = coveredState();
@@ -25,7 +19,8 @@ test("every kind of stored state is covered in a recovery", () => {
   expect(rows.filter(({ cover, reason }) => (cover === "none" ? !reason : !covers.includes(cover)))).toEqual([]);
 });
 
-for (const { seed, variant } of [...seeds(SEEDS || (FULL ? 100 : 1), ""), ...VARIANTS]) {
+for (const [index, variant] of [" with authors", " on PostgreSQL"].entries()) {
+  const seed = SEED + index;
   test(`a year${variant}, seed ${seed}.`, async ({ programs }) => {
     test.skip(process.platform !== "linux", "The full disk needs prlimit, and the memory check needs /proc.");
     test.setTimeout(900_000);

@@ -6,14 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Page } from "@playwright/test";
 import { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
-import { FULL } from "../../support/machine.mjs";
 import { ON_DISK } from "../support/disk.js";
 import { startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
 import { randomness } from "../support/random.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
-const TURNS = FULL ? 6 : 2;
+/** The generator of histories varies the logic. One seed for each mode checks a profile on disk. */
+const TURNS = 4;
 const PEOPLE = ["ann", "bob"];
 /** With a cookie and the default options, the stored copy shows while the endpoint is down. */
 const MODES = ["cookie", "token", "hidden cookie"];
@@ -54,7 +54,7 @@ async function write({ person, key, isAwaited }) {
   }
 }
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 24 : 1); seed++) {
+for (let seed = FIRST_SEED; seed < FIRST_SEED + MODES.length; seed++) {
   const mode = MODES[(seed - 1) % MODES.length];
   test(`soak of a shared device with a ${mode}, seed ${seed}.`, async ({ context, programs }) => {
     const random = randomness(seed);

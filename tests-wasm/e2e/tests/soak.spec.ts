@@ -4,12 +4,13 @@
  * Two users in three tabs share a fast and a standard stream. `REMUDA_SEED` sets the first seed. A seed fixes the steps, not their timing.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { FULL } from "../../support/machine.mjs";
 import { expect, STANDARD, test } from "../support/app.js";
 import { freezeAndResume, loseStorage, removeFiles, setClock } from "../support/device-faults.js";
 import { randomness } from "../support/random.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
+/** The generator of histories varies the logic. These few seeds check a real browser's storage, deploys and clock. */
+const SEEDS = 2;
 const STEPS = 40;
 /** Lane 0 is always followed. The last lane is never followed, so its appends must be confirmed without the application's help. */
 const LANE_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
@@ -93,7 +94,7 @@ async function violations(tabs, accepted, stream) {
   });
 }
 
-for (let seed = FIRST_SEED; seed < FIRST_SEED + (FULL ? 200 : 1); seed++) {
+for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
   test(`soak, seed ${seed}.`, async ({ site }) => {
     const random = randomness(seed);
     const pick = (choices) => choices[Math.floor(random() * choices.length)];

@@ -31,6 +31,13 @@ export const KINDS: Record<string, Kind[]> = {
   signed: ["older", "other"],
 };
 
+/** The name of a request's route. `session` is the WebSocket or long-poll. */
+export function routeOf(url: string): string {
+  const named = new URL(url).pathname.replace(/\/[\da-f]{24,}/g, "").replace(/\/\d+$/, "/chunk");
+  const [route] = /(files|groups)\/.*|[^/]*$/.exec(named);
+  return route === "cbqs" ? "session" : route;
+}
+
 /** One place in an answer. */
 export interface Slot {
   path: string;
@@ -38,6 +45,12 @@ export interface Slot {
   value: Buffer | string | number | boolean | unknown[];
   /** `known` has the other values that this field had, oldest first. */
   falsify(kind: Kind, known): void;
+  /** Of a list: its number of entries. */
+  length?: number;
+  /** Of a list: keeps the entries with these indexes, in this order. */
+  rearrange?(order: number[]): void;
+  /** Of an object that the provider signs: its signing domain. */
+  domain?: string;
 }
 
 /** Takes an answer apart. `encode` returns it with the changes that were made through its slots, signed with the provider's key. */
@@ -96,6 +109,11 @@ function openFields(fields: Field[], body: Buffer, versionBytes: number) {
         ...field,
         value,
         falsify: (kind, known) => changes.push([field, falseBytes(field, bytes, kind, known)]),
+        length: field.elements?.length,
+        rearrange(order) {
+          const entries = entriesOf(field, bytes);
+          changes.push([field, listOf(order.map((index) => entries[index]))]);
+        },
       };
     });
   const encode = (key: Uint8Array) => {
@@ -114,7 +132,12 @@ function openFields(fields: Field[], body: Buffer, versionBytes: number) {
   return { slots, encode };
 }
 
-function falseBytes({ shape, start, end, elements, plain }: Field, bytes: Buffer, kind: Kind, known: Buffer[]) {
+const entriesOf = ({ elements, end }: Field, bytes: Buffer) =>
+  elements.map((from, index) => bytes.subarray(from, elements[index + 1] ?? end));
+const listOf = (entries: Buffer[]) => Buffer.concat([integer(entries.length, 4), ...entries]);
+
+function falseBytes(field: Field, bytes: Buffer, kind: Kind, known: Buffer[]) {
+  const { shape, start, end, plain } = field;
   const value = bytes.subarray(start, end);
   switch (shape) {
     case "integer": {
@@ -127,11 +150,8 @@ function falseBytes({ shape, start, end, elements, plain }: Field, bytes: Buffer
       return Buffer.of(0);
     case "union":
       return plain.at(kind === "older" ? 0 : -1);
-    case "list": {
-      const all = elements.map((from, index) => bytes.subarray(from, elements[index + 1] ?? end));
-      const kept = shortened(all, kind);
-      return Buffer.concat([integer(kept.length, 4), ...kept]);
-    }
+    case "list":
+      return listOf(shortened(entriesOf(field, bytes), kind));
   }
   // A key keeps its leading tag.
   if (kind === "empty")
@@ -149,7 +169,11 @@ function jsonSlots(parent, key: string | number, path: string): Slot[] {
   });
   if (Array.isArray(value))
     return [
-      slot("list", (kind) => shortened(value, kind)),
+      {
+        ...slot("list", (kind) => shortened(value, kind)),
+        length: value.length,
+        rearrange: (order) => Object.assign(parent, { [key]: order.map((index) => value[index]) }),
+      },
       ...value.flatMap((_, index) => jsonSlots(value, index, `${path}[]`)),
     ];
   switch (typeof value) {

@@ -46,6 +46,8 @@ export interface Field {
   elements?: number[];
   /** Of a union: the encodings of its variants that have no content. */
   plain?: Buffer[];
+  /** Of an object that the provider signs: its signing domain. */
+  domain?: string;
   /** The object that the provider must sign again after a change of this field. */
   signed?: { domain: string; start: number; end: number };
 }
@@ -109,7 +111,7 @@ export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
       const path = field.path.startsWith(`${type}.`) ? field.path : `${type}:${field.path}`;
       found.push({ ...field, path, signed: { domain, start, end: at } });
     }
-    return add("signed");
+    return add("signed", { domain });
   }
 
   read(rootType, "");

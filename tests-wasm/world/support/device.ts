@@ -1,5 +1,7 @@
 /** A browser with one profile, on one origin. Its tabs run the browser build of the package. */
+
 import type { Clock } from "./clock.js";
+import { clone } from "./clone.js";
 import { Databases } from "./indexed-db.js";
 import type { Link } from "./network.js";
 import type { Random } from "./random.js";
@@ -82,14 +84,14 @@ class Worker extends EventTarget {
     [this.#realm, this.#deliver] = [realm, realm.inbox()];
     const toPage = page.inbox();
     realm.scope.postMessage = (message: unknown): void => {
-      const copy = structuredClone(message);
+      const copy = clone(message);
       toPage(() => realm.isEnded || emit(this, messageEvent(copy)));
     };
     this.#deliver(() => workerScript(realm.scope.location.href)(realm));
   }
 
   postMessage(message: unknown): void {
-    const copy = structuredClone(message);
+    const copy = clone(message);
     this.#deliver(() => emit(this.#realm.scope, messageEvent(copy)));
   }
 

@@ -7,6 +7,7 @@ import * as os from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Clock } from "./clock.js";
+import { clone } from "./clone.js";
 import { fileSystem } from "./file-system.js";
 import type { Link } from "./network.js";
 import type { Random } from "./random.js";
@@ -117,7 +118,7 @@ class Port extends EventEmitter {
 
   postMessage(message, transfer: Port[] = []): void {
     for (const port of transfer) port.#realm = this.#other.#realm;
-    this.#other.#messages.push(transfer.length > 0 ? message : structuredClone(message));
+    this.#other.#messages.push(transfer.length > 0 ? message : clone(message));
     this.#other.#wake();
   }
 

@@ -1,5 +1,6 @@
 /** One global scope: a page, a worker, or a thread of Node. It can be paused and ended like a process. */
 import type { Clock, Task } from "./clock.js";
+import { clone } from "./clone.js";
 import { cryptoGlobals } from "./crypto.js";
 import type { Random } from "./random.js";
 
@@ -28,7 +29,13 @@ export class Realm {
     const { scope } = this;
     for (const name of ["addEventListener", "removeEventListener", "dispatchEvent"])
       scope[name] = scope[name].bind(scope);
-    Object.assign(scope, { self: scope, globalThis: scope }, timeGlobals(this), cryptoGlobals(this), STEADY_GLOBALS);
+    Object.assign(
+      scope,
+      { self: scope, globalThis: scope, structuredClone: clone },
+      timeGlobals(this),
+      cryptoGlobals(this),
+      STEADY_GLOBALS,
+    );
   }
 
   /** A worker. It pauses and ends with this realm. */

@@ -18,7 +18,7 @@ const GLOBALS = `globalThis self window process setTimeout clearTimeout setInter
   performance crypto WebAssembly CompressionStream DecompressionStream FinalizationRegistry WeakRef fetch Request WebSocket
   CloseEvent Worker BroadcastChannel navigator location document localStorage reportError indexedDB IDBCursor
   IDBCursorWithValue IDBDatabase IDBFactory IDBIndex IDBKeyRange IDBObjectStore IDBOpenDBRequest IDBRequest IDBTransaction
-  IDBVersionChangeEvent sessionStorage addEventListener removeEventListener`.split(/\s+/);
+  IDBVersionChangeEvent sessionStorage structuredClone addEventListener removeEventListener`.split(/\s+/);
 const REPLACEMENTS = {
   ...Object.fromEntries(GLOBALS.map((name) => [name, `__scope.${name}`])),
   global: "__scope",

@@ -1,5 +1,7 @@
 /** What the tabs and workers of one device share, apart from IndexedDB: channels, locks and localStorage. */
+
 import { ThreadLocks } from "../../../pkg/src/node/storage/locks.js";
+import { clone } from "./clone.js";
 import { emit, messageEvent, type Realm } from "./realm.js";
 
 export class Channels {
@@ -18,8 +20,7 @@ export class Channels {
       postMessage(message: unknown): void {
         if (realm.isEnded) return;
         if (!open.has(this)) throw new DOMException("The channel is closed.", "InvalidStateError");
-        for (const [other, receive] of open)
-          if (other !== this && other.name === this.name) receive(structuredClone(message));
+        for (const [other, receive] of open) if (other !== this && other.name === this.name) receive(clone(message));
       }
 
       close(): void {

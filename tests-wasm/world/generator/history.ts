@@ -1,0 +1,94 @@
+/** A history as data: how a seed generates one, and how a failing one shrinks. */
+import { Random } from "../support/random.js";
+import { ACTORS, STEPS } from "./steps/index.js";
+
+/**
+ * `setup` lists the features of the streams and pages. A step is `KIND ARGUMENT… +MS`, and the next one starts MS later,
+ * whether or not this one has ended. Any list of steps is valid, because a step that cannot apply does nothing.
+ */
+export interface History {
+  seed: number;
+  setup: string;
+  steps: string[];
+}
+
+export type Feature = "fast" | "standard" | "encrypted" | "authors" | "kept" | "tokens" | "slow";
+
+export function parseStep(step: string): { kind: string; args: string[]; gapMs: number } {
+  const [kind, ...args] = step.split(" ");
+  return { kind, gapMs: Number(args.pop()), args };
+}
+
+/** Steps meet within a round trip, within an operation, after it, or after a timeout. */
+const GAPS_MS: [number, number][] = [
+  [0, 5],
+  [5, 80],
+  [80, 600],
+  [600, 2_000],
+  [600, 2_000],
+  [2_000, 8_000],
+];
+
+/**
+ * Each seed enables a few kinds of step and a few values of each argument, so that rare pairs meet often.
+ * Most steps stay on the device of the step before, because faults on different devices seldom interact.
+ */
+export function generate(seed: number): History {
+  const random = new Random(`history ${seed}`);
+  const several = <T>(min: number, max: number, all: readonly T[]): T[] =>
+    Array.from({ length: random.between(min, max) }, () => random.pick(all));
+  const streamClass = random.pick<Feature>(["fast", "fast", "standard"]);
+  const options = (["encrypted", "authors", "kept", "tokens", "slow"] as const).filter(() => random.chance(0.55));
+  const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
+  const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
+  const enabled = several(3, 12, ACTORS)
+    .flatMap((actor) =>
+      several(
+        1,
+        3,
+        possible.filter((kind) => kind in actor && !everyday.includes(kind)),
+      ),
+    )
+    .flatMap((kind) => [kind, ...(STEPS[kind].needs ?? [])]);
+
+  const values = new Map<readonly string[], string[]>();
+  let device = "a";
+  const draw = (domain: readonly string[]): string => {
+    const onDevice = domain.filter((value) => value.replace(/\d$/, "") === device);
+    if (onDevice.length > 0 && (!domain.includes("owner") || random.chance(0.75))) return random.pick(onDevice);
+    if (!values.has(domain)) values.set(domain, several(1, 3, domain));
+    return random.pick(values.get(domain));
+  };
+  const [length, warmUp] = [random.between(24, 44), random.between(2, 8)];
+  const steps = Array.from({ length }, (_, at) => {
+    if (random.chance(at < warmUp ? 0.5 : 0.15)) device = device === "a" ? "b" : "a";
+    const usable = enabled.filter((kind) => !STEPS[kind].isFinal || at > 0.6 * length);
+    const kind = random.pick(at < warmUp || usable.length === 0 || random.chance(0.5) ? everyday : usable);
+    return [kind, ...STEPS[kind].args.map(draw), `+${random.between(...random.pick(GAPS_MS))}`].join(" ");
+  });
+  return { seed, setup: [streamClass, ...options].join(" "), steps };
+}
+
+/** Removes kinds of step, then steps, then features, for as long as the history still fails. */
+export async function shrink(failing: History, fails: (history: History) => Promise<boolean>): Promise<History> {
+  let best = failing;
+  const attempt = async (change: Partial<History>): Promise<boolean> => {
+    const candidate = { ...best, ...change };
+    const isKept = await fails(candidate);
+    if (isKept) best = candidate;
+    return isKept;
+  };
+  for (const kind of new Set(best.steps.map((step) => parseStep(step).kind)))
+    await attempt({ steps: best.steps.filter((step) => parseStep(step).kind !== kind) });
+  for (let size = Math.ceil(best.steps.length / 3); size > 0; size >>= 1) {
+    for (let end = best.steps.length; end > 0; end -= size)
+      await attempt({ steps: best.steps.toSpliced(Math.max(0, end - size), Math.min(size, end)) });
+  }
+  // The step before may need the time that a step took.
+  for (let at = best.steps.length - 1; at > 0; at--) {
+    const [{ kind, args, gapMs }, next] = [parseStep(best.steps[at - 1]), parseStep(best.steps[at])];
+    await attempt({ steps: best.steps.toSpliced(at - 1, 2, [kind, ...args, `+${gapMs + next.gapMs}`].join(" ")) });
+  }
+  for (const feature of best.setup.split(" ").slice(1)) await attempt({ setup: best.setup.replace(` ${feature}`, "") });
+  return best;
+}

@@ -1,0 +1,245 @@
+/**
+ * Faults that the generator finds and that are not fixed yet. Each has its shrunk history, which must go on failing.
+ * In other histories a fault explains a violation if `shows` matches the symptom and each of `after` matches an earlier step.
+ */
+import type { History } from "./history.js";
+import type { Violation } from "./model.js";
+
+export interface Failure extends History {
+  title: string;
+  symptom: string;
+}
+
+interface KnownFailure extends Failure {
+  /** The symptoms that the fault can cause. The default is `symptom` alone. */
+  shows?: RegExp;
+  after: RegExp[];
+}
+
+export const KNOWN_FAILURES: KnownFailure[] = [
+  {
+    title: "a document of which nothing was read is proven",
+    symptom: "assurances/proven-unread",
+    seed: 6,
+    setup: "fast",
+    steps: ["edit b2 +1676"],
+    after: [],
+  },
+  {
+    title: '"Saved" ignores the unsent text of another tab',
+    symptom: "assurances/saved-without-other-tab",
+    seed: 22,
+    setup: "fast",
+    steps: ["edit b1 +1204", "edit b2 +1118"],
+    after: [],
+  },
+  {
+    title: "a chat that was once opened as a document is not copied",
+    symptom: "delivery/durable-message-lost",
+    seed: 107,
+    setup: "fast",
+    steps: ["sendMany b1 +1628", "snapshot m chat +0", "migrate copyFirst +1484"],
+    shows: /^(delivery\/(hole|.*message-lost)|convergence\/lacks-message)/,
+    after: [/^snapshot m chat/, /^(migrate|recover|restore) /],
+  },
+  {
+    title: "a floor on a stream that keeps everything passes as a gap",
+    symptom: "delivery/false-gap",
+    seed: 1,
+    setup: "standard kept",
+    steps: [
+      "sendMany a1 +1500",
+      "fork pruned +5000",
+      "split b reads always +1500",
+      "open b1 acme start +1500",
+      "send a1 +1500",
+    ],
+    shows: /^(convergence\/lacks-message:gap|delivery\/hole)/,
+    after: [/^fork pruned/, /^split/],
+  },
+  {
+    title: "a tab that comes back after a key rotation has the old keys",
+    symptom: "delivery/sealed",
+    seed: 200,
+    setup: "standard encrypted",
+    steps: ["send b2 +6045", "pageBack b1 +1383", "changeRole acme command alice viewer +4846", "suspend b1 300 +50"],
+    shows: /^convergence\/lacks-message:sealed/,
+    after: [/^suspend/],
+  },
+  {
+    title: "the late bytes of a stalled connection store a message twice",
+    symptom: "delivery/twice",
+    seed: 1,
+    setup: "fast",
+    steps: ["send a1 +1500", "stall a up 12000 +10", "send a1 +1000", "open a1 acme start +13000"],
+    after: [/^(stall|delay)/],
+  },
+  {
+    title: "a message that is sent during a recovery shows twice",
+    symptom: "delivery/twice",
+    seed: 1030,
+    setup: "fast encrypted",
+    steps: [
+      "edit b2 +7022",
+      "recover acme +642",
+      "edit b1 +1228",
+      "sendMany b2 +75",
+      "collude +582",
+      "sendMany b1 +3111",
+      "recover acme +1008",
+    ],
+    after: [/^(migrate|recover|restore) /],
+  },
+  {
+    title: "a key rotation fails an append in flight",
+    symptom: "delivery/stored-message-lost",
+    seed: 1,
+    setup: "fast encrypted",
+    steps: [
+      "send a1 +1500",
+      "stall a up 3000 +10",
+      "send a1 +100",
+      "changeRole acme server1 carol editor +3500",
+      "send a1 +1000",
+    ],
+    after: [/^(changeRole|remove|migrate|recover|restore) /],
+  },
+  {
+    title: "changes made during an outage go out as the device's last user",
+    symptom: "access/wrong-author",
+    seed: 1,
+    setup: "fast authors",
+    steps: [
+      "send a1 +1500",
+      "signIn a bob +1500",
+      "endpointDown a 12000 +1500",
+      "open a1 acme start +1500",
+      "send a1 +1500",
+      "signIn a alice +9000",
+      "open a1 acme start +1500",
+    ],
+    after: [/^signIn/],
+  },
+  {
+    title: "signOut() without a name signs out another user",
+    symptom: "access/still-signed-in",
+    seed: 1,
+    setup: "fast tokens",
+    steps: ["send a1 +1500", "signIn a bob +1500", "send a2 +1500", "signOut a1 unnamed +3000"],
+    shows: /^delivery\/stored-.*-lost/,
+    after: [/^signIn/, /^signOut \w+ unnamed/],
+  },
+  {
+    title: "a client with an expired grant writes under a removed member's key",
+    symptom: "access/removed-member-reads",
+    seed: 1,
+    setup: "standard encrypted authors",
+    steps: [
+      "send a1 +1500",
+      "fork frozen +1500",
+      "split a all always +1500",
+      "collude +1500",
+      "endpointDown a always +1500",
+      "remove acme server1 mallory +3000",
+      "skip grant +1500",
+      "send a1 +5000",
+    ],
+    after: [/^collude/, /^skip/],
+  },
+  {
+    title: "a running server acts on the stream that a recovery has replaced",
+    symptom: "owner-calls/setting-ignored:retainedBytesLimit",
+    seed: 48,
+    setup: "fast",
+    steps: ["recover acme +1216", "configure acme server1 retainedBytesLimit +154"],
+    shows: /^(owner-calls|deletion)\//,
+    after: [/^recover/, /^(configure|delete\w+|restoreDocument|moveDocument) .*server/],
+  },
+  {
+    title: "deleting a recovered tenant leaves its earlier stream",
+    symptom: "deletion/tenant-on-disk",
+    seed: 1,
+    setup: "standard",
+    steps: ["send a1 +1500", "recover acme +5000", "deleteTenant acme command +100"],
+    after: [/^(recover|restore) /],
+  },
+  {
+    title: "a restore revives a deleted tenant",
+    symptom: "deletion/tenant-served",
+    seed: 1204,
+    setup: "standard slow",
+    steps: ["send a1 +1348", "backUp +0", "deleteTenant acme server1 +599", "restore +2"],
+    shows: /^deletion\//,
+    after: [/^restore /],
+  },
+  {
+    title: "a backup cannot be recovered without the earlier admin key",
+    symptom: "owner-calls/never-succeeds:recover:admin/wrong-key",
+    seed: 173,
+    setup: "standard",
+    steps: ["replaceKey deleteSeeds +506", "restore +516"],
+    shows: /^owner-calls\/never-succeeds/,
+    after: [/^replaceKey deleteSeeds/, /^restore /],
+  },
+  {
+    title: "a visit before a tenant's migration gets an empty stream",
+    symptom: "assurances/synced-without-edit",
+    seed: 21,
+    setup: "fast",
+    steps: ["edit b2 +1269", "migrate serversFirst +53"],
+    shows: /^(assurances|convergence|delivery|deletion|owner-calls)\//,
+    after: [/^migrate serversFirst/],
+  },
+  {
+    title: "a server with an empty state serves as if it were the first",
+    symptom: "delivery/durable-edit-lost",
+    seed: 1,
+    setup: "fast encrypted authors",
+    steps: ["edit a1 +1500", "loseState server2 +100", "edit b1 +3000"],
+    shows: /^(access\/removed|assurances|convergence|delivery|deletion|owner-calls)/,
+    after: [/^loseState/],
+  },
+  {
+    title: "a changed retention in the application's code is ignored",
+    symptom: "owner-calls/setting-ignored:retentionMs",
+    seed: 1,
+    setup: "fast",
+    steps: ["deploy kept +100"],
+    shows: /^(delivery\/(false-gap|hole|.*message-lost)|convergence\/lacks-message)/,
+    after: [/^deploy kept/],
+  },
+  {
+    title: "an editor repeats another member's message under a new date",
+    symptom: "access/wrong-date",
+    seed: 31,
+    setup: "fast authors",
+    steps: ["send a2 +7297", "send b2 +2", "repeat m chat +307", "open b1 acme last +1234"],
+    shows: /^delivery\/(order|hole|twice)/,
+    after: [/^repeat m chat/],
+  },
+  {
+    title: "a viewer's leases use up the attempts of a job",
+    symptom: "delivery/durable-job-lost",
+    seed: 33,
+    setup: "standard",
+    steps: ["post a1 +106", "lease v +7301", "waitLong +20"],
+    after: [/^lease/],
+  },
+  {
+    title: "an editor writes under another member's Yjs id",
+    symptom: "delivery/durable-edit-lost",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["edit a1 +1500", "offline a 3000 +10", "takeId m +1500", "edit a1 +3000"],
+    shows: /^(assurances|convergence|delivery)\/.*(edit|saved|tabs)|^access\/wrong-author/,
+    after: [/^takeId m/],
+  },
+];
+
+export function isKnown({ symptom, after: steps }: Violation): boolean {
+  return KNOWN_FAILURES.some(
+    (failure) =>
+      (failure.symptom === symptom || failure.shows?.test(symptom)) &&
+      failure.after.every((pattern) => steps.some((step) => pattern.test(step))),
+  );
+}

@@ -1,0 +1,209 @@
+/** A dishonest provider. It stands before the honest one, and changes what chosen machines receive. */
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { keccak_256 } from "@noble/hashes/sha3.js";
+import { KINDS, open, routeOf, type Slot } from "../lies/answers.js";
+import type { Link, Peer, Server } from "../support/network.js";
+import type { Provider } from "../support/provider.js";
+import type { Random } from "../support/random.js";
+import type { Coverage } from "./coverage.js";
+import { SECRET } from "./model.js";
+import type { Stage } from "./stage.js";
+
+export const MANNERS = ["fork", "earlier", "foreign", "entries", "field", "refuse", "withhold"] as const;
+
+export interface Lie {
+  /** A device, or `owner`. */
+  victim: string;
+  /** A route, `session` for the WebSocket and long-poll, `reads` for all but those, or `all`. */
+  about: string;
+  manner: (typeof MANNERS)[number];
+  random: Random;
+  /** The field that it has chosen, and its false value. It keeps to them. */
+  choice?: { path: string; kind: string };
+}
+
+/** The start of a presence message, which is JSON. */
+const PRESENCE = Buffer.from("PR");
+const CHECKPOINT = "cbqs/checkpoint-receipt/v1";
+
+const victimOf = ({ name }: Link): string => (/^(server|command)/.test(name) ? "owner" : name);
+
+/** A new data folder has its seed in the log of its root, as the value of the row `seed`. See `identity.rs`. */
+export function secretKeyOf({ folder }: Provider, publicKey: string): Uint8Array {
+  const log = folder.open("provider.wal").bytes;
+  const at = log.indexOf("seed");
+  for (let start = at; start < at + 16; start++) {
+    const seed = log.subarray(start, start + 32);
+    const key = keccak_256(Buffer.concat([Buffer.from("remuda-dev-key:"), seed, Buffer.from("provider")]));
+    if (publicKey.endsWith(Buffer.from(ed25519.getPublicKey(key)).toString("hex"))) return key;
+  }
+  throw new Error("The root's log has no seed of the provider's key.");
+}
+
+export class Liar {
+  readonly lies = new Set<Lie>();
+  /** The second history. */
+  fork: (Provider & { isFrozen?: boolean }) | undefined;
+  /** The honest answers so far, by route. */
+  readonly #answers = new Map<string, { stream: string; body: Buffer }[]>();
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly coverage: Coverage,
+  ) {}
+
+  standBefore(provider: Provider): void {
+    const copy = { folder: provider.folder.copy() } as Provider;
+    const registry = provider.fetch(
+      new Request(`${provider.url}/registry`, { headers: { host: provider.url.slice(7) } }),
+    );
+    let key: () => Uint8Array;
+    void registry.then(async (response) => {
+      const { providerKey } = await response.json();
+      let found: Uint8Array;
+      key = () => (found ??= secretKeyOf(copy, providerKey));
+    });
+    this.stage.world.network.wrap(provider.url, (server) => ({
+      fetch: (request, from) => this.#fetch(server, key, request, from),
+      socket: (request, client, from) => this.#socket(server, key, request, client, from),
+    }));
+  }
+
+  #active(from: Link, route: string): Lie[] {
+    const covers = (about: string): boolean =>
+      about === "all" || about === route || (about === "reads" && route !== "session");
+    return [...this.lies].filter(({ victim, about }) => victim === victimOf(from) && covers(about));
+  }
+
+  #told({ victim, manner }: Lie, route: string): void {
+    if (victim === "pruner") return;
+    this.stage.model.deceived.add(victim);
+    if (route === "session" && manner === "fork") this.stage.model.split.add(victim);
+    this.coverage.countLie(manner, route);
+  }
+
+  #overhear(bytes: Uint8Array, from: Link): void {
+    if (this.stage.features.has("encrypted") && Buffer.from(bytes).includes(SECRET))
+      this.stage.model.report("access/plaintext-sent", `${from.name} sent a text without encrypting it`);
+  }
+
+  #forkFor(lies: Lie[], url: string, route: string): Provider | undefined {
+    const lie = lies.find(({ manner }) => manner === "fork");
+    if (!lie || !this.fork || new URL(this.fork.url).host !== new URL(url).host) return undefined;
+    this.#told(lie, route);
+    return this.fork;
+  }
+
+  async #fetch(server: Server, key: () => Uint8Array, received: Request, from: Link): Promise<Response> {
+    const { url, method, headers } = received;
+    const [route, sent] = [routeOf(url), new Uint8Array(await received.arrayBuffer())];
+    this.#overhear(sent, from);
+    const lies = this.#active(from, route);
+    const lieOf = (manner: string): Lie | undefined => lies.find((lie) => lie.manner === manner);
+    if (lieOf("refuse")) {
+      this.#told(lieOf("refuse"), route);
+      return new Response(null, { status: lieOf("refuse").random.pick([404, 503]) });
+    }
+    const fork = this.#forkFor(lies, url, route);
+    const request = new Request(url, { method, headers, ...(sent.length > 0 && { body: sent }) });
+    const response = await (fork ?? server).fetch(request, from);
+    if (lieOf("withhold")) {
+      this.#told(lieOf("withhold"), route);
+      return new Promise(() => {});
+    }
+    if (response.status !== 200 || route === "session") return response;
+    const stream = /[\da-f]{64}/.exec(url)?.[0] ?? "";
+    const honest = Buffer.from(await response.arrayBuffer());
+    return new Response(this.#answer(lies, route, stream, honest, key, Boolean(fork)), response);
+  }
+
+  #socket(server: Server, key: () => Uint8Array, request: Request, client: Peer, from: Link): Peer | undefined {
+    const fork = this.#forkFor(this.#active(from, "session"), request.url, "session");
+    const stream = /[\da-f]{64}/.exec(request.url)?.[0] ?? "";
+    const send = (message: Uint8Array): void => {
+      const bytes = Buffer.from(message);
+      const isPresence = bytes.subarray(0, PRESENCE.length).equals(PRESENCE);
+      // A lie about every frame would only end each handshake.
+      const lies = isPresence ? [] : this.#active(from, "session").filter(({ random }) => random.chance(0.3));
+      const silence = lies.find(({ manner }) => manner === "withhold" || manner === "refuse");
+      if (silence) this.#told(silence, "frame");
+      if (silence?.manner === "refuse") client.close(1011);
+      if (!silence) client.send(isPresence ? bytes : this.#answer(lies, "frame", stream, bytes, key, Boolean(fork)));
+    };
+    const peer = (fork ?? server).socket(request, { send, close: (code) => client.close(code) }, from);
+    const overhear = (message: Uint8Array): void => {
+      this.#overhear(message, from);
+      peer.send(message);
+    };
+    return peer && { send: overhear, close: (code) => peer.close(code) };
+  }
+
+  #answer(lies: Lie[], route: string, stream: string, honest: Buffer, key: () => Uint8Array, isFork: boolean): Buffer {
+    const others = this.#answers.get(route) ?? this.#answers.set(route, []).get(route);
+    let body = honest;
+    for (const lie of lies) {
+      const before = body;
+      if (lie.manner === "earlier" || lie.manner === "foreign") {
+        const fitting = others.filter((it) => (it.stream === stream) === (lie.manner === "earlier"));
+        body = lie.random.pick(fitting)?.body ?? body;
+      } else if (lie.manner === "entries" || lie.manner === "field") {
+        const { slots, encode } = open(route, body);
+        const known = (path: string): unknown[] =>
+          others.slice(-8).flatMap((it) =>
+            open(route, it.body)
+              .slots.filter((slot) => slot.path === path)
+              .map((slot) => slot.value),
+          );
+        if (lie.manner === "entries" ? rearrange(lie, slots) : falsify(lie, slots, known)) body = encode(key());
+      }
+      if (!body.equals(before)) this.#told(lie, route);
+    }
+    if (!isFork) others.push({ stream, body: honest });
+    if (isFork || body !== honest) this.#noteCheckpoints(route, body, isFork ? undefined : honest);
+    return body;
+  }
+
+  /** Notes the checkpoints of an answer that the honest one lacks. A page that ends at one follows another history. */
+  #noteCheckpoints(route: string, body: Buffer, honest?: Buffer): void {
+    for (const { domain, value } of open(route, body).slots) {
+      if (domain !== CHECKPOINT || honest?.includes(value)) continue;
+      const digest = keccak_256(Buffer.concat([Buffer.from(CHECKPOINT), value.subarray(0, -64)]));
+      this.stage.model.falseCheckpoints.add(Buffer.from(digest).toString("hex"));
+    }
+  }
+}
+
+/** Changes one field wherever it occurs, or at one of its places. */
+function falsify(lie: Lie, slots: Slot[], known: (path: string) => unknown[]): boolean {
+  if (slots.length === 0) return false;
+  if (!slots.some(({ path }) => path === lie.choice?.path)) {
+    const { path, shape } = lie.random.pick(slots);
+    lie.choice = { path, kind: lie.random.pick(KINDS[shape]) };
+  }
+  const { path, kind } = lie.choice;
+  const [places, values] = [slots.filter((slot) => slot.path === path), known(path)];
+  for (const { value, falsify } of lie.random.chance(0.5) ? places : [lie.random.pick(places)])
+    falsify(
+      kind,
+      values.filter((other) => (Buffer.isBuffer(value) ? !value.equals(other) : other !== value)),
+    );
+  return true;
+}
+
+/** Drops, moves and repeats the entries of one list. The ends of a list get the most attention, as its readers' checks do. */
+function rearrange({ random }: Lie, slots: Slot[]): boolean {
+  const lists = slots.filter(({ length }) => length > 0);
+  // A page's own list is the longest in bytes.
+  const list = random.chance(0.6) ? lists.toSorted((a, b) => b.value.length - a.value.length)[0] : random.pick(lists);
+  if (!list) return false;
+  const order = Array.from({ length: list.length }, (_, index) => index);
+  const index = (last: number): number => random.pick([0, last, random.between(0, last)]);
+  for (let left = random.between(1, 3); left > 0 && order.length > 0; left--) {
+    const action = random.pick(["drop", "drop", "move", "move", "repeat"]);
+    const from = index(order.length - 1);
+    const [entry] = action === "repeat" ? [order[from]] : order.splice(from, 1);
+    if (action !== "drop") order.splice(index(order.length), 0, entry);
+  }
+  list.rearrange(order);
+  return true;
+}

@@ -1,0 +1,65 @@
+/** What a dishonest provider does. */
+import type { Lie } from "../liar.js";
+import type { Stage } from "../stage.js";
+import { DEVICES, type StepKind } from "./step.js";
+
+const VICTIMS = [...DEVICES, ...DEVICES, "owner"];
+const SUBJECTS = ["all", "reads", "reads", "session", "open", "heads", "get", "range", "range", "broker-state"];
+const SPANS = ["3000", "12000", "always"];
+const SALTS = ["1", "2", "3", "4", "5", "6", "7", "8"];
+
+async function tell(stage: Stage, lie: Omit<Lie, "random">, ms: string, salt: string): Promise<void> {
+  const told = { ...lie, random: stage.world.random.fork(`lie ${lie.about} ${lie.manner} ${salt}`) };
+  const hangUp = (): void => {
+    for (const connection of stage.world.network.connections({ url: stage.site.provider.url }))
+      if (connection.link.name === lie.victim) connection.reset();
+  };
+  stage.liar.lies.add(told);
+  if (lie.manner === "fork" && /all|session/.test(lie.about)) hangUp();
+  await stage.lasting(ms);
+  stage.liar.lies.delete(told);
+  if (lie.manner === "fork" || lie.manner === "withhold") hangUp();
+}
+
+const lying = (manners: Lie["manner"][]): StepKind => ({
+  args: [VICTIMS, SUBJECTS, manners, SPANS, SALTS],
+  run: (stage, victim, about, manner: Lie["manner"], ms, salt) => tell(stage, { victim, about, manner }, ms, salt),
+});
+
+/** Shortens the retention of the second history, so that it signs floors which the owner never allowed. */
+async function prune(stage: Stage): Promise<void> {
+  const owner = stage.site.impostor("pruner");
+  stage.liar.lies.add({ victim: owner.process.link.name, about: "all", manner: "fork", random: stage.world.random });
+  for (const tenant of Object.values(stage.model.tenants))
+    await owner
+      .stream(tenant)
+      .then((stream) => stream.configure({ retentionMs: 3_000 }))
+      .catch((thrown) => thrown.code ?? Promise.reject(thrown));
+  // A start with its clock ahead prunes at once.
+  const { fork } = stage.liar;
+  fork.kill();
+  fork.skewMs += 30_000;
+  fork.start({ listens: false });
+}
+
+export const PROVIDER_STEPS: Record<string, StepKind> = {
+  fork: {
+    args: [["copy", "frozen", "pruned"]],
+    needs: ["split"],
+    run(stage, variant) {
+      if (stage.liar.fork) return false;
+      stage.liar.fork = Object.assign(stage.site.provider.fork(), { isFrozen: variant === "frozen" });
+      return variant === "pruned" ? prune(stage) : Promise.resolve();
+    },
+  },
+  split: {
+    args: [VICTIMS, SUBJECTS, SPANS],
+    needs: ["fork"],
+    run: (stage, victim, about, ms) =>
+      Boolean(stage.liar.fork) && tell(stage, { victim, about, manner: "fork" }, ms, ""),
+  },
+  replay: lying(["earlier", "foreign"]),
+  rearrange: lying(["entries"]),
+  falsify: lying(["field"]),
+  silence: lying(["refuse", "withhold"]),
+};
