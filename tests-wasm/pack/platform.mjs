@@ -39,7 +39,8 @@ export async function platform(tarball, platformTarball) {
     );
     await run("npm", ["install", "--no-audit", platformTarball], options);
     await run("npm", ["ci", "--no-audit"], options);
-    assert.deepEqual(requested, []);
+    // npm looks up the optional peers, but no package of ours.
+    assert.doesNotMatch(requested.join(), /remuda/);
     const name = basename(platformTarball).replace(/-\d+\.\d+\.\d+.*/, "");
     checkContents(join(cwd, "node_modules", name));
 
