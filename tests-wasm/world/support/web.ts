@@ -7,6 +7,9 @@ const NOTHING = new Uint8Array();
 /** RFC 6455: the connection ended without a close frame. */
 const ABNORMAL = 1006;
 
+/** The signal that a script gave to a request. The request's own follows it only until a garbage collection. */
+const signals = new WeakMap<Request, AbortSignal | undefined>();
+
 /** A browser's additions to a request. */
 export interface Site {
   origin: string;
@@ -32,7 +35,8 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
 
   async function fetch(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
     const request = new Request(resolveUrl(input), init);
-    const { method, url, signal } = request;
+    const { method, url } = request;
+    const signal = init?.signal ?? signals.get(input as Request) ?? request.signal;
     const { host, origin, pathname } = new URL(url);
     signal.throwIfAborted();
     if (url.startsWith(realm.scope.packageUrl)) return cachedFile(url.slice(realm.scope.packageUrl.length));
@@ -56,10 +60,11 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
           hungUp.abort();
         });
       const withdraw = realm.onEnd(hangUp);
-      signal.addEventListener("abort", () => {
+      const abort = (): void => {
         reject(signal.reason);
         hangUp();
-      });
+      };
+      signal.addEventListener("abort", abort);
       connection.carry("up", `${method} ${pathname}`, body, async () => {
         network.requests.push({ host, from: link.name, line: `${method} ${pathname}` });
         const received = new Request(url, { method, headers, signal: hungUp.signal, ...(body.length > 0 && { body }) });
@@ -70,8 +75,10 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
             connection.forget();
             withdraw();
             const response = new Response(answer.status === 204 ? null : bytes, answer);
-            // A signal stays connected only while its request is referenced.
-            inRealm(() => resolve(Object.defineProperty(response, "url", { get: () => input && request.url })));
+            inRealm(() => {
+              signal.removeEventListener("abort", abort);
+              resolve(Object.defineProperty(response, "url", { value: url }));
+            });
           });
         } catch (thrown) {
           if (!(thrown instanceof Refusal)) throw thrown;
@@ -156,7 +163,11 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
   }
 
   const RelativeRequest = new Proxy(Request, {
-    construct: (_, [input, init]) => new Request(resolveUrl(input), init),
+    construct(_, [input, init]) {
+      const request = new Request(resolveUrl(input), init);
+      signals.set(request, init?.signal ?? signals.get(input));
+      return request;
+    },
   });
   return { fetch, WebSocket, CloseEvent, Request: RelativeRequest };
 }

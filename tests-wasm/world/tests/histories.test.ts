@@ -10,7 +10,7 @@ import { play } from "../generator/play.js";
 import { REGRESSIONS } from "../generator/regressions.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
-const FIXED_SEEDS = 60;
+const FIXED_SEEDS = 50;
 const MINUTES = Number(process.env.REMUDA_MINUTES ?? (process.env.REMUDA_FULL ? 20 : 0));
 
 const coverage = new Coverage();

@@ -1,5 +1,7 @@
 /** The world itself: it repeats exactly, and its tabs, storage and network behave as a browser's do. */
 import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { test as vitest } from "vitest";
 import { follow, openDocument, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -29,10 +31,11 @@ async function busyDay(world: World): Promise<string> {
 }
 
 vitest(
-  "a seed repeats every byte at the same time, also when the process pauses, and another seed does not",
+  "a seed repeats every byte at the same time, whenever garbage is collected, and another seed does not",
   async () => {
     const trace = await new World(1).run(busyDay);
-    const pauses = setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20), 30);
+    setFlagsFromString("--expose-gc");
+    const pauses = setInterval(runInNewContext("() => gc()"), 100);
     try {
       expect(await new World(1).run(busyDay)).toBe(trace);
     } finally {
