@@ -20,7 +20,7 @@ export class Member {
   /** Everything that is shown is proven, and everything that was written is durable. */
   async verified(): Promise<void> {
     const state = () => this.part("badge").evaluate((badge) => [badge.dataset["tone"], ...[...document.querySelectorAll(".badge, .note, .alarm")].map((part) => part.textContent.trim())].join(" | "));
-    await expect.poll(state, { message: "the badge", timeout: 20_000, intervals: [100] }).toMatch(/^good/);
+    await expect.poll(state, { message: "the badge", intervals: [100] }).toMatch(/^good/);
   }
 
   part(id: string): Locator {
@@ -134,7 +134,7 @@ export class Member {
 
   async sees(text: string): Promise<void> {
     // Somebody's cursor may stand in it, with a name.
-    await expect(this.editor.locator("p").filter({ hasText: text }), text).toHaveCount(1, { timeout: 20_000 });
+    await expect(this.editor.locator("p").filter({ hasText: text }), text).toHaveCount(1);
   }
 }
 
