@@ -9,8 +9,10 @@ import { type Item, Model } from "./model.js";
 import { Site } from "./site.js";
 import { Visit, type VisitOptions } from "./visit.js";
 
-/** The first letter of a tab's name is its device. `m` and `v` are dishonest, and `w` is a newcomer who checks the result. */
-const FIRST_USERS = { a: "alice", b: "bob", m: "mallory", v: "victor", w: "witness" };
+/** By device. `m` and `v` are dishonest, `n-…` are told lies, and `w` checks the result. */
+const FIRST_USERS = { a: "alice", b: "bob", m: "mallory", v: "victor", n: "nina", w: "witness" };
+/** `a1` and `a2` are tabs of the device `a`. */
+const deviceOf = (tab: string): string => (tab.startsWith("n-") ? tab : tab[0]);
 
 export class Stage {
   readonly model: Model;
@@ -61,7 +63,7 @@ export class Stage {
     if (this.tabs.get(tab) !== before) return this.tabs.get(tab);
     const { tenant = this.model.tenants.acme, from = "start" } = before?.options ?? {};
     const options = { tenant, from, user: this.users[tab[0]], ...changes };
-    const visit = new Visit(this, this.device(tab[0]), options, () => void this.load(tab));
+    const visit = new Visit(this, this.device(deviceOf(tab)), options, () => void this.load(tab));
     visit.tab.realm.onEnd(() => this.onVisitEnd(visit));
     this.tabs.set(tab, visit);
     return visit;

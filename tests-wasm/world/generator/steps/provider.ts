@@ -1,11 +1,14 @@
 /** What a dishonest provider does. */
+import { checkGaps } from "../checks/delivery.js";
 import type { Lie } from "../liar.js";
 import type { Stage } from "../stage.js";
 import { DEVICES, type StepKind } from "./step.js";
+import { pageBack } from "./user.js";
 
 const VICTIMS = [...DEVICES, ...DEVICES, "owner"];
 const SUBJECTS = ["all", "reads", "reads", "session", "open", "heads", "get", "range", "range", "broker-state"];
 const SPANS = ["3000", "12000", "always"];
+const NEWCOMER_MS = 2_000;
 const SALTS = ["1", "2", "3", "4", "5", "6", "7", "8"];
 
 async function tell(stage: Stage, lie: Omit<Lie, "random">, ms: string, salt: string): Promise<void> {
@@ -16,9 +19,27 @@ async function tell(stage: Stage, lie: Omit<Lie, "random">, ms: string, salt: st
   };
   stage.liar.lies.add(told);
   if (lie.manner === "fork" && /all|session/.test(lie.about)) hangUp();
-  await stage.lasting(ms);
+  await Promise.all([stage.lasting(ms), lie.victim !== "owner" && tellNewcomer(stage, told)]);
   stage.liar.lies.delete(told);
   if (lie.manner === "fork" || lie.manner === "withhold") hangUp();
+}
+
+/** A device that has the history already asks for little of it. So each lie is also told to a new one, which reads everything. */
+async function tellNewcomer(stage: Stage, lie: Lie): Promise<void> {
+  const victim = `n-${stage.devices.size}`;
+  const told = { ...lie, victim, random: lie.random.fork(victim) };
+  stage.liar.lies.add(told);
+  const visit = await stage.load(victim, { from: told.random.pick(["start", "last"]) });
+  const read = async (): Promise<void> => {
+    if (!(await visit.ready)) return;
+    await stage.world.timer(300);
+    await Promise.all([pageBack(stage, visit), visit.page?.whenProven()]);
+  };
+  void visit.attempt(read);
+  await stage.lasting(NEWCOMER_MS);
+  if (visit.isOpen) checkGaps(stage, visit);
+  await stage.tabs.get(victim).tab.close();
+  stage.liar.lies.delete(told);
 }
 
 const lying = (manners: Lie["manner"][]): StepKind => ({

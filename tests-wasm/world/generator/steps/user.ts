@@ -52,6 +52,12 @@ export async function edit(stage: Stage, visit: Visit): Promise<void> {
   stage.model.markDurable(item);
 }
 
+export async function pageBack(_: Stage, visit: Visit): Promise<void> {
+  const earlier = await visit.chat.loadEarlier(8);
+  visit.messages.unshift(...earlier);
+  visit.hasNews = true;
+}
+
 /** Works on jobs until `until` settles, and then dies. */
 export async function work(stage: Stage, until: Promise<unknown>): Promise<void> {
   const process = stage.world.process("worker");
@@ -128,11 +134,7 @@ export const USER_STEPS: Record<string, StepKind> = {
   pageBack: {
     isEveryday: true,
     args: [TABS],
-    run: inTab(async (_, visit) => {
-      const earlier = await visit.chat.loadEarlier(8);
-      visit.messages.unshift(...earlier);
-      visit.hasNews = true;
-    }),
+    run: inTab(pageBack),
   },
   archive: { args: [TABS], streamClass: "fast", run: inTab((_, { page }) => page.whenArchived()) },
   prove: { args: [TABS], streamClass: "fast", run: inTab((_, { page }) => page.whenProven()) },
