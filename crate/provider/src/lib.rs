@@ -9,7 +9,7 @@
 //! | `service`, `admission` | The interface, tokens and limits of the optional services |
 //! | `topics`, `feeds`, `bps` | The backend of gRPC-Web topics and MLS groups, open Watchtower feeds, and a BPS broker |
 //! | `cluster` | Several nodes on PostgreSQL: leases, forwarding and idle streams |
-//! | `server`, `host` | The listener, and the command with its limits and metrics |
+//! | `log`, `server`, `host` | The log, the listener, and the command with its limits and metrics |
 //!
 //! Everything that needs no socket also builds for WebAssembly.
 
@@ -26,6 +26,8 @@ pub mod feeds;
 pub mod host;
 pub mod http;
 pub mod identity;
+#[cfg(not(target_arch = "wasm32"))]
+mod log;
 pub mod problem;
 pub mod registry;
 #[cfg(not(target_arch = "wasm32"))]

@@ -20,6 +20,8 @@ use tokio_rustls::TlsAcceptor;
 use tower::Layer;
 use tower_http::timeout::RequestBodyTimeoutLayer;
 
+use crate::log::Log;
+
 /// How long open responses may take after a signal.
 const GRACE: Duration = Duration::from_secs(2);
 /// A connection ends when it sends no request, or no more of a request's body, for this long.
@@ -42,9 +44,7 @@ pub fn run(format: LogFormat, server: impl Future<Output = anyhow::Result<()>>) 
     let log = tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "info".into()))
         .with_ansi(std::io::stderr().is_terminal())
-        // A log on a full disk must not end the provider.
-        .log_internal_errors(false)
-        .with_writer(std::io::stderr);
+        .with_writer(Log::standard_error);
     match format {
         LogFormat::Text => log.init(),
         LogFormat::Json => log.json().flatten_event(true).with_span_list(false).init(),
@@ -53,16 +53,18 @@ pub fn run(format: LogFormat, server: impl Future<Output = anyhow::Result<()>>) 
     if let Err(error) = rlimit::increase_nofile_limit(1 << 20) {
         tracing::warn!("the limit on open files could not be raised: {error}");
     }
-    match tokio::runtime::Runtime::new().map_err(Into::into).and_then(|runtime| runtime.block_on(server)) {
+    let code = match tokio::runtime::Runtime::new().map_err(Into::into).and_then(|runtime| runtime.block_on(server)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             match format {
-                LogFormat::Text => eprintln!("Error: {error:#}"),
+                LogFormat::Text => Log::standard_error().push(format!("Error: {error:#}\n").into_bytes()),
                 LogFormat::Json => tracing::error!("{error:#}"),
             }
             ExitCode::FAILURE
         }
-    }
+    };
+    Log::standard_error().settle();
+    code
 }
 
 /// Listens on an address.
@@ -94,6 +96,8 @@ pub async fn serve_until_stopped(
     let (stop, stopped) = watch::channel(false);
     let accepting = tokio::spawn(accept(listener, None, routes, stopped));
     let stop_asked = stop_signal()?;
+    // The warnings of the start come before the greeting.
+    Log::standard_error().settle();
     // Whoever started it may have read enough and closed its end: that is no reason not to serve.
     let _ = std::io::stdout().write_all(greeting.as_bytes());
     tokio::select! {
