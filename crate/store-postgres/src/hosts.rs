@@ -4,6 +4,7 @@
 //! went unanswered therefore keeps its slot until the server shows that it is gone.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -18,6 +19,7 @@ use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::Config;
 
 use crate::mutex::lock;
+use crate::password_file;
 use crate::session::{describe, Failure, Session};
 use crate::tls::Tls;
 
@@ -81,6 +83,7 @@ impl Slot {
 pub(crate) struct Hosts {
     config: Config,
     tls: Tls,
+    password_file: Option<PathBuf>,
     endpoints: Vec<Arc<Endpoint>>,
     /// The index of the host to try first.
     preferred: AtomicUsize,
@@ -89,7 +92,7 @@ pub(crate) struct Hosts {
 
 impl Hosts {
     /// Fails for lists of hosts, addresses and ports that do not match.
-    pub fn new(config: Config, tls: Tls) -> Result<Self, String> {
+    pub fn new(config: Config, tls: Tls, password_file: Option<PathBuf>) -> Result<Self, String> {
         let (addresses, ports, mut hosts) = (config.get_hostaddrs(), config.get_ports(), config.get_hosts().to_vec());
         if hosts.is_empty() {
             hosts = addresses.iter().map(|address| Host::Tcp(address.to_string())).collect();
@@ -106,7 +109,7 @@ impl Hosts {
         };
         let endpoints = hosts.into_iter().enumerate().map(endpoint).collect();
         let limit = *config.get_connect_timeout().unwrap_or(&CONNECT_TIMEOUT);
-        Ok(Self { config, tls, endpoints, preferred: AtomicUsize::new(0), limit })
+        Ok(Self { config, tls, password_file, endpoints, preferred: AtomicUsize::new(0), limit })
     }
 
     /// The limits of one pool: `size` sessions on each host.
@@ -214,8 +217,22 @@ impl Hosts {
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let Ok(tls) = MakeTlsConnect::<S>::make_tls_connect(&mut self.tls.connector.clone(), &endpoint.name());
-        let (client, connection) = self.config.clone().ssl_mode(mode).connect_raw(socket, tls).await?;
+        let mut config = self.config.clone();
+        if let Some(password) = self.stored_password(endpoint) {
+            config.password(password);
+        }
+        let (client, connection) = config.ssl_mode(mode).connect_raw(socket, tls).await?;
         Ok(Session::new(client, connection))
+    }
+
+    /// The password file's entry, unless the URL or the environment has a password. A socket also matches `localhost`.
+    fn stored_password(&self, endpoint: &Endpoint) -> Option<String> {
+        let file = self.password_file.as_deref().filter(|_| self.config.get_password().is_none())?;
+        let user = self.config.get_user().map(str::to_owned).or_else(|| std::env::var("USER").ok()).unwrap_or_default();
+        let (port, database) = (endpoint.port.to_string(), self.config.get_dbname().unwrap_or(&user));
+        let look_up = |host: &str| password_file::look_up(file, [host, port.as_str(), database, user.as_str()]);
+        let is_socket = !matches!(endpoint.host, Host::Tcp(_));
+        look_up(&endpoint.name()).or_else(|| is_socket.then(|| look_up("localhost")).flatten())
     }
 
     async fn dial(&self, endpoint: &Endpoint) -> std::io::Result<Socket> {

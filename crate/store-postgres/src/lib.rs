@@ -14,6 +14,8 @@ mod hosts;
 mod leases;
 mod migrations;
 mod mutex;
+mod parameters;
+mod password_file;
 mod pool;
 mod rows;
 mod session;

@@ -1,13 +1,14 @@
 //! The connection URL.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use percent_encoding::percent_decode_str;
 use tokio_postgres::config::Host;
 use tokio_postgres::Config;
 
 use crate::hosts::Hosts;
+use crate::parameters;
 use crate::session::describe;
 use crate::tls::{Tls, TlsSettings};
 
@@ -16,6 +17,9 @@ const SESSION_OPTIONS: &str = "-c enable_seqscan=off -c enable_bitmapscan=off -c
     -c jit=off -c default_transaction_isolation=read\\ committed";
 /// The URL cannot override this, because only a warning reveals a commit that was not replicated.
 const REQUIRED_OPTIONS: &str = "-c client_min_messages=warning";
+/// libpq's parameters that change nothing here. Sessions always use UTF-8, and always need a host that accepts writes.
+const WITHOUT_EFFECT: [&str; 6] =
+    ["client_encoding", "target_session_attrs", "keepalives_count", "krbsrvname", "gsslib", "gssdelegation"];
 
 /// How one process uses a database.
 #[derive(Clone)]
@@ -45,29 +49,28 @@ pub enum ConnectError {
 
 impl Settings {
     pub(crate) fn parse(&self) -> Result<Hosts, ConnectError> {
-        if !self.url.starts_with("postgres://") && !self.url.starts_with("postgresql://") {
-            return Err(ConnectError::Url("expected postgres://USER@HOST/DATABASE".into()));
-        }
+        let mut values = parameters::parse(&self.url, |name| std::env::var(name).ok()).map_err(ConnectError::Url)?;
         // The driver knows few of libpq's TLS parameters.
-        let (base, query) = self.url.split_once('?').unwrap_or((&self.url, ""));
-        let (mut tls, mut rest) = (TlsSettings::from_environment(), Vec::new());
-        for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
-            let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-            if !tls.set(name, &percent_decode_str(value).decode_utf8_lossy()) {
-                rest.push(parameter);
-            }
+        let mut tls = TlsSettings::from_environment();
+        values.retain(|name, value| !tls.set(name, value) && !WITHOUT_EFFECT.contains(&name.as_str()));
+        let password_file = values.remove("passfile").map(PathBuf::from);
+        let password_file = password_file.or_else(|| Some(std::env::home_dir()?.join(".pgpass")));
+        let name = values.remove("fallback_application_name").unwrap_or_else(|| "remuda-provider".into());
+        values.entry("application_name".into()).or_insert(name);
+        if !values.contains_key("hostaddr") {
+            values.entry("host".into()).or_insert_with(|| "localhost".into());
         }
-        let url = if rest.is_empty() { base.to_owned() } else { format!("{base}?{}", rest.join("&")) };
-        let mut config: Config = url.parse().map_err(|error| ConnectError::Url(describe(&error)))?;
+        let quoted = |(name, value): (&String, &String)| {
+            format!("{name}='{}' ", value.replace('\\', "\\\\").replace('\'', "\\'"))
+        };
+        let text: String = values.iter().map(quoted).collect();
+        let mut config: Config = text.parse().map_err(|error| ConnectError::Url(describe(&error)))?;
         if let (None, Some(password)) = (config.get_password(), &self.password) {
             config.password(password);
         }
-        if config.get_application_name().is_none() {
-            config.application_name("remuda-provider");
-        }
         config.options(format!("{SESSION_OPTIONS} {} {REQUIRED_OPTIONS}", config.get_options().unwrap_or_default()));
         let tls = Tls::new(&tls, is_local(&config)).map_err(ConnectError::Url)?;
-        Hosts::new(config, tls).map_err(ConnectError::Url)
+        Hosts::new(config, tls, password_file).map_err(ConnectError::Url)
     }
 }
 

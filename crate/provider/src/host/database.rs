@@ -20,7 +20,7 @@ use crate::server::bind;
 #[derive(Clone, Args)]
 #[command(next_help_heading = "PostgreSQL")]
 pub(super) struct DatabaseSettings {
-    /// Store everything in PostgreSQL instead of --data: postgres://USER@HOST/DATABASE. PGPASSWORD may hold the password.
+    /// Store everything in PostgreSQL instead of --data: postgres://USER@HOST/DATABASE. PGPASSWORD or ~/.pgpass may hold the password.
     #[arg(long, value_name = "URL", conflicts_with = "data")]
     database: Option<String>,
     /// The file with the provider's secret key, unless REMUDA_PROVIDER_SECRET_KEY has it. All nodes need the same key.
@@ -62,7 +62,7 @@ impl DatabaseSettings {
     fn connect(&self, url: &str, address: String) -> Result<Database> {
         let settings = Settings {
             url: url.to_owned(),
-            password: std::env::var("PGPASSWORD").ok(),
+            password: std::env::var("PGPASSWORD").ok().filter(|password| !password.is_empty()),
             connections: self.database_connections.into(),
             lease: Duration::from_millis(self.lease_ms),
             address,

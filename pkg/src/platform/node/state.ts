@@ -5,13 +5,21 @@ import { adminError } from "../../admin/error.js";
 import { folderStore } from "../../admin/folder-store.js";
 import { type PostgresPool, postgresStore } from "../../admin/postgres-store.js";
 import type { StateStore } from "../../admin/state.js";
+import { describe } from "../../common/common-error.js";
+import { type Connection, connectionsOf } from "../../node/postgres-url.js";
 import { requireBases, requireFrom } from "../../node/require.js";
 
 type Store = Required<Omit<StateStore, "set">>;
 
-interface Driver {
-  Pool: new (options: object) => PostgresPool & EventEmitter;
+interface Client extends PostgresPool {
+  release(isBroken: boolean): void;
 }
+
+interface Driver {
+  Pool: new (options: object) => { connect(): Promise<Client & EventEmitter> } & EventEmitter;
+}
+
+const READ_ONLY = "SHOW transaction_read_only";
 
 /** One pool for each URL, however many streams a server opens. */
 const stores = new Map<string, Store>();
@@ -23,27 +31,62 @@ export function stateStore(location: string): Store {
   return store;
 }
 
+/** Each statement goes to the first host that accepts writes, by the first way that `sslmode` permits. */
 function openPool(url: string): PostgresPool {
-  const pool = new (loadDriver().Pool)({
-    connectionString: url,
-    // The URL's `sslmode` overrides this.
-    ...(!isLocal(url) && { ssl: true }),
-    allowExitOnIdle: true,
-    connectionTimeoutMillis: 10_000,
-    query_timeout: 30_000,
+  const { Pool } = loadDriver();
+  const ways = parseUrl(url).map((connection) => {
+    const pool = new Pool({ ...connection, allowExitOnIdle: true, query_timeout: 30_000 });
+    // Without a listener, a database restart would end the process. The pool replaces the connection.
+    pool.on("error", ({ message }: Error) => process.emitWarning(`An idle PostgreSQL connection ended: ${message}`));
+    // The statement that is running reports the same error.
+    pool.on("connect", (client: EventEmitter) => client.on("error", () => undefined));
+    return { pool, name: `${connection.host}:${connection.port}` };
   });
-  // Without a listener, a database restart would end the process. The pool replaces the connection.
-  return pool.on("error", ({ message }: Error) =>
-    process.emitWarning(`An idle PostgreSQL connection ended: ${message}`),
-  );
+  const writable = new WeakSet<Client>();
+  let preferred = 0;
+
+  async function run(client: Client, ...[text, values]: Parameters<Client["query"]>): ReturnType<Client["query"]> {
+    return client.query(text, values).catch((thrown: unknown) => {
+      client.release(true);
+      throw thrown;
+    });
+  }
+
+  async function connect(): Promise<Client> {
+    const causes: string[] = [];
+    for (const way of [...ways.slice(preferred), ...ways.slice(0, preferred)]) {
+      try {
+        const client = await way.pool.connect();
+        if (!writable.has(client) && (await run(client, READ_ONLY, [])).rows[0]?.transaction_read_only !== "off") {
+          client.release(true);
+          throw new Error("it does not accept writes");
+        }
+        writable.add(client);
+        preferred = ways.indexOf(way);
+        return client;
+      } catch (thrown) {
+        causes.push(`${way.name}: ${describe(thrown)}`);
+      }
+    }
+    throw new Error([...new Set(causes)].join("; "));
+  }
+
+  return {
+    async query(text, values) {
+      const client = await connect();
+      const result = await run(client, text, values);
+      client.release(false);
+      return result;
+    },
+  };
 }
 
-/** Whether the URL names this machine or a Unix socket. */
-function isLocal(url: string): boolean {
-  if (!URL.canParse(url)) throw adminError("admin/state", "its URL is malformed; use postgres://USER@HOST/DATABASE");
-  const { hostname, searchParams } = new URL(url);
-  const host = searchParams.get("host") || hostname || process.env.PGHOST || "localhost";
-  return /^(localhost|127\.0\.0\.1|\[::1\])$|^(\/|%2F)/i.test(host);
+function parseUrl(url: string): Connection[] {
+  try {
+    return connectionsOf(url);
+  } catch (thrown) {
+    throw adminError("admin/state", `its URL cannot be used: ${describe(thrown)}`, thrown);
+  }
 }
 
 function loadDriver(): Driver {

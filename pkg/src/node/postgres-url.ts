@@ -1,0 +1,146 @@
+/// <reference types="node" />
+/** Reads a PostgreSQL URL, the `PG…` variables and the password file as libpq and the provider's `--database` do. */
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { unescape as decode } from "node:querystring";
+
+type Parameters = Record<string, string | undefined>;
+
+/** The options of one `pg` pool. */
+export interface Connection {
+  host: string;
+  port: number;
+  user: string | undefined;
+  database: string | undefined;
+  password(): string;
+  ssl: false | Record<string, unknown>;
+  [option: string]: unknown;
+}
+
+const VARIABLES = {
+  host: "PGHOST",
+  hostaddr: "PGHOSTADDR",
+  port: "PGPORT",
+  dbname: "PGDATABASE",
+  user: "PGUSER",
+  password: "PGPASSWORD",
+  passfile: "PGPASSFILE",
+  options: "PGOPTIONS",
+  application_name: "PGAPPNAME",
+  connect_timeout: "PGCONNECT_TIMEOUT",
+  channel_binding: "PGCHANNELBINDING",
+  sslmode: "PGSSLMODE",
+  sslrootcert: "PGSSLROOTCERT",
+  sslcert: "PGSSLCERT",
+  sslkey: "PGSSLKEY",
+  sslcertmode: "PGSSLCERTMODE",
+  sslcrl: "PGSSLCRL",
+  sslcrldir: "PGSSLCRLDIR",
+  ssl_min_protocol_version: "PGSSLMINPROTOCOLVERSION",
+  ssl_max_protocol_version: "PGSSLMAXPROTOCOLVERSION",
+};
+const URL_PARTS = /^postgres(?:ql)?:\/\/(?:([^:@/]*)(?::([^/]*))?@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/is;
+const ENDPOINT = /^(?:\[(.*)\]|([^:]*)):?(.*)$/;
+/** By `sslmode`: whether each attempt uses TLS. `no-verify` is the `pg` package's own mode. */
+const ATTEMPTS = new Map([
+  ["disable", [false]],
+  ["allow", [false, true]],
+  ["prefer", [true, false]],
+  ...["require", "no-verify", "verify-ca", "verify-full"].map((mode): [string, boolean[]] => [mode, [true]]),
+]);
+const CONNECT_TIMEOUT_S = 10;
+
+/** The ways to connect, in the order in which to try them. No error has the password. */
+export function connectionsOf(url: string, environment: Parameters = process.env): Connection[] {
+  const values = parse(url, environment);
+  if (values.service) throw new Error("`service` is not supported; put its settings in the URL");
+  const [addresses, ports] = [values.hostaddr?.split(",") ?? [], values.port?.split(",") ?? []];
+  const hosts = (values.host ?? values.hostaddr ?? "").split(",").map((host) => host || "localhost");
+  if (![0, hosts.length].includes(addresses.length) || ![0, 1, hosts.length].includes(ports.length))
+    throw new Error("give each host one port and at most one hostaddr");
+  if (ports.some((port) => !/^\d{0,5}$/.test(port) || Number(port) > 65_535))
+    throw new Error("a port is not a number; use postgres://USER@HOST:PORT/DATABASE");
+  const isLocal = [...hosts, ...addresses].every((host) => /^(localhost|127(\.\d+){3}|::1)$|^\//i.test(host));
+  const mode = values.sslmode ?? (isLocal && !values.sslrootcert ? "allow" : "verify-full");
+  const attempts = ATTEMPTS.get(mode);
+  if (!attempts) throw new Error(`sslmode is allow, prefer, require, verify-ca, verify-full or disable, not ${mode}`);
+  const user = values.user ?? environment.USER ?? environment.USERNAME;
+  const database = values.dbname ?? user;
+  return hosts.flatMap((name, index) => {
+    const port = Number((ports.length > 1 ? ports[index] : ports[0]) || 5432);
+    const host = addresses[index] ?? name;
+    const isSocket = host.startsWith("/");
+    const stored = (as: string): string | undefined => storedPassword(values, [as, String(port), database, user]);
+    return (isSocket ? [false] : attempts).map((usesTls) => ({
+      ...{ host, port, user, database },
+      password: () => values.password ?? stored(name) ?? (isSocket ? stored("localhost") : undefined) ?? "",
+      ssl: usesTls && tlsOptions(values, mode, name),
+      options: values.options,
+      application_name: values.application_name ?? values.fallback_application_name,
+      statement_timeout: values.statement_timeout,
+      sslnegotiation: usesTls ? values.sslnegotiation : undefined,
+      enableChannelBinding: values.channel_binding !== "disable",
+      keepAlive: values.keepalives !== "0",
+      connectionTimeoutMillis: 1_000 * (Number(values.connect_timeout) || CONNECT_TIMEOUT_S),
+    }));
+  });
+}
+
+/** The query wins over the rest of the URL, and that over the environment. */
+function parse(url: string, environment: Parameters): Parameters {
+  const [, user, password, endpoints = "", dbname, query = ""] = URL_PARTS.exec(url) ?? [];
+  const parts = endpoints.split(",").map((endpoint) => ENDPOINT.exec(endpoint) ?? []);
+  const [host, port] = [parts.map((part) => part[1] ?? part[2]).join(), parts.map((part) => part[3]).join()];
+  const values: Parameters = {};
+  for (const [name, variable] of Object.entries(VARIABLES)) values[name] = environment[variable] || undefined;
+  const given = query.split("&").map((parameter) => parameter.split(/=(.*)/s));
+  for (const [name = "", value = ""] of [...Object.entries({ user, password, host, port, dbname }), ...given]) {
+    if (!/[^,]/.test(value)) continue;
+    if (name === "ssl" || name === "requiressl") values.sslmode = /^(0|false)$/.test(value) ? "prefer" : "require";
+    else values[name] = decode(value);
+  }
+  return values;
+}
+
+function tlsOptions(values: Parameters, mode: string, host: string): Record<string, unknown> {
+  const read = (name: string, fallback: string): Buffer | undefined => {
+    const standard = join(homedir(), ".postgresql", fallback);
+    const file = values[name] ?? (existsSync(standard) ? standard : undefined);
+    return file === undefined ? undefined : readFileSync(file);
+  };
+  const usesSystem = values.sslrootcert === "system";
+  const ca = usesSystem ? undefined : read("sslrootcert", "root.crt");
+  const cert = values.sslcertmode === "disable" ? undefined : read("sslcert", "postgresql.crt");
+  const folder = values.sslcrldir;
+  const listed = folder ? readdirSync(folder).map((name) => readFileSync(join(folder, name))) : [];
+  const version = (given = ""): string | undefined => /^tlsv(1\.[23])$/i.exec(given)?.[1]?.replace(/^/, "TLSv");
+  // Anyone can get a certificate from a public authority, so only the name proves anything there.
+  const checksName = mode === "verify-full" || !ca;
+  return {
+    ...(ca && { ca }),
+    ...(cert && { cert, key: read("sslkey", "postgresql.key"), passphrase: values.sslpassword }),
+    crl: [read("sslcrl", "root.crl") ?? [], listed].flat(),
+    minVersion: version(values.ssl_min_protocol_version),
+    maxVersion: version(values.ssl_max_protocol_version),
+    rejectUnauthorized: mode !== "no-verify" && (ca !== undefined || usesSystem || mode.startsWith("verify")),
+    checkServerIdentity: (_: string, certificate: import("node:tls").PeerCertificate) =>
+      checksName ? process.getBuiltinModule("node:tls").checkServerIdentity(host, certificate) : undefined,
+  };
+}
+
+/** Each line of the file is `host:port:database:user:password`, and `*` matches any value. */
+function storedPassword({ passfile = join(homedir(), ".pgpass") }: Parameters, wanted: unknown[]): string | undefined {
+  const status = statSync(passfile, { throwIfNoEntry: false });
+  if (!status) return undefined;
+  if (process.platform !== "win32" && status.mode & 0o077)
+    throw new Error(`the password file ${passfile} is ignored, because others can read it; run chmod 600`);
+  for (const line of readFileSync(passfile, "utf8").split(/\r?\n/)) {
+    const fields = Array.from(`${line}:`.matchAll(/((?:\\.|[^:])*):/g), ([, field = ""]) =>
+      field.replace(/\\(.)/g, "$1"),
+    );
+    const matches = wanted.every((value, index) => fields[index] === "*" || fields[index] === value);
+    if (matches && fields.length > wanted.length) return fields[wanted.length];
+  }
+  return undefined;
+}
