@@ -24,6 +24,8 @@ export const {
   openStream,
   streamSet,
   recoverStream,
+  recoverTenants,
+  listTenants,
   readStream,
   readUsage,
   deleteStream,

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -14,7 +14,8 @@ async function newFolder(): Promise<string> {
 test("a write needs the value that it read, and deletes the draft of a crashed writer", async () => {
   const folder = await newFolder();
   const store = folderStore(folder);
-  await writeFile(join(folder, "stream.json.draft-crashed"), "half");
+  await mkdir(join(folder, "stream.json.drafts"));
+  await writeFile(join(folder, "stream.json.drafts/crashed"), "half");
   expect(await store.compareAndSet("stream", null, "one")).toBe(true);
   expect(await store.compareAndSet("stream", null, "two")).toBe(false);
   expect(await store.compareAndSet("stream", "other", "two")).toBe(false);

@@ -42,6 +42,7 @@ pub struct Members {
     commands: Commands,
     inputs: RefCell<Option<Inputs>>,
     uploads: Uploads,
+    only_publishes: bool,
     is_following: Cell<bool>,
     /// Something has changed since the rows were read last.
     has_changed: Cell<bool>,
@@ -49,7 +50,10 @@ pub struct Members {
 
 impl Members {
     /// `main` is the grant of the main stream.
-    pub fn open(KeyStream { credentials, member, agree, load, keep }: KeyStream, main: &StreamGrant) -> Self {
+    pub fn open(
+        KeyStream { credentials, only_publishes, member, agree, load, keep }: KeyStream,
+        main: &StreamGrant,
+    ) -> Self {
         let config = MemberKeyConfig { context: main.context.clone(), main_stream_id: main.stream_id, member };
         let (commands, inputs) = channel();
         Self {
@@ -63,6 +67,7 @@ impl Members {
             commands,
             inputs: RefCell::new(Some(inputs)),
             uploads: Uploads::default(),
+            only_publishes,
             is_following: Cell::new(false),
             has_changed: Cell::new(false),
         }
@@ -95,7 +100,9 @@ impl Members {
             inputs,
         )
         .for_key_stream();
-        members.commands.send(Command::Subscribe(EVERYTHING));
+        if !members.only_publishes {
+            members.commands.send(Command::Subscribe(EVERYTHING));
+        }
         let members = Rc::clone(members);
         let inner = Rc::clone(inner);
         spawn_local(async move {

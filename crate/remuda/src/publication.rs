@@ -5,12 +5,13 @@ use std::cell::{Cell, RefCell};
 use futures_channel::oneshot;
 use remuda_client::member_keys::{KeyBatchDraft, MemberKeys, UploadStep};
 use remuda_client::{CommandId, CommandOutcome, Connection, Failure};
+use remuda_verify::key_batch::KeyBatchPosition;
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, random_bytes, sleep_until};
 use remuda_web::driver::{Command, Commands};
 use remuda_wire::key::HpkePublicKey;
 use remuda_wire::key_batch::KeyBatchReceipt;
-use remuda_wire::Remedy;
+use remuda_wire::{Bytes32, Remedy};
 use vecmap::VecMap;
 
 use crate::config::Signer;
@@ -21,6 +22,8 @@ pub struct KeyBatch {
     pub generation: u64,
     /// The members' public keys.
     pub recipients: Vec<HpkePublicKey>,
+    /// The digest of the last batch, and the earlier recipients of the generation. The default is what the client has read.
+    pub after: Option<(Bytes32, Vec<HpkePublicKey>)>,
     /// The data key of the generation.
     pub data_key: SecretBytes,
     /// The stream's rotation key.
@@ -74,14 +77,15 @@ impl Uploads {
         &self,
         keys: &RefCell<MemberKeys>,
         commands: &Commands,
-        KeyBatch { generation, recipients, data_key, sign }: KeyBatch,
+        KeyBatch { generation, recipients, after, data_key, sign }: KeyBatch,
     ) -> Result<KeyBatchReceipt, Failure> {
-        let draft = compose(&keys.borrow(), generation, &recipients, &data_key)?;
+        let draft =
+            compose(&position(&keys.borrow(), generation, after.as_ref())?, generation, &recipients, &data_key)?;
         let refused = || Failure::argument("`rotationKey` did not sign. Pass an Ed25519 private key.");
         let signature = sign.call(draft.digest()).await.ok_or_else(refused)?;
         let mut upload = {
             let keys = keys.borrow();
-            let position = keys.position(generation).ok_or_else(membership_unknown)?;
+            let position = position(&keys, generation, after.as_ref())?;
             draft.sign(signature, &position)?
         };
         loop {
@@ -103,13 +107,24 @@ impl Uploads {
     }
 }
 
+fn position<'a>(
+    keys: &'a MemberKeys,
+    generation: u64,
+    after: Option<&'a (Bytes32, Vec<HpkePublicKey>)>,
+) -> Result<KeyBatchPosition<'a>, Failure> {
+    let read = keys.position(generation).ok_or_else(membership_unknown)?;
+    Ok(match after {
+        Some((digest, members)) => KeyBatchPosition { batch_tail: Some(*digest), members, ..read },
+        None => read,
+    })
+}
+
 fn compose(
-    keys: &MemberKeys,
+    position: &KeyBatchPosition<'_>,
     generation: u64,
     recipients: &[HpkePublicKey],
     data_key: &SecretBytes,
 ) -> Result<KeyBatchDraft, Failure> {
-    let position = keys.position(generation).ok_or_else(membership_unknown)?;
     let mut has_randomness = true;
     let fresh = || {
         SecretBytes::filled(|bytes| match random_bytes() {
@@ -117,7 +132,7 @@ fn compose(
             Err(_) => has_randomness = false,
         })
     };
-    let draft = KeyBatchDraft::compose(&position, generation, recipients, data_key, now_ms(), fresh);
+    let draft = KeyBatchDraft::compose(position, generation, recipients, data_key, now_ms(), fresh);
     has_randomness.then_some(draft?).ok_or_else(|| Failure::argument("encryption needs `crypto.getRandomValues`"))
 }
 

@@ -84,13 +84,13 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
   if (!admission) {
     const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
     const known = typeof stream === "function" ? served.get(streamId)?.deref() : stream;
-    if (known?.streamId === streamId) await requireNotRemoved(known, tag);
+    const latest = await known?.latest();
+    if (latest?.streamId === streamId) await requireNotRemoved(latest, tag);
     return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
   }
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
   if (served.size >= MAX_SERVED) served.clear();
-  served.set(admin.streamId, new WeakRef(admin));
   let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
@@ -106,7 +106,9 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     const { details, meaning } = RemudaError.from(thrown);
     return refusal(400, "invalid-key", details ?? meaning);
   }
-  return [200, await admin.access({ ...admission, ...keys, signal: request.signal })];
+  const answer = await admin.access({ ...admission, ...keys, signal: request.signal });
+  served.set(answer.streamId, new WeakRef(admin));
+  return [200, answer];
 }
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */

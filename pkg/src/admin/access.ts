@@ -4,8 +4,9 @@ import { MAX_LOOKUP } from "../authors/format.js";
 import type { Abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
-import { adminError } from "./error.js";
-import { account, findRollback, isStale, requireCurrent } from "./generation.js";
+import { settleDeletions } from "./deleted-documents.js";
+import { adminError, nullFor } from "./error.js";
+import { account, findRollback, isClosed, isStale, requireCurrent } from "./generation.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
@@ -13,7 +14,8 @@ import type { Owner } from "./owner.js";
 import { lacksRemovalPlace } from "./removal-place.js";
 import { settle } from "./revocation.js";
 import { sharedRead } from "./shared-read.js";
-import type { StateFile, StreamState } from "./state.js";
+import { requireInCharge, requireNotDeleted, unknownStream } from "./standing.js";
+import { isBlank, type StateFile, type StreamState } from "./state.js";
 import type { BrokerState, StreamRecord } from "./types.js";
 
 /** A user whom the application admits. */
@@ -96,13 +98,14 @@ export class Access {
       ...(state.redirection && { redirection: state.redirection }),
     };
     const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
-    const { firstKeys } = await this.#register(state, stream, request, memberKey);
+    const registered = await this.#register(state, stream, request, memberKey);
+    await owner.directory.indexMembers(this.file, registered);
     if (state.authors) {
       const certificates = await owner.certificates();
       answer.authors = await certificates.answer(state.authors, user, publicKeyHex(holderKey, "holderKey"), authorIds);
     }
     if (!keyStream || !memberKey) return answer;
-    const first = history ? 0 : firstKeys?.[memberKey];
+    const first = history ? 0 : registered.firstKeys?.[memberKey];
     const dataKeys = await owner.dataKeys(stream, first === undefined ? stream.encryptionGeneration : BigInt(first));
     return {
       ...answer,
@@ -137,18 +140,37 @@ export class Access {
   async #readSettled(): Promise<View> {
     const { owner, file } = this;
     for (;;) {
-      const [current, keyStream] = await Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
-      await owner.pin(current.stream);
-      const state = await file.load();
-      if (state.migration || isStale(state, current.stream)) return { current, keyStream, state };
+      const reads = Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
+      const [current, keyStream] = await reads.catch(async (thrown: unknown) => {
+        requireNotDeleted(await file.load());
+        throw thrown;
+      });
+      const state = await this.#load(current.stream);
+      if (state.migration || state.awaits || isStale(state, current.stream)) return { current, keyStream, state };
       if (state.revoked || lacksRemovalPlace(state)) await file.exclusive((change) => settle(owner, change));
-      else if (!findRollback(state, current.stream)) return { current, keyStream, state };
-      else {
+      else if (!findRollback(state, current.stream)) {
+        if (!isClosed(current.stream))
+          // A server that has no operator token leaves this to the commands.
+          await settleDeletions(owner, state).catch(nullFor("admin/operator-token"));
+        return { current, keyStream, state };
+      } else {
         // A revocation may also have finished between the two reads.
         const rollback = findRollback(state, (await owner.read()).stream);
         if (rollback) throw adminError("admin/rolled-back", rollback);
       }
     }
+  }
+
+  /** A state without a record of the stream takes it over only while the stream has nothing that it could lack. */
+  async #load(stream: StreamRecord): Promise<StreamState> {
+    const state = await this.file.load();
+    requireNotDeleted(state);
+    if (isBlank(state)) {
+      if (isClosed(stream)) throw adminError("admin/stream-closed", stream.streamId);
+      requireCurrent(state, stream);
+      if (this.owner.opening?.needsOwnState) throw unknownStream(stream.streamId);
+    }
+    return (await this.owner.register(stream, isBlank(state))) ? this.file.load() : state;
   }
 }
 
@@ -156,5 +178,7 @@ function check(state: StreamState, stream: StreamRecord, user: string): void {
   // Stale state may also lack a readmission, so it must not tell a client that access has ended.
   if (!state.migration) requireCurrent(state, stream);
   requireAdmitted(state, user);
+  requireInCharge(state);
+  if (state.isClosed) throw adminError("admin/stream-closed", stream.streamId);
   if (state.migration) throw adminError("admin/migrating");
 }

@@ -4,26 +4,30 @@ import { abortable } from "../common/abort.js";
 import { toId } from "../common/arguments.js";
 import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
+import { deleteSelected } from "./delete-stream.js";
 import type { GrantRequest, Issuer } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { CreateStreamOptions, LocateOptions, OpenStreamOptions } from "./open.js";
-import { createStream, locateStream, openStream, ownerNonce } from "./open.js";
-import type { Backup, StreamUsage } from "./operator.js";
+import { createStream, findOwner, openStream, ownerNonce } from "./open.js";
+import type { Backup, StreamUsage, Target } from "./operator.js";
 import { backUp, deleteStream, listStreams, readUsage } from "./operator.js";
 import type { Platform } from "./platform.js";
 import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./recover.js";
 import { forecastRecovery, recoverStream } from "./recover.js";
+import { type RecoverTenantsOptions, recoverTenants, type TenantRecovery } from "./recover-tenants.js";
 import type { StreamAdmin } from "./stream.js";
 import { type StreamSet, type StreamSetOptions, streamSet } from "./stream-set.js";
+import { type ListTenantsOptions, listTenants, type Tenant } from "./tenants.js";
 import type * as T from "./types.js";
 
 export interface AdminApi {
   /**
    * Creates the stream of this name, or opens it if it exists. Call it at every start.
-   * A new stream is fast and unencrypted by default. `config` does not change an existing stream.
+   * A new stream is fast and unencrypted by default. An existing stream gets the fields of `config` that have changed.
+   * If the name has a stream at another provider, the new one admits nobody before `migrateStream` has filled it.
    *
    * Throws:
-   * - `admin/stream-exists` if the existing stream differs in `class` or `encrypted`.
+   * - `admin/stream-exists` if the existing stream differs in `class` or `encrypted`, or in the spelling of its name.
    * - `admin/stream-lost` if `state` knows the stream and the provider lacks it.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/refused` if the provider refuses to create it.
@@ -53,6 +57,14 @@ export interface AdminApi {
   recoverStream(options: RecoverOptions): Promise<Recovery>;
   /** Reads and verifies the stream, and returns the counts and members of a recovery. It changes nothing. */
   recoverStream(options: DryRunOptions): Promise<RecoveryForecast>;
+  /**
+   * Recovers every tenant of `state` after a restore. It finds the lost ones by itself, and deletes deleted ones again.
+   * A tenant that fails has an `error`, and the others continue. After a rejection, call it again to resume.
+   * Throws `admin/not-confirmed`, and `admin/state-stale` if the state has no tenant of these keys.
+   */
+  recoverTenants(options: RecoverTenantsOptions): Promise<TenantRecovery[]>;
+  /** The tenants that `state` has for these keys, sorted by name. It does not use the provider. */
+  listTenants(options: ListTenantsOptions): Promise<Tenant[]>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
   /**
@@ -61,8 +73,9 @@ export interface AdminApi {
    */
   readUsage(options: LocateOptions & Abortable): Promise<StreamUsage>;
   /**
-   * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once.
-   * Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
+   * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once. With `keys` and
+   * `state` it also deletes the streams that it has replaced, and the deletion outlasts a restore.
+   * After a migration, it deletes only the old streams. Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
    * Throws `admin/no-stream`, `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
   deleteStream(options: LocateOptions & Abortable): Promise<void>;
@@ -149,6 +162,12 @@ export interface AdminApi {
 
 export function adminApi(platform: Platform): AdminApi {
   const { use } = platform;
+  const byId = (options: ChainOptions & { streamId: string }): Target => ({
+    chain: new Chain(platform, options),
+    streamId: toId(options.streamId, "streamId"),
+  });
+  // No record is read, so only the registry can show that this is the provider of `providerKey`.
+  const confirmed = (target: Target): Promise<Target> => target.chain.registry().then(() => target);
   return {
     createStream: (options) => abortable({ ...options }, () => createStream(platform, options)),
     openStream: (options) => abortable({ ...options }, () => openStream(platform, options)),
@@ -159,9 +178,20 @@ export function adminApi(platform: Platform): AdminApi {
     streamSet: (options) => streamSet(platform, options),
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
-    readUsage: (options) => abortable({ ...options }, async () => readUsage(await locateStream(platform, options))),
+    recoverTenants: (options) => abortable({ ...options }, () => recoverTenants(platform, { ...options })),
+    listTenants: (options) => abortable({ ...options }, () => listTenants(platform, { ...options })),
+    readUsage: (options) =>
+      abortable({ ...options }, async () =>
+        readUsage(await confirmed("streamId" in options ? byId(options) : await findOwner(platform, options))),
+      ),
     deleteStream: (options) =>
-      abortable({ ...options }, async () => deleteStream(await locateStream(platform, options))),
+      abortable({ ...options }, async () => {
+        if ("streamId" in options && !("keys" in options)) return deleteStream(await confirmed(byId(options)));
+        const owner = await findOwner(platform, options as OpenStreamOptions);
+        return "streamId" in options
+          ? deleteSelected(owner, "id")
+          : deleteSelected(owner, "name", options.name.normalize());
+      }),
     listStreams: (options) => abortable({ ...options }, () => listStreams(new Chain(platform, options))),
     backUpProvider: (options) => abortable({ ...options }, () => backUp(new Chain(platform, options))),
     issueGrant: (issuer, request, options = {}) => abortable(options, () => issueGrant(platform, issuer, request)),

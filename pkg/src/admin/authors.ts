@@ -3,8 +3,8 @@ import { COPY_TENURE, certificateId, certificateMessage, OWNER_ID, type Statemen
 import { AuthorLayer } from "../authors/layer.js";
 import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
+import type { CertificateCopies } from "./certificate-copies.js";
 import type { AuthorsState, StateFile } from "./state.js";
 
 /** The key that signs a stream's certificates, and the owner's own records. */
@@ -15,8 +15,6 @@ export interface Authority {
 
 /** Stores the option. It cannot be switched off, because readers would then take signatures for content. */
 export async function enableAuthors(file: StateFile, isStrict: boolean): Promise<void> {
-  if (!file.isDurable)
-    throw invalid("state", "set with `authors`, so that certificates outlast this process", undefined);
   if ((await file.load()).authors) return;
   await file.change((state) => {
     state.authors ??= { isStrict, removals: [] };
@@ -28,6 +26,7 @@ export class Certificates {
     private readonly streamId: string,
     private readonly file: StateFile,
     private readonly authority: Authority,
+    private readonly copies: CertificateCopies,
   ) {}
 
   /** Certifies a member's key, and adds the certificates of `ids` that exist. */
@@ -61,13 +60,16 @@ export class Certificates {
   /** Each certificate has an entry of its own, so a new device costs the same in a team of any size. */
   async #register(statement: Statement): Promise<string> {
     const id = await certificateId(this.streamId, statement);
+    if (await this.file.entry(this.#entryKey(id))) return id;
+    await this.copies.store(id, statement);
     await this.file.addEntry(this.#entryKey(id), { version: 1, ...statement });
     return id;
   }
 
   async #find(ids: readonly string[]): Promise<Statement[]> {
     const entries = await Promise.all(ids.map((id) => this.file.entry<Statement>(this.#entryKey(id))));
-    return entries.filter((entry) => entry !== null);
+    const copies = await this.copies.find(ids.filter((_, index) => !entries[index]));
+    return [...entries.filter((entry) => entry !== null), ...copies];
   }
 
   /** 64 hexadecimal digits, like every other key of the store. */

@@ -6,6 +6,7 @@ import { describe } from "../common/common-error.js";
 import type { RemudaError } from "../common/error.js";
 import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
 import { adminError } from "./error.js";
+import { sha256Hex } from "./keys.js";
 import type { Platform } from "./platform.js";
 import type { BrokerState, Instruction } from "./types.js";
 
@@ -84,13 +85,14 @@ export class Chain {
     return registry as unknown as Registry;
   }
 
-  /** The ids of all streams of Remuda's provider. */
-  async streamIds(): Promise<string[]> {
-    const init = { headers: bearer(this.#options.token) };
-    const { status, body } = await this.#exchange("/registry", init, { maxBytes: MAX_OPERATOR_BYTES });
-    const streams = jsonObject(body)?.streams;
-    if (!Array.isArray(streams)) throw this.#refusal(status, body);
-    return streams;
+  /** Another provider, with the same operator token. */
+  at(node: string): Chain {
+    return new Chain(this.platform, { node, token: this.#options.token });
+  }
+
+  /** Recognises the operator token later, without revealing it. */
+  tokenDigest(streamId: string): Promise<string> {
+    return sha256Hex(`remuda/operator-token/v1\n${streamId}\n${this.#options.token ?? ""}`);
   }
 
   /** The stream at a finalized block, by default the latest. Null if it does not exist, or the block is pruned. */

@@ -25,6 +25,7 @@ export async function withCopyLease<T>(
   const stop = new AbortController();
   const abort = (): void => stop.abort(options.signal?.reason);
   const renew = (state: StreamState): void => {
+    if (state.isDeleted) stop.abort(adminError("admin/no-stream", "it was deleted"));
     if (state.copyLease?.holder === holder) state.copyLease.renewals += 1;
     else stop.abort(adminError("admin/migrating", "this call paused for too long, and another has taken over"));
   };

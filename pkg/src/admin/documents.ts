@@ -1,12 +1,15 @@
 /** Finding and deleting the lanes of a Yjs document. */
-import { derivedNonce, laneId } from "../access/lineage.js";
+import { laneId } from "../access/lineage.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Lane } from "../cbqs/types.js";
 import { invalid, toHex } from "../common/arguments.js";
-import { laneNonce } from "../yjs/lanes.js";
+import { keepsHistory } from "./config.js";
+import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
 import { adminError } from "./error.js";
+import { isClosed } from "./generation.js";
 import { deleteLanes } from "./operator.js";
 import type { Owner } from "./owner.js";
+import { requireArrived, requireInCharge } from "./standing.js";
 import type { StreamRecord } from "./types.js";
 
 /**
@@ -35,6 +38,7 @@ export function requireFast({ deliveryClass }: StreamRecord): void {
 
 /** Throws `admin/no-document` if the stream has none of the document's lanes, so a mistyped name never succeeds. */
 export async function findDocument(owner: Owner, remuda: Remuda, document: DocumentName): Promise<FoundDocument> {
+  requireArrived(await owner.state.load());
   const wanted = await lanesOf(owner, document);
   const existing: Lane[] = [];
   for await (const entry of remuda.lanes()) if (wanted.some((it) => entry.lane.startsWith(it))) existing.push(entry);
@@ -53,24 +57,34 @@ export async function deleteDocument(
   if (typeof now !== "boolean") throw invalid("now", "true or false", now);
   const { stream } = await owner.read();
   requireFast(stream);
-  if (stream.status === "closed" || stream.status === "data-expired")
+  if (isClosed(stream))
     throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
+  // A call that the provider would refuse must not leave a decision behind.
+  if (now && keepsHistory("fast", Number(stream.config.retentionMs)))
+    throw adminError(
+      "admin/refused",
+      "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.",
+    );
+  await owner.chain.registry();
+  await settleDeletions(owner, await owner.state.load());
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
-  const goneAtMs = await deleteLanes(owner, lanes, now);
-  await owner.state.change((state) => {
-    state.deletedLanes = [...new Set([...(state.deletedLanes ?? []), ...lanes])];
+  const { count, wasSettled } = await owner.state.change((state) => {
+    requireInCharge(state);
+    const wasSettled = !state.deletedLanes?.length || state.appliedDeletions !== undefined;
+    markDeleted(state, lanes, typeof document === "string" ? [document] : []);
+    return { count: state.deletedLanes?.length ?? 0, wasSettled };
   });
+  const goneAtMs = await deleteLanes(owner, lanes, now);
+  if (wasSettled) await noteApplied(owner, count);
   return { lanes, goneAtMs: Number.isSafeInteger(goneAtMs) ? goneAtMs : Infinity };
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */
 async function lanesOf(owner: Owner, document: DocumentName): Promise<[string, ...string[]]> {
   if (typeof document === "string") {
-    const predecessors = await owner.predecessors();
-    const idOf = async (which: "document" | "awareness"): Promise<string> =>
-      laneId(owner.streamId, derivedNonce(predecessors, (await laneNonce(document, which)) as string));
-    return Promise.all([idOf("document"), idOf("awareness")]);
+    const [edits, presence] = await noncesOf(owner, document);
+    return [laneId(owner.streamId, edits), laneId(owner.streamId, presence)];
   }
   if (typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
   const lane = toHex(document.lane);

@@ -45,7 +45,7 @@ const CODES = {
   "admin/state": ["surface", "The stream's state could not be read or written. Check `state`."],
   "admin/state-stale": [
     "surface",
-    "The owner's state is missing or outdated and may lack a removal, so nobody is admitted. Pass the current `state`, or run `remuda stream confirm-members`.",
+    "The owner's state is missing or outdated and may lack a removal, so nobody is admitted. Pass the current `state`, as --state or REMUDA_STATE for a command. If it is gone, run `remuda stream confirm-members`.",
   ],
   "admin/stream-closed": [
     "surface",
@@ -68,3 +68,14 @@ export function adminError(code: keyof typeof CODES, details = "", cause?: unkno
   const [remedy, meaning] = CODES[code];
   return new RemudaError({ code, remedy, meaning, details }, cause === undefined ? undefined : { cause });
 }
+
+/** A rejection handler that turns the errors with these codes into null, and throws all others. */
+export function nullFor(...codes: string[]): (thrown: unknown) => null {
+  return (thrown) => {
+    if (codes.includes(RemudaError.from(thrown).code)) return null;
+    throw thrown;
+  };
+}
+
+/** Gives null if the provider cannot serve a stream. */
+export const nullIfLost = nullFor("admin/no-stream", "admin/stream-lost", "admin/stream-quarantined");

@@ -1,6 +1,6 @@
 /// <reference types="node" />
 /** Stream state in a folder, shared safely by servers and the command line. */
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lockFile } from "../node/file-lock.js";
 import { adminError } from "./error.js";
@@ -18,19 +18,27 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
      * Of two writers, one therefore loses its draft or sees the other's value, however long either pauses.
      */
     async compareAndSet(key, expected, value) {
-      const prefix = `${key}.json.draft-`;
-      const draft = prefix + crypto.randomUUID();
-      const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
+      // A folder of their own spares each write a listing of every key.
+      const [drafts, draft] = [`${file(key)}.drafts`, crypto.randomUUID()];
+      const remove = (name: string): Promise<void> => rm(join(drafts, name), { force: true });
+      const write = async (): Promise<boolean> => {
+        await mkdir(drafts, { recursive: true });
+        await writeFile(join(drafts, draft), value, { flush: true });
+        for (const name of await readdir(drafts)) if (name !== draft) await remove(name);
+        if ((await get(key)) !== expected) return false;
+        await rename(join(drafts, draft), file(key));
+        return true;
+      };
       await mkdir(folder, { recursive: true });
       try {
-        await writeFile(join(folder, draft), value, { flush: true });
-        for (const name of await readdir(folder)) if (name.startsWith(prefix) && name !== draft) await remove(name);
-        if ((await get(key)) !== expected) return false;
-        const isStored = await rename(join(folder, draft), file(key)).then(() => true, ifMissing(false));
+        // Another writer has removed the draft or its folder.
+        const isStored = await write().catch(ifMissing(false));
         if (isStored) await syncFolder(folder);
         return isStored;
       } finally {
         await remove(draft);
+        // The folder stays while another writer has a draft in it.
+        await Promise.allSettled([rmdir(drafts)]);
       }
     },
     async lock(key, task) {

@@ -6,6 +6,10 @@ import { adminError } from "./error.js";
 import type { StreamState } from "./state.js";
 import type { StreamRecord } from "./types.js";
 
+export function isClosed({ status }: StreamRecord): boolean {
+  return status === "closed" || status === "data-expired";
+}
+
 /** Whether the state may lack a removal. Read `stream` before `state`, so that a removal in progress is accounted for. */
 export function isStale(state: StreamState, stream: StreamRecord): boolean {
   if (state.isStale) return true;

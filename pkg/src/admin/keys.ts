@@ -9,7 +9,7 @@ export interface OwnerKeys {
   owner: string;
   /** The Ed25519 seed that signs grants. */
   adminSeed: string;
-  /** Replaced admin seeds. Each signs for a stream only until `rotateAdminKey` has run on that stream. */
+  /** Replaced admin seeds. Each signs for a stream only until `rotateAdminKey` has run on that stream. Earlier backups and absent devices still need them. */
   earlierAdminSeeds?: string[];
   /** Rotation keys and data keys derive from it and the stream id (§9.2). */
   root: string;
@@ -57,6 +57,10 @@ export function checkSecret(secret: string, name: string, digits = 64): string {
 
 export function publicKeyHex(key: string | Uint8Array, name: string): string {
   return toId(ArrayBuffer.isView(key) ? bytesToHex(key) : key, name);
+}
+
+export async function sha256Hex(text: string): Promise<string> {
+  return bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
 }
 
 /** HMAC-SHA-256, in hexadecimal. */

@@ -1,4 +1,5 @@
 /** Moving an application to another stream or provider (§16.1). */
+import { inheritLanes } from "../access/lineage.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
@@ -8,9 +9,13 @@ import { defaultConfig, keepsHistory } from "./config.js";
 import { withCopyLease } from "./copy-lease.js";
 import { UNKNOWN_PLACES } from "./copy-places.js";
 import { type Copied, type CopyOptions, copyStream, countStream, withFiles } from "./copy-stream.js";
+import { deleteBeforeCopy } from "./deleted-documents.js";
 import { retentionOf } from "./facts.js";
-import { requireCurrent } from "./generation.js";
+import { isClosed, requireCurrent } from "./generation.js";
+import { manage } from "./open.js";
 import { revoke } from "./revocation.js";
+import { inheritConfigured } from "./settings.js";
+import { requireInCharge, requireNotDeleted } from "./standing.js";
 import type { MigrationResult, StreamState } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 import { succeed } from "./succession.js";
@@ -37,15 +42,28 @@ type Migration = NonNullable<StreamState["migration"]>;
  * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
  * Progress is saved in the state of `from`. After any failure, call it again. A second call waits for the first.
  */
-export async function migrateStream(options: MigrateOptions): Promise<MigrationResult> {
-  await checkOptions(options);
-  if (options.dryRun) return countStream(options.from, "migration", options);
-  return withCopyLease(options.from.state, options, (signal) => runSteps({ ...options, signal }));
+export async function migrateStream(given: MigrateOptions): Promise<MigrationResult> {
+  await checkOptions(given);
+  const [from, to] = await Promise.all([streamOf(given.from), streamOf(given.to)]);
+  const options = { ...given, from, to, redirect: () => given.redirect(given.to) };
+  if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
+  if (options.dryRun) return countStream(from, "migration", options);
+  given.from.isMigrationSource = true;
+  return withCopyLease(from.state, options, (signal) => runSteps({ ...options, signal }));
+}
+
+/** The stream that a handle stands for now. The migration stays with it. */
+async function streamOf(handle: StreamAdmin): Promise<StreamAdmin> {
+  const { owner } = await handle.selected();
+  await owner.requireKnown();
+  requireNotDeleted(await owner.state.load());
+  return manage(owner.with(undefined), (await owner.read()).stream);
 }
 
 async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
-  await inheritRetention(options);
+  await to.owner.directory.inherit(from.owner.directory);
+  await inheritSettings(options);
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
@@ -54,8 +72,9 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
       return migration;
     }
     const { stream } = await from.read();
-    const started: Migration = { target: to.streamId, step: "copy" };
+    const started: Migration = { target: to.streamId, node: to.owner.chain.node, step: "copy" };
     await revoke(from.owner, change, (state) => {
+      requireInCharge(state);
       requireCurrent(state, stream);
       state.migration = started;
     });
@@ -63,21 +82,25 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   });
   const advance = (step: Migration["step"]): Promise<void> =>
     from.state.change((state) => {
+      requireNotDeleted(state);
       state.migration = Object.assign(progress, { step });
     });
   if (!progress.result) {
     if ((await from.state.load()).authors) await enableAuthors(to.state, true);
+    await deleteBeforeCopy(from.owner, from.owner);
     ({ result: progress.result, places: progress.places } = await copyData(options));
     await advance("redirect");
   }
   if (progress.step === "redirect") {
+    // `configure` may have run during the copy.
+    await inheritSettings(options, "again");
     // Only the default copy maps lanes.
     await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
     await abortable(options, () => redirect(to));
     await advance("close");
   }
   if (progress.step === "close") {
-    if ((await from.read()).stream.status !== "closed") await from.closeStream();
+    if (!isClosed((await from.read()).stream)) await from.submit({ type: "CloseStream", streamId: from.streamId });
     await advance("done");
   }
   return progress.result;
@@ -85,8 +108,8 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
 
 /** Lets clients back into a stream whose migration failed while copying. */
 export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Promise<void> {
-  return abortable(options, () =>
-    from.state.change((state) => {
+  return abortable(options, async () =>
+    (await from.selected()).state.change((state) => {
       if (state.migration && state.migration.step !== "copy")
         throw invalid("from", "still copying", `at the step ${state.migration.step}`);
       delete state.migration;
@@ -107,11 +130,12 @@ async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }
     throw invalid("copy", "a function for streams of different classes", copy);
 }
 
-/** A target with the default retention would drop a history that the source keeps. */
-async function inheritRetention({ from, to, signal }: MigrateOptions): Promise<void> {
+/** The target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
+async function inheritSettings({ from, to, signal }: MigrateOptions, again?: "again"): Promise<void> {
   const state = await from.state.load();
-  if (state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
+  if (!again && state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
   const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
+  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(state, to.owner, target);
   const [retentionMs, targetMs] = [retentionOf(state, source), retentionOf(await to.state.load(), target)];
   const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
   if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
@@ -122,7 +146,7 @@ async function copyData(options: MigrateOptions): Promise<Copied> {
   const { from, to, copy } = options;
   if (!copy) return copyStream(from, to, "migration", options);
   {
-    await using source = await from.connect();
+    await using source = inheritLanes(await from.owner.connect(undefined, true), await from.owner.predecessors());
     await using target = await to.owner.connect(undefined, true);
     await abortable(options, () => copy(source, target));
   }

@@ -1,10 +1,9 @@
 /** The streams that have had one name. The record outlasts their provider, and leads from the name to a successor. */
-import { bytesToHex } from "../common/hex.js";
+import type { Chain } from "./chain.js";
 import { toNumbers } from "./config.js";
 import { adminError } from "./error.js";
-import { checkOwnerKeys, type OwnerKeys } from "./keys.js";
-import type { Platform } from "./platform.js";
-import { openState, type StateFile, type StateStore } from "./state.js";
+import type { StateFile } from "./state.js";
+import type { StateList } from "./state-list.js";
 import type { StreamClass, StreamRecord } from "./types.js";
 
 export interface NamedStream {
@@ -16,19 +15,32 @@ export interface NamedStream {
   isSuccessor?: boolean;
   /** The latest URLs under which it was opened. Releases up to 0.3.0 stored none. */
   nodes?: string[];
+  /** Recognises the operator token with which it was last opened. */
+  tokenDigest?: string;
 }
 
 export interface StartedRecovery {
+  /** The stream that is copied. */
   source: NamedStream;
+  /** The stream that is replaced, if the provider has only an earlier one. */
+  replaces?: string;
   isLost: boolean;
   /** Sixteen hexadecimal digits. */
   successorNonce: string;
+  /** The number from which the nonce derives. Release 0.4.0 stored none. */
+  salt?: number;
 }
 
 export interface NameState {
+  /** The name as `createStream` first got it. Names with one normal form share a stream id, so only this one may use it. */
+  spelling?: string;
   /** Oldest first. */
   streams?: NamedStream[];
   recovery?: StartedRecovery;
+  /** The ids of all streams into which a recovery has begun to copy. */
+  copies?: string[];
+  /** The last recovery of all tenants that has finished with this one. */
+  recoveredIn?: string;
 }
 
 const MAX_NODES = 8;
@@ -36,45 +48,52 @@ const MAX_NODES = 8;
 const countSuccessors = (streams: NamedStream[] = []): number => streams.filter((it) => it.isSuccessor).length;
 
 export class NameRecord {
-  private constructor(private readonly file: StateFile) {}
-
-  static async open(
-    platform: Platform,
-    { keys, name, state }: { keys: OwnerKeys; name: string; state?: StateStore | string },
-  ): Promise<NameRecord> {
-    const text = `remuda/name-record/v1\n${checkOwnerKeys(keys).owner}\n${name.normalize()}`;
-    const key = bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
-    return new NameRecord(openState(platform, state, key));
-  }
+  constructor(
+    readonly file: StateFile,
+    readonly name: string,
+    private readonly allNames: StateList,
+  ) {}
 
   static describe(context: string, { streamId, deliveryClass, encrypted, config }: StreamRecord): NamedStream {
     return { context, streamId, class: deliveryClass, encrypted, config: toNumbers(config) };
   }
 
+  /** Throws `admin/stream-exists` if the record belongs to another spelling of the name. */
   async streams(): Promise<NamedStream[]> {
-    return (await this.file.load()).streams ?? [];
+    const { spelling = this.name, streams = [] } = await this.file.load();
+    requireSameName(spelling, this.name);
+    return streams;
   }
 
-  /** The id of the latest successor on this chain, if there is one. */
-  async successor(context: string): Promise<string | undefined> {
-    return (await this.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1)?.streamId;
+  /** Reserves the record for this spelling. */
+  async claim(): Promise<void> {
+    const spelling =
+      (await this.file.load()).spelling ?? (await this.file.change((state) => (state.spelling ??= this.name)));
+    requireSameName(spelling, this.name);
   }
 
-  /** Writes only if the stream or its URL is new, or its configuration has changed. */
-  async add(
-    context: string,
-    record: StreamRecord,
-    { node, isSuccessor }: { node: string; isSuccessor: boolean },
-  ): Promise<void> {
+  /** The name as it was claimed. */
+  async spelling(): Promise<string> {
+    return (await this.file.load()).spelling ?? this.name;
+  }
+
+  /** Writes only if the stream, its URL or its token is new, or its configuration has changed. */
+  async add(chain: Chain, record: StreamRecord, isSuccessor: boolean): Promise<void> {
     const known = await this.streams();
     const earlier = known.find(({ streamId }) => streamId === record.streamId)?.nodes ?? [];
-    const nodes = [...new Set([...earlier, node])].slice(-MAX_NODES);
-    const entry = { ...NameRecord.describe(context, record), nodes, ...(isSuccessor && { isSuccessor }) };
+    const entry = {
+      ...NameRecord.describe(await chain.context(), record),
+      nodes: [...new Set([...earlier, chain.node])].slice(-MAX_NODES),
+      tokenDigest: await chain.tokenDigest(record.streamId),
+      ...(isSuccessor && { isSuccessor }),
+    };
     const withEntry = (streams: NamedStream[] = []): NamedStream[] =>
       streams.some(({ streamId }) => streamId === entry.streamId)
         ? streams.map((it) => (it.streamId === entry.streamId ? { ...it, ...entry } : it))
         : [...streams, entry];
     if (JSON.stringify(withEntry(known)) === JSON.stringify(known)) return;
+    // Only this release writes digests, and it lists the name first.
+    if (!known.some(({ tokenDigest }) => tokenDigest)) await this.allNames.add(this.name.normalize());
     await this.file.change((state) => {
       state.streams = withEntry(state.streams);
     });
@@ -98,9 +117,23 @@ export class NameRecord {
     });
   }
 
+  addCopy(streamId: string): Promise<void> {
+    return this.file.change((state) => {
+      state.copies = [...new Set([...(state.copies ?? []), streamId])];
+    });
+  }
+
   finish(): Promise<void> {
     return this.file.change((state) => {
       delete state.recovery;
     });
   }
+}
+
+/** The message escapes both names, because they may look the same. */
+export function requireSameName(stored: string, given: string): void {
+  const escaped = (name: string): string =>
+    JSON.stringify(name).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  if (stored !== given)
+    throw adminError("admin/stream-exists", `${escaped(given)} would share the stream of ${escaped(stored)}`);
 }

@@ -1,22 +1,22 @@
-/** Creating and opening a stream as its owner. */
+/** Resolving a name to its stream, and opening that stream as its owner. */
 import { invalid, toId } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
 import { enableAuthors } from "./authors.js";
 import type { ChainOptions } from "./chain.js";
 import { Chain } from "./chain.js";
 import type { ConfigChanges } from "./config.js";
-import { changeConfig, defaultConfig, toNumbers } from "./config.js";
+import { create, wasDeleted } from "./create.js";
 import { adminError } from "./error.js";
 import { requireKind } from "./facts.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkOwnerKeys } from "./keys.js";
-import { markRemoved } from "./members.js";
-import { type NamedStream, NameRecord } from "./names.js";
-import { Owner } from "./owner.js";
+import { type NamedStream, requireSameName } from "./names.js";
+import { type Opening, Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
-import type { StateStore } from "./state.js";
+import { applyDeclared } from "./settings.js";
+import { findCurrentOf, requireNotDeleted, type StoredStream } from "./standing.js";
+import { isBlank, type StateStore } from "./state.js";
 import { StreamAdmin } from "./stream.js";
-import { rediscover } from "./succession.js";
+import { rediscover } from "./successor-link.js";
 import type { StreamClass, StreamRecord, Whole } from "./types.js";
 
 /** What an owner needs to manage a stream: the provider's address, the owner keys and a store for members. */
@@ -46,7 +46,7 @@ export interface CreateStreamOptions extends OwnerOptions {
   class?: StreamClass;
   /** Defaults to false. */
   encrypted?: boolean;
-  /** Applies to a new stream only. Use `configure` afterwards. */
+  /** An existing stream gets the fields that have changed since the last start. Until then, `configure` overrides them. */
   config?: ConfigChanges;
   /** The provider's account address. Defaults to the registry's. */
   provider?: string;
@@ -54,84 +54,126 @@ export interface CreateStreamOptions extends OwnerOptions {
   priceQuote?: Uint8Array;
 }
 
+/** The stream set that opens a stream. */
+export interface SetMembership {
+  startedAtMs: number;
+  guard: NonNullable<Opening["guard"]>;
+}
+
 export async function ownerNonce({ use }: Platform, name: string): Promise<bigint> {
   if (typeof name !== "string" || !name) throw invalid("name", "a string that is not empty", name);
   return use((wasm) => BigInt(`0x${wasm.nameDigest(name.normalize()).slice(0, 16)}`));
 }
 
-/** After a recovery, a name stands for the successor. */
-export async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
-  const chain = new Chain(platform, options);
-  const keys = checkOwnerKeys(options.keys);
-  if ("streamId" in options) return new Owner(chain, toId(options.streamId, "streamId"), keys, options.state);
+/** The owner of the stream that a name has at this provider before any recovery. */
+export async function findFirst(platform: Platform, options: OwnerOptions & { name: string }): Promise<Owner> {
+  const [chain, keys] = [new Chain(platform, options), checkOwnerKeys(options.keys)];
   const of = {
     owner: keys.owner,
     ownerNonce: await ownerNonce(platform, options.name),
     context: await chain.context(),
   };
-  const successor = await (await NameRecord.open(platform, options)).successor(of.context);
-  return new Owner(chain, successor ?? (await platform.use((wasm) => wasm.streamId(of))), keys, options.state);
+  return new Owner(chain, await platform.use((wasm) => wasm.streamId(of)), keys, options.state);
 }
 
-/** Finds a stream without reading its record, which a quarantined stream does not serve. */
-export async function locateStream(
-  platform: Platform,
-  options: LocateOptions,
-): Promise<{ chain: Chain; streamId: string }> {
-  const { chain, streamId } =
-    "streamId" in options
-      ? { chain: new Chain(platform, options), streamId: toId(options.streamId, "streamId") }
-      : await findOwner(platform, options);
-  // No record is read, so only the registry can show that this is the provider of `providerKey`.
-  await chain.registry();
-  return { chain, streamId };
+/** Resolves a name from the state alone, so it also works for a stream that the provider cannot serve. */
+export async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
+  if ("streamId" in options) {
+    const chain = new Chain(platform, options);
+    return new Owner(chain, toId(options.streamId, "streamId"), checkOwnerKeys(options.keys), options.state);
+  }
+  let owner = await findFirst(platform, options);
+  const [context, record] = [await owner.chain.context(), await owner.directory.record(options.name)];
+  const latest = (await record.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1);
+  if (latest) owner = owner.of(latest.streamId);
+  for (;;) {
+    const { successor, name = options.name.normalize() } = await owner.state.load();
+    // An owner nonce has only 64 bits of the name's digest.
+    requireSameName(name, options.name.normalize());
+    if (!successor) return owner;
+    owner = owner.of(successor);
+  }
 }
 
+/** A handle that stays with this stream. */
 export async function manage(owner: Owner, stream: StreamRecord): Promise<StreamAdmin> {
-  const { rotationKey } = await owner.publicKeys();
-  await owner.adminSeed(stream);
-  if (stream.encrypted && stream.rotationKey !== rotationKey) throw adminError("admin/wrong-key", "`keys.root`");
+  await owner.requireKeys(stream);
   await owner.pin(stream);
   return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
 }
 
-export function isClosed({ status }: StreamRecord): boolean {
-  return status === "closed" || status === "data-expired";
-}
-
-/** Records the stream under its name, so that it can be recovered without its provider. */
-async function manageNamed(
-  owner: Owner,
-  stream: StreamRecord,
-  options: OpenStreamOptions,
-  isSuccessor = false,
-): Promise<StreamAdmin> {
-  const admin = await manage(owner, stream);
-  if (wantsAuthors(options)) await enableAuthors(owner.state, false);
-  if ("streamId" in options) return admin;
-  const names = await NameRecord.open(owner.chain.platform, options);
-  await names.add(admin.context, stream, { node: owner.chain.node, isSuccessor });
-  const successor = isClosed(stream) ? await rediscover(owner, stream) : null;
-  return successor ? manageNamed(successor, (await successor.read()).stream, options, true) : admin;
-}
-
 export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
+  const state = await owner.state.load();
+  requireNotDeleted(state);
   const { stream } = await owner.read();
   const known = "streamId" in options ? undefined : await knownStream(owner, options);
   // The first answer for a stream is pinned, so it must fit what the name has stood for.
-  if (known && !(await owner.state.load()).facts) requireKind(known, stream);
-  await inheritRemovals(owner, known);
-  return manageNamed(owner, stream, options);
+  if (known && !state.facts) requireKind(known, stream);
+  return open(owner, stream, opening(platform, options), known?.streamId === owner.streamId);
 }
 
-export async function createStream(platform: Platform, options: CreateStreamOptions): Promise<StreamAdmin> {
+export async function createStream(
+  platform: Platform,
+  options: CreateStreamOptions,
+  set?: SetMembership,
+): Promise<StreamAdmin> {
+  const startedAtMs = set?.startedAtMs ?? Date.now();
+  const how = opening(platform, options, { config: options?.config, startedAtMs, set });
   const owner = await findOwner(platform, options);
-  const known = await knownStream(owner, options);
-  const isKnown = known?.streamId === owner.streamId;
-  const stream = await create(owner, await ownerNonce(platform, options.name), options, isKnown);
-  await inheritRemovals(owner, known);
-  return manageNamed(owner, stream, options);
+  const isKnown = (await knownStream(owner, options))?.streamId === owner.streamId;
+  const current = isKnown ? undefined : await findElsewhere(owner, options.name);
+  if ((current?.state ?? (await owner.state.load())).isDeleted) throw wasDeleted(owner.streamId);
+  const awaits = current?.streamId === owner.streamId ? undefined : current?.streamId;
+  const stream = await create(owner, await ownerNonce(platform, options.name), options, {
+    isKnown,
+    awaits,
+    startedAtMs,
+  });
+  return open(owner, stream, how, isKnown);
+}
+
+/** A state that has no record of the stream stays unchanged, until it admits or confirms a member. */
+async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: boolean): Promise<StreamAdmin> {
+  const owner = found.with(how);
+  const successor = how.isByName ? await rediscover(owner, stream) : null;
+  if (successor) return open(successor, (await successor.read()).stream, how, false);
+  await owner.requireKeys(stream);
+  if (isKnown || !owner.state.isDurable || !isBlank(await owner.state.load())) await owner.register(stream);
+  return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+}
+
+/** `code` is given for `createStream`, whose options describe the stream. */
+function opening(
+  platform: Platform,
+  options: OpenStreamOptions,
+  code?: { config: ConfigChanges | undefined; startedAtMs: number; set: SetMembership | undefined },
+): Opening {
+  const { authors = false, state } = { ...options };
+  if (typeof authors !== "boolean") throw invalid("authors", "true or false", authors);
+  if (authors && state === undefined)
+    throw invalid("state", "set with `authors`, so that certificates outlast this process", undefined);
+  return {
+    isByName: !("streamId" in { ...options }),
+    needsOwnState: authors || code?.set !== undefined,
+    guard: code?.set?.guard,
+    async record(owner, stream) {
+      if (authors) await enableAuthors(owner.state, false);
+      if ("streamId" in options) return;
+      const [name, record] = [options.name.normalize(), await owner.directory.record(options.name)];
+      if (code) await record.claim();
+      const stored = await owner.state.load();
+      if (stored.name !== name || stored.creations)
+        await owner.state.change((state) => {
+          state.name ??= name;
+          requireSameName(state.name, name);
+          delete state.creations;
+        });
+      await record.add(owner.chain, stream, stream.ownerNonce !== (await ownerNonce(platform, name)));
+      if (code?.set && stored.indexedMembers === undefined) await owner.directory.enlist(owner.state, name);
+      if (code) await applyDeclared(owner, stream, code.config, code.startedAtMs);
+    },
+  };
 }
 
 /**
@@ -140,105 +182,21 @@ export async function createStream(platform: Platform, options: CreateStreamOpti
  */
 async function knownStream(owner: Owner, options: OwnerOptions & { name: string }): Promise<NamedStream | undefined> {
   const { chain, streamId } = owner;
-  const streams = await (await NameRecord.open(chain.platform, options)).streams();
+  const streams = await (await owner.directory.record(options.name)).streams();
   const own = streams.find((it) => it.streamId === streamId);
-  if (own) return own;
+  // A recovery lists its successor a moment after it has linked to it.
+  if (own || (await owner.state.load()).redirection) return own;
   // Without a stored URL, only a pinned key shows that the caller means another provider.
   const lost = streams.filter(({ nodes }) => nodes?.includes(chain.node) ?? !options.providerKey).at(-1);
   if (!lost) return streams.at(-1);
   throw adminError("admin/stream-lost", `the name stands for ${lost.streamId}, but ${chain.node} gives it ${streamId}`);
 }
 
-/** A stream that takes a name at another provider admits nobody who was removed under that name. */
-async function inheritRemovals(owner: Owner, known: NamedStream | undefined): Promise<void> {
-  if (!known || known.streamId === owner.streamId) return;
-  const { members, isListOnly } = await owner.of(known.streamId).state.load();
-  await owner.state.change((state) => {
-    for (const { user, isRemoved } of members)
-      if (isRemoved && !state.members.some((member) => member.user === user)) markRemoved(state, user);
-    if (isListOnly) state.isListOnly = true;
-  });
-}
-
-/** Creates or opens the stream of an owner nonce. No name leads to it yet. */
-export async function createByNonce(
-  sibling: Owner,
-  nonce: bigint,
-  options: Omit<CreateStreamOptions, "name">,
-): Promise<StreamAdmin> {
-  const { chain } = sibling;
-  const of = { owner: checkOwnerKeys(options.keys).owner, ownerNonce: nonce, context: await chain.context() };
-  const owner = sibling.of(await chain.platform.use((wasm) => wasm.streamId(of)));
-  return manage(owner, await create(owner, nonce, options));
-}
-
-function wantsAuthors({ authors = false }: Pick<OwnerOptions, "authors">): boolean {
-  if (typeof authors !== "boolean") throw invalid("authors", "true or false", authors);
-  return authors;
-}
-
-/** Remuda's provider tells a deleted stream from a lost one. */
-export async function isDeleted({ chain, streamId }: Owner): Promise<boolean> {
-  const saysDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
-  return !chain.isIndependent && chain.operate("GET", `/streams/${streamId}`).then(() => false, saysDeleted);
-}
-
-/** The error for a stream that has existed. */
-async function whyMissing(owner: Owner): Promise<RemudaError> {
-  const { streamId } = owner;
-  return (await isDeleted(owner))
-    ? adminError("admin/refused", `The stream ${streamId} was deleted. Use another name or owner nonce.`)
-    : adminError("admin/stream-lost", streamId);
-}
-
-/** `isKnown` says that the stream has existed, so it must not be created again. */
-async function create(
-  owner: Owner,
-  nonce: bigint,
-  options: Omit<CreateStreamOptions, "name">,
-  isKnown = false,
-): Promise<StreamRecord> {
-  const { class: deliveryClass = "fast", encrypted = false } = options;
-  if (deliveryClass !== "fast" && deliveryClass !== "standard")
-    throw invalid("class", '"fast" or "standard"', deliveryClass);
-  const config = changeConfig(defaultConfig(deliveryClass), options.config);
-  let isCreated = false;
-  if (!(await owner.chain.find(owner.streamId))) {
-    const { redirection, members } = await owner.state.load();
-    if (isKnown || redirection || members.length > 0) throw await whyMissing(owner);
-    if (wantsAuthors(options)) await enableAuthors(owner.state, true);
-    const { adminKey, rotationKey } = await owner.publicKeys();
-    const creating = owner.submit({
-      type: "CreateStream",
-      ownerNonce: nonce,
-      initialEscrow: options.initialEscrow ?? 0,
-      adminKey,
-      rotationKey: encrypted ? rotationKey : null,
-      deliveryClass,
-      encrypted,
-      provider: options.provider ?? (await owner.chain.registry()).provider,
-      config,
-      priceQuote: options.priceQuote ?? null,
-    });
-    // Another process may have been first, or only the answer was lost.
-    isCreated = await creating.then(
-      () => true,
-      async (thrown: unknown) => ((await owner.chain.find(owner.streamId)) ? false : Promise.reject(thrown)),
-    );
+/** The stream that has the name now, at any provider, under these keys or those that they have replaced. */
+async function findElsewhere({ directory }: Owner, name: string): Promise<StoredStream | undefined> {
+  for (const keys of [directory, ...(await directory.earlier())]) {
+    const current = await findCurrentOf(directory, await (await keys.record(name)).streams());
+    if (current) return current;
   }
-  const { stream } = await owner.read();
-  if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
-    throw adminError(
-      "admin/stream-exists",
-      `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
-    );
-  }
-  // State without a configuration, for instance after its loss, takes the provider's if the caller confirms the retention.
-  const isConfirmed =
-    options.config?.retentionMs !== undefined && Number(config.retentionMs) === Number(stream.config.retentionMs);
-  if (isCreated || (isConfirmed && !(await owner.state.load()).config))
-    await owner.state.change((state) => {
-      state.config ??= toNumbers(isCreated ? config : stream.config);
-    });
-  return stream;
+  return undefined;
 }

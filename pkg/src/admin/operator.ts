@@ -1,4 +1,5 @@
 /** The operator routes of Remuda's provider. They take the operator token, and are not part of CIP-39. */
+import { RemudaError } from "../common/error.js";
 import type { Chain } from "./chain.js";
 import { adminError } from "./error.js";
 import type { StreamClass } from "./types.js";
@@ -29,6 +30,8 @@ export interface StreamUsage {
   /** The size of the stream's database files. */
   diskBytes: number;
   lanes: number;
+  /** @internal Absent on a provider of release 0.4.0. */
+  deletedLanes?: number;
   sessions: number;
 }
 
@@ -40,7 +43,7 @@ export interface Backup {
   skipped: string[];
 }
 
-interface Target {
+export interface Target {
   chain: Chain;
   streamId: string;
 }
@@ -56,6 +59,12 @@ export async function readUsage({ chain, streamId }: Target): Promise<StreamUsag
 
 export async function deleteStream({ chain, streamId }: Target): Promise<void> {
   await chain.operate("DELETE", `/streams/${streamId}`, undefined, SLOW_TIMEOUT_MS);
+}
+
+/** Remuda's provider tells a deleted stream from a lost one. */
+export async function isDeletedAtProvider({ chain, streamId }: Target): Promise<boolean> {
+  const saysDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
+  return !chain.isIndependent && chain.operate("GET", `/streams/${streamId}`).then(() => false, saysDeleted);
 }
 
 /** Returns the time by which the lanes' last records have left the disk. */

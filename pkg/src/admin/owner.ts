@@ -1,32 +1,46 @@
 /** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
 import type { OwnerFacts, Predecessor, Redirection } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { DataKey } from "../cbqs/types.js";
-import { RemudaError } from "../common/error.js";
-import { bytesToHex, hexToBytes } from "../common/hex.js";
+import type { DataKey, KeyBatch } from "../cbqs/types.js";
+import { bytesToHex } from "../common/hex.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey } from "../keys/holder-key.js";
 import { Certificates } from "./authors.js";
+import { CertificateCopies } from "./certificate-copies.js";
 import type { Chain } from "./chain.js";
-import { TIMEOUT_MS } from "./chain.js";
+import { Directory } from "./directory.js";
 import { adminError } from "./error.js";
 import { type PinnedFacts, pin, requireFacts } from "./facts.js";
+import { isClosed } from "./generation.js";
 import { memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkSecret, deriveSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
-import { openState, type StateFile, type StateStore, type StreamState } from "./state.js";
+import { unknownStream } from "./standing.js";
+import { isBlank, type StateFile, type StateStore, type StreamState, toStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
-/** A new client meets these until it has read the key stream to its end, which the protocol does not announce. */
-const BEHIND = ["encryption/membership-unknown", "provider/invalid-key-batch", "verify/key-batch-predecessor"];
 /** An answer with this many data keys is larger than a client accepts. */
 const MAX_KEY_GENERATION = 65_536n;
 
+/** How the application has opened a stream. It also applies to the stream's successors. */
+export interface Opening {
+  isByName: boolean;
+  /** Certificates and the removals of a stream set are only in the state, so no second state may admit members. */
+  needsOwnState: boolean;
+  /** Throws for a user whom a stream set has removed. */
+  guard: ((user: string) => Promise<void>) | undefined;
+  /** Stores the name and the options in the state. */
+  record(owner: Owner, stream: StreamRecord): Promise<void>;
+}
+
 export class Owner {
+  readonly directory: Directory;
+  #isRegistered = false;
+  readonly #tags = new Map<string, Promise<string>>();
   readonly #keys: OwnerKeys;
   readonly state: StateFile;
   #certificates: Certificates | undefined;
@@ -39,14 +53,57 @@ export class Owner {
     readonly streamId: string,
     keys: OwnerKeys,
     private readonly store: StateStore | string | undefined,
+    readonly opening?: Opening,
   ) {
     this.#keys = keys;
-    this.state = openState(chain.platform, store, streamId);
+    this.directory = new Directory(toStore(chain.platform, store), keys.owner);
+    this.state = this.directory.stream(streamId);
   }
 
   /** The same owner, for another stream. */
   of(streamId: string): Owner {
-    return new Owner(this.chain, streamId, this.#keys, this.store);
+    return new Owner(this.chain, streamId, this.#keys, this.store, this.opening);
+  }
+
+  async ofNonce(ownerNonce: bigint): Promise<Owner> {
+    const of = { owner: this.#keys.owner, ownerNonce, context: await this.chain.context() };
+    return this.of(await this.chain.platform.use((wasm) => wasm.streamId(of)));
+  }
+
+  /** The same stream, as the application has opened it. */
+  with(opening: Opening | undefined): Owner {
+    return Object.assign(new Owner(this.chain, this.streamId, this.#keys, this.store, opening), { state: this.state });
+  }
+
+  /** Stores the stream's facts, name and options. Later calls return false, unless the state `isGone`. */
+  async register(stream: StreamRecord, isGone = false): Promise<boolean> {
+    if (this.#isRegistered && !isGone) return false;
+    await this.pin(stream);
+    await this.opening?.record(this, stream);
+    this.#isRegistered = true;
+    return true;
+  }
+
+  /** Throws `admin/state-stale` for a state that has never had the stream. A change would not reach the state that does. */
+  async requireKnown(): Promise<void> {
+    if (!this.#isRegistered && this.state.isDurable && isBlank(await this.state.load()))
+      throw unknownStream(this.streamId);
+  }
+
+  /** Throws `admin/wrong-key` unless the keys are those that the stream names. */
+  async requireKeys(stream: StreamRecord): Promise<void> {
+    await this.adminSeed(stream);
+    await this.requireRoot(stream);
+  }
+
+  async requireRoot({ encrypted, rotationKey }: StreamRecord): Promise<void> {
+    if (encrypted && rotationKey !== (await this.publicKeys()).rotationKey)
+      throw adminError("admin/wrong-key", "`keys.root`");
+  }
+
+  /** A secret in hexadecimal, which only the root can derive. */
+  derive(purpose: string): Promise<string> {
+    return deriveSecret(this.#keys.root, purpose);
   }
 
   /** The streams that this one has replaced, oldest first. */
@@ -70,7 +127,8 @@ export class Owner {
     if (this.#certificates) return this.#certificates;
     const seed = await deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
     const publicKey = await this.chain.platform.use((wasm) => wasm.publicKey(seed));
-    this.#certificates = new Certificates(this.streamId, this.state, { publicKey, privateKey: await signingKey(seed) });
+    const authority = { publicKey, privateKey: await signingKey(seed) };
+    this.#certificates = new Certificates(this.streamId, this.state, authority, new CertificateCopies(this));
     return this.#certificates;
   }
 
@@ -137,8 +195,7 @@ export class Owner {
   }
 
   async grant(stream: StreamRecord, request: GrantRequest, isOwner = false): Promise<Uint8Array> {
-    if (stream.status === "closed" || stream.status === "data-expired")
-      throw adminError("admin/stream-closed", this.streamId);
+    if (isClosed(stream)) throw adminError("admin/stream-closed", this.streamId);
     return issueGrant(
       this.chain.platform,
       { context: await this.chain.context(), stream, adminSeed: await this.adminSeed(stream), root: this.#keys.root },
@@ -152,7 +209,10 @@ export class Owner {
   /** The tag by which the provider knows a user of this stream. */
   memberTag(user: string): Promise<string> {
     const { root, adminSeed } = this.#keys;
-    return memberTag(checkSecret(root ?? adminSeed, root ? "root" : "adminSeed"), this.streamId, user);
+    const secret = checkSecret(root ?? adminSeed, root ? "root" : "adminSeed");
+    const tag = this.#tags.get(user) ?? memberTag(secret, this.streamId, user);
+    this.#tags.set(user, tag);
+    return tag;
   }
 
   async readKeyStream(): Promise<StreamRecord> {
@@ -168,23 +228,30 @@ export class Owner {
     return keys;
   }
 
-  /** A client in memory, with every verb and every data key. With `follower` it also follows the key stream. */
-  async connect(follower?: MemberKey, isOwner = false): Promise<Remuda> {
+  /** A client in memory, with every verb and every data key. With `follower` it also connects to the key stream. */
+  async connect(follower?: { memberKey: MemberKey; onlyPublishes: boolean }, isOwner = false): Promise<Remuda> {
     const { chain, streamId } = this;
     const { client } = chain.platform;
     const [state, holder, member] = await Promise.all([
       this.read(),
       generateHolderKey(),
-      follower ?? client.generateMemberKey(),
+      follower?.memberKey ?? client.generateMemberKey(),
     ]);
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
+    // A record that the application appends during a copy could miss it.
+    const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
+      const isLocked = !isOwner && !follower && (await this.state.load()).migration;
+      return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, isOwner);
+    };
     const endpoint = chain.plainEndpoint(state);
     const own = await this.state.load();
     const { authors } = own;
     // A client waits while the provider lacks its newest key. A rotation or a recovery must work on a restored provider.
     const keysFor = async ({ encryptionGeneration }: StreamRecord): Promise<DataKey[]> => {
       const { facts, migration } = await this.state.load();
-      const activated = BigInt(follower || migration ? 0 : (facts?.keyGeneration ?? 0));
+      // A publisher of keys reads no record.
+      if (follower) return this.dataKeys({ encryptionGeneration }, encryptionGeneration);
+      const activated = BigInt(migration ? 0 : (facts?.keyGeneration ?? 0));
       return this.dataKeys({
         encryptionGeneration: activated > encryptionGeneration ? activated : encryptionGeneration,
       });
@@ -198,11 +265,11 @@ export class Owner {
       providerKey: state.stream.providerSigningKey,
       facts: await this.clientFacts(own),
       signer: holder.privateKey,
-      grant: await this.grant(state.stream, request, isOwner),
+      grant: await grantFor(state.stream),
       renewGrant: async () => {
         const { stream } = await this.read();
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
-        return this.grant(stream, request, isOwner);
+        return grantFor(stream);
       },
       storage: "memory",
       laneNames: true,
@@ -211,7 +278,7 @@ export class Owner {
       ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
       ...(state.stream.encrypted && { dataKeys: await keysFor(state.stream) }),
       ...(follower && {
-        keyStream: { memberKey: follower, grant: await this.grant(await this.readKeyStream(), request) },
+        keyStream: { ...follower, grant: await this.grant(await this.readKeyStream(), request) },
       }),
     });
     if (authors) certificates?.attach(await connecting, authors);
@@ -229,35 +296,9 @@ export class Owner {
     }
   }
 
-  /** Encrypts a generation's data key to `memberKeys` on the key stream, and returns the provider's receipt. */
-  async publishKeys(generation: bigint, memberKeys: string[]): Promise<Uint8Array> {
-    const own = await this.chain.platform.client.generateMemberKey();
-    const batch = {
-      generation,
-      // A batch cannot be empty (§9.4), so without members it goes to a key that is thrown away.
-      recipients: memberKeys.length > 0 ? memberKeys.map(hexToBytes) : [own.publicKey],
-      dataKey: await this.#dataKey(generation),
-      rotationKey: await signingKey(await this.#rotationSeed()),
-    };
-    const remuda = await this.connect(own);
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    let obstacle = "no answer";
-    remuda.addEventListener("failure", ({ detail }) => {
-      obstacle = detail.failure.meaning;
-    });
-    try {
-      for (let delayMs = 20; ; delayMs = Math.min(delayMs * 2, 500)) {
-        await remuda.wait(delayMs);
-        try {
-          return await remuda.publishKeyBatch(batch, { signal });
-        } catch (thrown) {
-          if (signal.aborted) throw adminError("admin/unreachable", `the key batch was not published: ${obstacle}`);
-          if (!BEHIND.includes(RemudaError.from(thrown).code)) throw thrown;
-        }
-      }
-    } finally {
-      await remuda.close();
-    }
+  /** The data key of a generation, and the key that signs its batches. */
+  async batchKeys(generation: bigint): Promise<Pick<KeyBatch, "dataKey" | "rotationKey">> {
+    return { dataKey: await this.#dataKey(generation), rotationKey: await signingKey(await this.#rotationSeed()) };
   }
 
   #dataKey(generation: bigint): Promise<Uint8Array> {

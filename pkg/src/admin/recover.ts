@@ -4,27 +4,23 @@ import { RemudaError } from "../common/error.js";
 import { withCopyLease } from "./copy-lease.js";
 import { ALL_LOST } from "./copy-places.js";
 import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
-import { adminError } from "./error.js";
-import { retentionOf } from "./facts.js";
-import { isStale } from "./generation.js";
+import { type Creation, create } from "./create.js";
+import { deleteBeforeCopy } from "./deleted-documents.js";
+import { adminError, nullFor } from "./error.js";
+import { isClosed, isStale } from "./generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
-import { type NamedStream, NameRecord, type StartedRecovery } from "./names.js";
-import {
-  type CreateStreamOptions,
-  createByNonce,
-  findOwner,
-  isClosed,
-  manage,
-  type OwnerOptions,
-  openStream,
-  ownerNonce,
-} from "./open.js";
+import type { StartedRecovery } from "./names.js";
+import { findFirst, findOwner, manage, type OwnerOptions, openStream, ownerNonce } from "./open.js";
 import type { Owner } from "./owner.js";
 import type { Platform } from "./platform.js";
-import { revoke } from "./revocation.js";
-import { type MigrationResult, type StateFile, type StreamState, scratchStore } from "./state.js";
+import { findSource, needsCurrentKey } from "./recovery-source.js";
+import { revoke, submitAccounted } from "./revocation.js";
+import { configure, pick } from "./settings.js";
+import { requireNotDeleted, unknownStream } from "./standing.js";
+import { isBlank, type MigrationResult, type StreamState, scratchStore } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
-import { succeed, successorNonce } from "./succession.js";
+import { succeed } from "./succession.js";
+import { deriveLink, randomSalt, writeLink } from "./successor-link.js";
 import type { StreamRecord } from "./types.js";
 
 /** Options of `recoverStream`: the stream's name, and corrections to its member list. */
@@ -78,38 +74,52 @@ const NOTHING: MigrationResult = {
   incomplete: [],
 };
 
-/** Finds the stream to recover, and the members of its successor. */
-async function prepare(platform: Platform, options: RecoverOptions | DryRunOptions) {
+/** The limits that the copied records must fit. */
+const CAPACITIES = ["retainedBytesLimit", "maxLanes", "maxMessageBytes"];
+
+/**
+ * Finds the stream to copy, and the members of its successor.
+ * `current` has the owner's decisions. `owner` is an earlier stream if the backup predates a recovery or migration.
+ */
+export async function prepare(platform: Platform, options: RecoverOptions | DryRunOptions) {
   const { add, remove } = checkOptions(options);
-  const names = await NameRecord.open(platform, options);
+  const first = await findFirst(platform, options);
+  const names = await first.directory.record(options.name);
   const started = await names.recovery();
-  // Opening finds a successor that the state has forgotten.
-  if (!started) await openStream(platform, options).catch(skipLost);
+  // Opening finds a successor that the state has forgotten. The keys are checked against the source below.
+  const skipped = ["admin/no-stream", "admin/stream-lost", "admin/stream-quarantined", "admin/wrong-key"];
+  if (!started) await openStream(platform, options).catch(nullFor(...skipped));
   const successors = await names.successorCount();
-  const named = await findOwner(platform, options);
-  const isLost = options.lost === true || started?.isLost === true;
-  const source = started?.source ?? (await findSource(named, names, isLost));
-  const owner = named.of(source.streamId);
-  const file = owner.state;
+  const found = started ?? (await findSource(await findOwner(platform, options), names, options.lost === true));
+  const { source, replaces = source.streamId } = found;
+  const isLost = found.isLost || (started !== undefined && options.lost === true);
+  const owner = first.of(source.streamId);
+  const current = replaces === source.streamId ? owner : first.of(replaces);
   const record = isLost ? null : (await owner.read()).stream;
 
-  const draft = await file.load();
-  const plan = planFor(draft, record, add, remove);
+  const draft = await current.state.load();
+  requireNotDeleted(draft);
+  if (record && isBlank(draft) && add.length === 0) throw unknownStream(current.streamId);
+  if (record) await needsCurrentKey(owner, current, record);
+  const plan = planFor(draft, current === owner ? record : null, add, remove);
   // An aborted or concurrent run may finish meanwhile. Its successor must then not be replaced by an empty one.
-  const begin = async (): Promise<StartedRecovery> =>
-    started ?? names.begin({ source, isLost, successorNonce: successorNonce(source.streamId) }, successors);
-  return { add, remove, names, named, isLost, source, owner, file, record, draft, plan, begin };
+  const begin = async (): Promise<StartedRecovery> => {
+    const salt = randomSalt();
+    const { successorNonce } = await deriveLink(owner, salt);
+    return started ?? names.begin({ source, replaces, isLost, successorNonce, salt }, successors);
+  };
+  return { add, remove, names, first, isLost, source, owner, current, record, draft, plan, begin };
 }
 
 export async function forecastRecovery(platform: Platform, options: DryRunOptions): Promise<RecoveryForecast> {
   checkOptions(options);
   const state = scratchStore(platform, options.state as NonNullable<DryRunOptions["state"]>);
-  const { owner, file, record, plan } = await prepare(platform, { ...options, state });
+  const { owner, current, record, plan } = await prepare(platform, { ...options, state });
   // With this mark, the owner's client accepts a provider that is back at an earlier key.
-  const copied = await file.change((state) => {
+  await owner.state.change((state) => {
     state.migration ??= { target: "", step: "copy" };
-    return state.migration.result;
   });
+  const copied = (await current.state.load()).migration?.result;
   const isOpen = record !== null && !isClosed(record);
   const result = copied ?? (isOpen ? await countStream(await manage(owner, record), "recovery", options) : NOTHING);
   return { ...result, ...plan, lanes: {} };
@@ -120,30 +130,43 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   if ((await options.confirm(prepared.plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
   const recovery = await prepared.begin();
-  return withCopyLease(prepared.file, options, (signal) => runSteps(prepared, recovery, { ...options, signal }));
+  return withCopyLease(prepared.current.state, options, (signal) =>
+    runSteps(prepared, recovery, { ...options, signal }),
+  );
 }
 
 async function runSteps(
-  { add, remove, names, named, isLost, source, owner, file, draft, plan }: Awaited<ReturnType<typeof prepare>>,
+  { add, remove, names, first, isLost, source, owner, current, draft, plan }: Awaited<ReturnType<typeof prepare>>,
   recovery: StartedRecovery,
   options: RecoverOptions,
 ): Promise<Recovery> {
+  const file = current.state;
+  requireNotDeleted(await file.load());
   // An earlier call may have closed the stream meanwhile.
   const record = isLost ? null : (await owner.read()).stream;
+  const isOpen = record !== null && !isClosed(record);
+  // The backup may predate a `configure`. Its records must still fit until they are copied.
+  const room = pick(
+    source.config,
+    (field, value) => CAPACITIES.includes(field) && value > (draft.config?.[field] ?? 0),
+  );
+  const config = { ...source.config, ...draft.config, ...room };
   const authors = Boolean(draft.authors ?? options.authors);
-  const config = { ...((isLost && draft.config) || source.config), retentionMs: retentionOf(draft, source) };
-  const kind = { class: source.class, encrypted: source.encrypted, config, authors };
-  const to = await createByNonce(named, BigInt(`0x${recovery.successorNonce}`), { ...options, ...kind });
+  const kind = { ...options, class: source.class, encrypted: source.encrypted, config, authors };
+  const nonce = BigInt(`0x${recovery.successorNonce}`);
+  const successor = await first.ofNonce(nonce);
+  await names.addCopy(successor.streamId);
+  const to = await manage(successor, await create(successor, nonce, kind));
   const lock = (state: StreamState): void => {
+    requireNotDeleted(state);
     // A member who has joined since the list was shown stays, unless the list replaces stale state.
     if (state.isStale || state.isDoubted || !plan.admitsNew) confirmList(state, plan.members, false);
     for (const user of add) memberOf(state, user).isRemoved = false;
     for (const user of remove) markRemoved(state, user);
     if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
   };
-  const isOpen = record !== null && !isClosed(record);
-  // The old key is never used again, so it is not rotated.
-  await file.exclusive((change) => (isOpen ? revoke(owner, change, lock, { keepsKey: true }) : change(lock)));
+  if (isOpen) await lockOut(owner, current, record, current === owner ? lock : undefined);
+  if (!isOpen || current !== owner) await file.change(lock);
 
   let result = (await file.load()).migration?.result;
   if (!result) {
@@ -157,33 +180,60 @@ async function runSteps(
       }
       throw thrown;
     };
+    if (isOpen) await deleteBeforeCopy(owner, current);
     const copied = isOpen
-      ? await copyStream(await manage(owner, record), to, "recovery", options).catch(abandon)
+      ? await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options).catch(abandon)
       : { result: NOTHING, places: ALL_LOST };
     result = await file.change((state) => {
       state.migration = { target: to.streamId, step: "redirect", ...copied };
       return copied.result;
     });
   }
-  await redirect(owner, file, to, remove);
-  if (named.streamId !== source.streamId && named.streamId !== to.streamId)
-    await reserveName(named, to, { ...options, ...kind });
-  await names.add(to.context, (await to.read()).stream, { node: named.chain.node, isSuccessor: true });
-  if (isOpen) await owner.submit({ type: "CloseStream", streamId: owner.streamId });
+  await redirect(owner, current, to, { name: options.name.normalize(), config, remove });
+  if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
+  await names.add(first.chain, (await to.read()).stream, true);
+  if (isOpen) {
+    const { salt } = recovery;
+    if (salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, record, salt);
+    await owner.submit({ type: "CloseStream", streamId: owner.streamId });
+  }
   await names.finish();
   return { ...result, ...plan, stream: to };
+}
+
+/** Voids the grants of the stream that is copied. Its key is never used again, so it is not rotated. */
+async function lockOut(
+  owner: Owner,
+  current: Owner,
+  record: StreamRecord,
+  edit: ((state: StreamState) => void) | undefined,
+): Promise<void> {
+  const adminKey = await needsCurrentKey(owner, current, record);
+  const { streamId } = owner;
+  await owner.state.exclusive(async (change) => {
+    if (adminKey)
+      await submitAccounted(owner, change, {
+        type: "UpdateStream",
+        streamId,
+        adminKey,
+        bumpAuthorizationGeneration: true,
+      });
+    await revoke(owner, change, edit, { keepsKey: true });
+  });
 }
 
 /**
  * Leaves a closed stream under the name on a new provider. A server that loses its state would otherwise create an empty
  * stream there, and admit removed members to it. A server that started on the empty provider has created that stream already.
  */
-async function reserveName(named: Owner, to: StreamAdmin, options: CreateStreamOptions): Promise<void> {
-  await createByNonce(named, await ownerNonce(named.chain.platform, options.name), options);
-  await named.state.change((state) => {
+async function reserveName(first: Owner, to: StreamAdmin, options: Creation & { name: string }): Promise<void> {
+  const stream = await create(first, await ownerNonce(first.chain.platform, options.name), options);
+  await first.state.change((state) => {
     state.successor = to.streamId;
+    delete state.awaits;
   });
-  if (!isClosed((await named.read()).stream)) await named.submit({ type: "CloseStream", streamId: named.streamId });
+  await (await first.directory.record(options.name)).addCopy(first.streamId);
+  if (!isClosed(stream)) await first.submit({ type: "CloseStream", streamId: first.streamId });
 }
 
 function checkOptions({
@@ -207,26 +257,6 @@ function checkOptions({
   return lists;
 }
 
-async function findSource(named: Owner, names: NameRecord, isLost: boolean): Promise<NamedStream> {
-  const [context, known] = await Promise.all([named.chain.context(), names.streams()]);
-  const found = (await named.read().catch(skipLost))?.stream;
-  const record = found && !isClosed(found) ? found : null;
-  if (!record && !isLost)
-    throw adminError("admin/stream-lost", found ? "it is closed" : "it is missing or quarantined");
-  if (record && !isLost) return NameRecord.describe(context, record);
-  const source = known.filter(({ streamId }) => streamId !== record?.streamId).at(-1);
-  // A stream that has replaced another one by a recovery is not an accident.
-  const isInUse = known.some(({ streamId, isSuccessor }) => streamId === record?.streamId && isSuccessor);
-  if (source && !isInUse) return source;
-  if (record) throw invalid("lost", "unset, because the provider has the stream and its data can be copied", true);
-  throw adminError("admin/no-stream", "the state has no stream of this name either; check `state` and `keys`");
-}
-
-function skipLost(thrown: unknown): null {
-  if (/^admin\/(no-stream|stream-lost|stream-quarantined)$/.test(RemudaError.from(thrown).code)) return null;
-  throw thrown;
-}
-
 /** Changes `draft`. */
 function planFor(draft: StreamState, record: StreamRecord | null, add: string[], remove: string[]): RecoveryPlan {
   const admitsNew = !draft.isListOnly && !(record ? isStale(draft, record) : (draft.isStale ?? draft.isDoubted));
@@ -237,19 +267,34 @@ function planFor(draft: StreamState, record: StreamRecord | null, add: string[],
   return { members: users(false), removed: users(true), admitsNew };
 }
 
-/** From here on, every server that shares the state serves the successor. */
-async function redirect(owner: Owner, file: StateFile, to: StreamAdmin, remove: string[]): Promise<void> {
+/** From here on, every server that shares the state serves the successor. `config` is the one it was created with. */
+async function redirect(
+  source: Owner,
+  current: Owner,
+  to: StreamAdmin,
+  { name, config, remove }: { name: string; config: Record<string, number>; remove: string[] },
+): Promise<void> {
+  const decisions = ({ members, deletedLanes, config }: StreamState): string =>
+    JSON.stringify([members, deletedLanes, config]);
   for (let isDone = false; !isDone; ) {
-    const old = await file.load();
+    const old = await current.state.load();
     if (old.successor) {
       // Members may hold the successor's key already.
       for (const user of remove) await to.removeMember(user);
       return;
     }
-    await succeed(owner, old, to, true);
-    isDone = await file.change((state) => {
-      // A removal that was stored meanwhile must reach the successor too.
-      if (JSON.stringify(state.members) !== JSON.stringify(old.members)) return false;
+    const changes = pick(old.config ?? {}, (field, value) => value !== config[field]);
+    if (Object.keys(changes).length > 0) await configure(to.owner, changes);
+    await to.state.change((state) => {
+      Object.assign(state, { name, declared: old.declared, creations: undefined });
+    });
+    // Lane ids and places continue those of the stream that was copied.
+    const { redirection, deletedLanes } = await source.state.load();
+    await succeed(source, Object.assign({}, old, { name, redirection, deletedLanes }), to, true);
+    isDone = await current.state.change((state) => {
+      requireNotDeleted(state);
+      // A decision that was stored meanwhile must reach the successor too.
+      if (decisions(state) !== decisions(old)) return false;
       state.successor = to.streamId;
       return true;
     });

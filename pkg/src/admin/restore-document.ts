@@ -59,15 +59,14 @@ export function restoreDocument(
   options: Abortable = {},
 ): Promise<RestoredDocument> {
   return abortable(options, async () => {
-    const { owner, state } = checkStream(stream);
+    const { owner, state } = await checkStream(stream).selected();
     const { stream: record } = await owner.read();
     requireFast(record);
     if ((await state.load()).migration) throw adminError("admin/migrating");
     return owner.withClient(async (remuda) => {
       const { lane, existing } = await findDocument(owner, remuda, document);
-      await state.change((stored) => {
-        stored.deletedLanes &&= stored.deletedLanes.filter((id) => !existing.some((entry) => entry.lane === id));
-      });
+      if ((await state.load()).deletedLanes?.includes(lane))
+        throw adminError("admin/refused", `The lane ${lane} was deleted. Use another name.`);
       await reopenLanes(
         owner,
         existing.map((entry) => entry.lane),
@@ -90,7 +89,7 @@ export function readDocumentAt(
   options: Abortable = {},
 ): Promise<{ doc: Y.Doc; unreadable: Unreadable[]; hasGap: boolean }> {
   return abortable(options, async () => {
-    const { owner } = checkStream(stream);
+    const { owner } = await checkStream(stream).selected();
     if (!Number.isFinite(atMs)) throw invalid("atMs", "milliseconds since 1970", atMs);
     requireFast((await owner.read()).stream);
     return owner.withClient(async (remuda) => {

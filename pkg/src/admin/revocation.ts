@@ -4,6 +4,7 @@ import { RemudaError } from "../common/error.js";
 import { adminError } from "./error.js";
 import { noteAdminKey } from "./facts.js";
 import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "./generation.js";
+import { publishKeys } from "./key-batches.js";
 import type { Owner } from "./owner.js";
 import { placeRemovals } from "./removal-place.js";
 import type { Change, StreamState } from "./state.js";
@@ -45,7 +46,7 @@ export async function settle(owner: Owner, change: Change): Promise<void> {
       const instruction: Instruction = step.recipients
         ? {
             type: "ActivateKeyGeneration",
-            receipt: await owner.publishKeys(stream.encryptionGeneration + 1n, step.recipients),
+            receipt: await publishKeys(owner, stream.encryptionGeneration + 1n, step.recipients),
             bumpAuthorizationGeneration: true,
           }
         : { type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true };

@@ -1,19 +1,13 @@
 /**
- * The entries that a stream set adds to the owner's state: an index of names, and one entry for each removed user.
+ * The entry that a stream set adds to the owner's state for each removed user.
  *
- * An admission stores its member and then reads the user's entry. A removal writes that entry and then reads the
- * members. One of the two therefore sees the other, in any process.
+ * An admission stores its member, adds the name to the user's list and then reads the user's entry. A removal writes
+ * that entry and then reads the list. One of the two therefore sees the other, in any process.
  */
-import { invalid } from "../common/arguments.js";
-import { bytesToHex } from "../common/hex.js";
-import { checkOwnerKeys, type OwnerKeys } from "./keys.js";
+import type { Directory, Summary } from "./directory.js";
 import { markRemoved } from "./members.js";
-import { NameRecord } from "./names.js";
-import type { Platform } from "./platform.js";
-import { StateFile, type StateStore, type StreamState } from "./state.js";
-
-/** The index has this many entries, so that a new stream rewrites few names. It is part of the stored format. */
-const SHARDS = 64;
+import { movedTo } from "./standing.js";
+import type { StateFile, StreamState } from "./state.js";
 
 interface Removal {
   isRemoved: boolean;
@@ -23,45 +17,37 @@ interface Removal {
   unfinished: string[];
 }
 
-type Entry = StreamState & { names?: string[]; removal?: Removal };
+type Entry = StreamState & { removal?: Removal };
 
 const removalIn = (entry: Entry): Removal => entry.removal ?? { isRemoved: false, removedFrom: [], unfinished: [] };
 const union = (one: string[], other: string[]): string[] => [...new Set([...one, ...other])];
-const sha256 = async (text: string): Promise<Uint8Array> =>
-  new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text)));
 
 export class SetState {
-  readonly #store: StateStore;
-  readonly #keys: OwnerKeys;
+  constructor(readonly directory: Directory) {}
 
-  constructor(
-    private readonly platform: Platform,
-    { keys, state }: { keys: OwnerKeys; state: StateStore | string },
-  ) {
-    this.#keys = checkOwnerKeys(keys);
-    this.#store = typeof state === "string" ? platform.store(state) : state;
-    if (typeof this.#store?.compareAndSet !== "function")
-      throw invalid("state", "a string, or an object with `get` and `compareAndSet`", state);
-  }
-
-  async addName(name: string): Promise<void> {
-    const [byte = 0] = await sha256(name);
-    const shard = await this.#file("names", byte % SHARDS);
-    await shard.change((entry: Entry) => {
-      entry.names = union(entry.names ?? [], [name]);
-    });
-  }
-
-  /** Yields the names in parts. */
-  async *names(): AsyncGenerator<string[]> {
-    for (let shard = 0; shard < SHARDS; shard++) {
-      const { names = [] }: Entry = await (await this.#file("names", shard)).load();
-      yield names;
+  /** The names that have had the user. The first call indexes the streams of release 0.4.0. */
+  async namesOf(user: string): Promise<string[]> {
+    const { directory } = this;
+    const file = await directory.summary();
+    const { isIndexed }: Summary = await file.load();
+    if (!isIndexed) {
+      for (const name of await directory.releasedNames())
+        for (const stream of await this.#streamsOf(name)) await directory.enlist(stream.file, name);
+      await file.change((summary: Summary) => {
+        summary.isIndexed = true;
+      });
     }
+    return directory.namesOf(user).all();
   }
 
+  /** Until these keys have decided about the user, the decision of the keys before them holds. */
   async removalOf(user: string): Promise<Removal> {
-    return removalIn(await (await this.#file("user", user)).load());
+    const own: Entry = await (await this.directory.user(user)).load();
+    for (const earlier of own.removal ? [] : await this.directory.earlier()) {
+      const { removal }: Entry = await (await earlier.user(user)).load();
+      if (removal) return removal;
+    }
+    return removalIn(own);
   }
 
   setRemoved(user: string, isRemoved: boolean): Promise<void> {
@@ -78,7 +64,7 @@ export class SetState {
 
   /** Runs `task` while no other removal or readmission of the user runs. */
   async exclusive<T>(user: string, task: () => Promise<T>): Promise<T> {
-    return (await this.#file("user", user)).exclusive(task);
+    return (await this.directory.user(user)).exclusive(task);
   }
 
   /** Whether the user may hold a grant or the data key of this stream. */
@@ -107,30 +93,27 @@ export class SetState {
     if (isRemoved) for (const file of files) await file.change((state) => storeRemoval(state, user));
   }
 
-  /** The streams that have the name, at any provider. A recovery has moved the members of the others. */
+  /** The streams that have the name, at any provider. A recovery or migration has moved the members of the others. */
   async #streamsOf(name: string): Promise<{ file: StateFile; state: StreamState }[]> {
-    const record = await NameRecord.open(this.platform, { keys: this.#keys, name, state: this.#store });
-    const ids = new Set((await record.streams()).map(({ streamId }) => streamId));
+    const { streams: listed = [] } = await (await this.directory.record(name)).file.load();
+    const ids = new Set(listed.map(({ streamId }) => streamId));
     const streams: { file: StateFile; state: StreamState }[] = [];
     for (const id of ids) {
-      const file = new StateFile(this.#store, id);
+      const file = this.directory.stream(id);
       const state = await file.load();
-      if (state.successor) ids.add(state.successor);
-      else streams.push({ file, state });
+      const next = state.successor ?? (state.migration?.step === "done" ? movedTo(state) : undefined);
+      if (next) ids.add(next);
+      else if ((state.name ?? name) === name) streams.push({ file, state });
     }
     return streams;
   }
 
   async #changeRemoval<T>(user: string, mutate: (removal: Removal) => T): Promise<T> {
-    return (await this.#file("user", user)).change((entry: Entry) => {
-      entry.removal = removalIn(entry);
+    const inherited = await this.removalOf(user);
+    return (await this.directory.user(user)).change((entry: Entry) => {
+      entry.removal ??= structuredClone(inherited);
       return mutate(entry.removal);
     });
-  }
-
-  async #file(kind: "names" | "user", id: string | number): Promise<StateFile> {
-    const key = await sha256(`remuda/stream-set/v1\n${this.#keys.owner}\n${kind}\n${id}`);
-    return new StateFile(this.#store, bytesToHex(key));
   }
 }
 

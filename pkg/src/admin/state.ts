@@ -33,6 +33,18 @@ export interface Member {
 export interface StreamState extends NameState {
   version: 1;
   members: Member[];
+  /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
+  name?: string;
+  /** How many instructions to create the stream were submitted and not refused. It goes when the stream is opened. */
+  creations?: number;
+  /** The stream that has the name. This one admits nobody before a migration or recovery has replaced that one. */
+  awaits?: string;
+  /** The owner has deleted the tenant, with every earlier stream. */
+  isDeleted?: true;
+  /** The owner has closed the stream. */
+  isClosed?: true;
+  /** In a stream set: how many of `members` have this tenant in their list of names. */
+  indexedMembers?: number;
   /** Absent on a real chain, and until a release after 0.3.0 has opened the stream. */
   facts?: PinnedFacts;
   /** The highest key generation for which a batch may have been published. */
@@ -53,6 +65,8 @@ export interface StreamState extends NameState {
   firstKeys?: Record<string, number>;
   migration?: {
     target: string;
+    /** The URL of the target. A recovery stores none. */
+    node?: string;
     step: "copy" | "redirect" | "close" | "done";
     result?: MigrationResult;
     places?: Places;
@@ -67,6 +81,12 @@ export interface StreamState extends NameState {
   redirection?: Redirection;
   /** The configuration that the owner has last set. A copy takes its retention, and a recovery without the provider all of it. */
   config?: Record<string, number>;
+  /** The `config` in the application's code when it was last applied, and the start of the server that applied it. */
+  declared?: { config: Record<string, number>; atMs: number };
+  /** The names of deleted documents. */
+  deletedDocuments?: string[];
+  /** How many deleted lanes the provider had after it applied `deletedLanes`. Absent until then. */
+  appliedDeletions?: number;
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];
   /** Present if the stream has verified authors. */
@@ -124,8 +144,21 @@ export type Change = <T>(mutate: (state: StreamState) => T) => Promise<T>;
 const FIRST_GENERATION = 1;
 const MAX_CONFLICTS = 100;
 
-export function openState(platform: Platform, store: StateStore | string | undefined, key: string): StateFile {
-  return new StateFile(typeof store === "string" ? platform.store(store) : store, key);
+export function toStore(platform: Platform, store: StateStore | string | undefined): StateStore | undefined {
+  return typeof store === "string" ? platform.store(store) : store;
+}
+
+/** Whether the state has no record of its own of the stream. The links of a rediscovered recovery do not count. */
+export function isBlank({
+  version,
+  members,
+  published,
+  generation,
+  redirection,
+  successor,
+  ...rest
+}: StreamState): boolean {
+  return members.length + published + Object.keys(rest).length === 0 && generation === FIRST_GENERATION;
 }
 
 /** A store that reads `store`, and keeps every change in memory. */

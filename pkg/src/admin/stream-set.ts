@@ -1,13 +1,19 @@
 /** Any number of streams of one owner, created on demand. */
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
-import { adminError } from "./error.js";
+import { Chain } from "./chain.js";
+import { Directory } from "./directory.js";
+import { each } from "./each.js";
+import { adminError, nullFor, nullIfLost } from "./error.js";
+import { isClosed } from "./generation.js";
+import { checkOwnerKeys } from "./keys.js";
 import { checkUser } from "./members.js";
-import { type CreateStreamOptions, createStream, findOwner, isClosed, isDeleted, openStream } from "./open.js";
+import { type CreateStreamOptions, createStream, findOwner, openStream } from "./open.js";
+import { isDeletedAtProvider, listStreams } from "./operator.js";
 import type { Platform } from "./platform.js";
 import { SetState } from "./set-state.js";
-import type { StateStore } from "./state.js";
+import { findCurrent, requireInCharge, unknownStream } from "./standing.js";
+import { isBlank, type StateStore, toStore } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
 
 /** The options of `createStream`, without a name. They apply to every stream of the set. */
@@ -27,7 +33,7 @@ export interface StreamSet {
   /**
    * Removes a user from every stream that `get` has ever returned, and refuses the user in later streams.
    * Only streams that had the user void their grants and rotate their key. It resolves to their names.
-   * It reads the state of every stream. If it throws or the process dies, call it again in any process.
+   * If it throws or the process dies, call it again in any process.
    */
   removeMember(user: string, options?: Abortable): Promise<string[]>;
   /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
@@ -41,20 +47,22 @@ const PARALLEL_CHANGES = 2;
 
 export function streamSet(platform: Platform, given: StreamSetOptions): StreamSet {
   const options = { ...toOptions(given) };
-  const state = new SetState(platform, options);
+  const [{ owner: address }, store] = [checkOwnerKeys(options.keys), toStore(platform, options.state)];
+  if (typeof store?.compareAndSet !== "function")
+    throw invalid("state", "a string, or an object with `get` and `compareAndSet`", options.state);
+  const [state, startedAtMs] = [new SetState(new Directory(store, address)), Date.now()];
   /** Least recently used first. */
   const streams = new Map<string, Promise<StreamAdmin>>();
 
-  async function open(name: string): Promise<StreamAdmin> {
-    const stream = await createStream(platform, { ...options, name });
-    await state.addName(name);
-    stream.guard = async (user) => {
+  function open(spelling: string): Promise<StreamAdmin> {
+    const name = spelling.normalize();
+    const guard = async (user: string): Promise<void> => {
       if (!(await state.removalOf(user)).isRemoved) return;
       // A request that overlaps the removal may have added the user after the removal read this stream.
       if (await state.involves(name, user)) await state.startRemoval([name], user);
       throw adminError("admin/member-removed");
     };
-    return stream;
+    return createStream(platform, { ...options, name: spelling }, { startedAtMs, guard });
   }
 
   function get(name: string): Promise<StreamAdmin> {
@@ -68,24 +76,35 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   /** A closed or deleted stream takes no change. Its state has the removal, in case the provider's word is false. */
   async function ifOpen(name: string, change: (stream: StreamAdmin) => Promise<void>): Promise<void> {
     // The stream may belong to a set with other options.
-    const named = { ...options, name, authors: false };
-    try {
-      const stream = await openStream(platform, named);
-      if (!isClosed((await stream.read()).stream)) await change(stream);
-    } catch (thrown) {
-      const isMissing = RemudaError.from(thrown).code === "admin/no-stream";
-      if (!isMissing || !(await isDeleted(await findOwner(platform, named)))) throw thrown;
+    const named = { ...options, name: await (await state.directory.record(name)).spelling(), authors: false };
+    const owner = await findOwner(platform, named);
+    const { state: current } = await findCurrent(state.directory, owner.streamId);
+    if (current.isDeleted || (current.name ?? name) !== name) return;
+    requireInCharge(await owner.state.load());
+    const stream = await openStream(platform, named).catch(nullFor("admin/no-stream"));
+    if (!stream && !(await isDeletedAtProvider(owner))) throw adminError("admin/no-stream", owner.streamId);
+    if (stream && !isClosed((await stream.read()).stream)) await change(stream);
+  }
+
+  /** A removal in a state without tenants would reach nobody. That is a mistake if the provider has streams of these keys. */
+  async function requireOwnState(): Promise<void> {
+    const [{ directory }, chain] = [state, new Chain(platform, options)];
+    if (chain.isIndependent || !(await directory.names.isEmpty()) || (await directory.releasedNames()).length > 0)
+      return;
+    for (const { streamId } of await listStreams(chain)) {
+      const isOwn = (await chain.find(streamId).catch(nullIfLost))?.stream.owner === address;
+      if (isOwn && isBlank(await directory.stream(streamId).load())) throw unknownStream(streamId);
     }
   }
 
   /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */
   async function removeMember(user: string): Promise<string[]> {
+    await requireOwnState();
     await state.setRemoved(user, true);
-    for await (const names of state.names()) {
-      const involved: string[] = [];
-      await each(names, PARALLEL_READS, async (name) => (await state.involves(name, user)) && involved.push(name));
-      if (involved.length > 0) await state.startRemoval(involved, user);
-    }
+    const involved: string[] = [];
+    const check = async (name: string): Promise<unknown> => (await state.involves(name, user)) && involved.push(name);
+    await each(await state.namesOf(user), PARALLEL_READS, check);
+    if (involved.length > 0) await state.startRemoval(involved, user);
     const { unfinished, removedFrom } = await state.removalOf(user);
     await each(unfinished, PARALLEL_CHANGES, async (name) => {
       await ifOpen(name, (stream) => stream.removeMember(user));
@@ -104,7 +123,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   return {
-    get: (name, options = {}) => abortable(options, () => get(checkName(name))),
+    get: (name, options = {}) => abortable(options, async () => (await get(checkName(name))).latest()),
     removeMember: (user, options = {}) =>
       abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user))),
     addMember: (member) =>
@@ -113,20 +132,6 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
 }
 
 function checkName(name: string): string {
-  if (typeof name === "string" && name && name.length <= 256) return name.normalize();
+  if (typeof name === "string" && name && name.length <= 256) return name;
   throw invalid("name", "a string of 1 to 256 characters", name);
-}
-
-/** One failing stream does not hold up the others, unless the provider is down. Throws the first failure at the end. */
-async function each(names: string[], parallel: number, task: (name: string) => Promise<unknown>): Promise<void> {
-  const waiting = names.values();
-  const failures: RemudaError[] = [];
-  const work = async (): Promise<void> => {
-    for (const name of waiting) {
-      await task(name).catch((thrown: unknown) => failures.push(RemudaError.from(thrown)));
-      if (failures.at(-1)?.code === "admin/unreachable") return;
-    }
-  };
-  await Promise.all(Array.from({ length: parallel }, work));
-  if (failures.length > 0) throw failures[0];
 }

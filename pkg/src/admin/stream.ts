@@ -5,39 +5,45 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import type { Admission, AuthorLookup } from "./access.js";
 import { Access } from "./access.js";
 import type { AdminKeyRotation } from "./admin-key.js";
 import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
-import { changeConfig, toNumbers } from "./config.js";
+import { toNumbers } from "./config.js";
+import { deleteSelected } from "./delete-stream.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
-import { requireRetention } from "./facts.js";
-import { account, requireCurrent } from "./generation.js";
+import { account, isClosed, requireCurrent } from "./generation.js";
 import type { GrantRequest } from "./grants.js";
+import { publishKeys } from "./key-batches.js";
 import { publicKeyHex } from "./keys.js";
 import { addDevice, checkUser, checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import type { StreamUsage } from "./operator.js";
-import { deleteStream, readUsage } from "./operator.js";
+import { readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
 import { effectsOf, revoke, settle, submitAccounted } from "./revocation.js";
+import { configure } from "./settings.js";
 import { sharedRead } from "./shared-read.js";
-import type { Change, Member, StateFile } from "./state.js";
+import { requireArrived, requireInCharge, requireNotDeleted } from "./standing.js";
+import { type Change, isBlank, type Member, type StateFile } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
 
 /**
  * Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`.
- * After a recovery, the methods for grants and members act on the successor, so a running server needs no restart.
+ * After a recovery, its methods act on the successor, so a running server needs no restart.
+ * For a stream that was opened by its id, only the methods for grants and members do.
+ * A method that changes the stream throws `admin/state-stale` if `state` has no record of it.
  */
 export class StreamAdmin {
   readonly streamId: string;
   /** @internal */
   readonly state: StateFile;
-  /** @internal Throws for a user whom a stream set has removed. */
-  guard: ((user: string) => Promise<void>) | undefined;
+  /** @internal It was passed to `migrateStream` as `from`, so the application means this stream and not its tenant. */
+  isMigrationSource = false;
   readonly #access: Access;
   #successor: StreamAdmin | undefined;
   readonly #successorId = sharedRead(async () => (await this.state.load()).successor);
@@ -58,14 +64,16 @@ export class StreamAdmin {
 
   /** The stream's configuration and status, and its provider. */
   read(options: Abortable = {}): Promise<BrokerState> {
-    return abortable(options, () => this.owner.read());
+    return abortable(options, async () => (await this.selected()).owner.read());
   }
 
   /** Signs a grant, without regard to the member list. */
   issueGrant(request: GrantRequest & Abortable): Promise<Uint8Array> {
     return abortable(request, async () => {
-      const { owner } = await this.#latest();
-      if ((await owner.state.load()).migration) throw adminError("admin/migrating");
+      const { owner } = await this.latest();
+      const state = await owner.state.load();
+      requireInCharge(state);
+      if (state.migration) throw adminError("admin/migrating");
       return owner.grant((await owner.read()).stream, request);
     });
   }
@@ -76,17 +84,17 @@ export class StreamAdmin {
    */
   access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
     return abortable(request, async () => {
-      await this.guard?.(checkUser(request.user));
-      const answer = await (await this.#latest()).#access.answer(request);
+      await this.owner.opening?.guard?.(checkUser(request.user));
+      const answer = await (await this.latest()).#access.answer(request);
       // The answer has stored the member, so a later removal finds them.
-      await this.guard?.(request.user);
+      await this.owner.opening?.guard?.(request.user);
       return answer;
     });
   }
 
   /** Every user who was ever admitted or removed. */
   members(options: Abortable = {}): Promise<Member[]> {
-    return abortable(options, async () => (await (await this.#latest()).state.load()).members);
+    return abortable(options, async () => (await (await this.latest()).state.load()).members);
   }
 
   /** Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream. */
@@ -101,13 +109,17 @@ export class StreamAdmin {
       const { stream } = await owner.read();
       const device = memberKey && stream.encrypted ? publicKeyHex(memberKey, "memberKey") : null;
       if (device) await owner.chain.platform.use((wasm) => wasm.checkMemberKey(device));
-      await change((state) => {
+      const stored = await change((state) => {
+        requireInCharge(state);
         requireCurrent(state, stream);
         account(state, stream);
         const member = Object.assign(memberOf(state, user), { isRemoved: false });
         if (device) addDevice(state, member, device);
+        return state;
       });
-      if (device) await owner.publishKeys(stream.encryptionGeneration, [device]);
+      // The index has its own writes, which must not wait for this task.
+      await owner.directory.indexMembers({ change }, stored);
+      if (device) await publishKeys(owner, stream.encryptionGeneration, [device]);
     });
   }
 
@@ -120,7 +132,10 @@ export class StreamAdmin {
     return this.#changeMembers(options, async (owner, change) => {
       checkUser(user);
       this.#requireDurable();
-      await revoke(owner, change, (state) => markRemoved(state, user));
+      await revoke(owner, change, (state) => {
+        requireInCharge(state);
+        markRemoved(state, user);
+      });
       // A store without `compareAndSet` can lose the write to a process whose lock has expired.
       if (!(await owner.state.load()).members.some((member) => member.user === user && member.isRemoved))
         throw adminError("admin/state", "another write replaced the removal; remove the member again");
@@ -133,17 +148,24 @@ export class StreamAdmin {
    * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
    */
   confirmMembers(users: readonly string[], options: { admitNew?: boolean } & Abortable = {}): Promise<void> {
-    return this.#changeMembers(options, (owner, change) => {
+    return abortable(options, async () => {
       const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
       if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
       this.#requireDurable();
-      return revoke(owner, change, (state) => confirmList(state, listed, admitNew));
+      const { owner } = await this.latest();
+      await owner.register((await owner.read()).stream, isBlank(await owner.state.load()));
+      await this.#changeMembers(options, (owner, change) =>
+        revoke(owner, change, (state) => {
+          requireInCharge(state);
+          confirmList(state, listed, admitNew);
+        }),
+      );
     });
   }
 
   /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
   revokeGrants(options: Abortable = {}): Promise<void> {
-    return this.#changeMembers(options, revoke);
+    return this.#changeMembers(options, (owner, change) => revoke(owner, change, requireInCharge));
   }
 
   /**
@@ -153,40 +175,51 @@ export class StreamAdmin {
    * It first reads each document's snapshot, and publishes it again if only the outgoing key vouches for it. `now` skips that.
    */
   rotateAdminKey(options: { now?: boolean } & Abortable = {}): Promise<AdminKeyRotation> {
-    return abortable(options, () => rotateAdminKey(this.owner, this.state, options));
+    return this.#changeStream(options, (owner) => rotateAdminKey(owner, owner.state, options));
   }
 
   /**
    * Changes fields of the configuration.
    * Without `retentionMs`, it throws `admin/registry-mismatch` if the provider names another one than the state.
    */
-  async configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
-    const { stream } = await this.read(options);
-    const config = changeConfig(stream.config, changes);
-    if (changes?.retentionMs === undefined && !this.owner.chain.isIndependent)
-      requireRetention(await this.state.load(), stream);
-    await this.submit(
-      { type: "UpdateStream", streamId: this.streamId, config, bumpAuthorizationGeneration: false },
-      options,
-    );
+  configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
+    return this.#changeStream(options, async (owner) => {
+      await configure(owner, changes);
+      // A migration that has finished meanwhile has taken the earlier configuration.
+      const state = await owner.state.load();
+      if (!state.awaits) requireInCharge(state);
+    });
   }
 
   /** Closes the stream for good. Nobody can read or append afterwards. */
   closeStream(options: Abortable = {}): Promise<void> {
-    return this.submit({ type: "CloseStream", streamId: this.streamId }, options);
+    return this.#changeStream(options, async (owner) => {
+      const { stream } = await owner.read();
+      await owner.state.change((state) => {
+        state.isClosed = true;
+      });
+      if (isClosed(stream)) return;
+      await owner.submit({ type: "CloseStream", streamId: owner.streamId }).catch(async (thrown: unknown) => {
+        if (RemudaError.from(thrown).code === "admin/operator-token")
+          await owner.state.change((state) => delete state.isClosed);
+        throw thrown;
+      });
+    });
   }
 
   /** The bytes that the stream holds on Remuda's provider. It needs the operator token. */
   usage(options: Abortable = {}): Promise<StreamUsage> {
-    return abortable(options, () => readUsage(this.owner));
+    return abortable(options, async () => readUsage((await this.selected()).owner));
   }
 
   /**
-   * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once.
-   * Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
+   * Stops an active, closed or quarantined stream, and deletes it and the streams that it has replaced from Remuda's provider.
+   * Its name cannot be used again, even after a restore. After a migration, it deletes only the old streams. Backups, `state` and the copies of members remain. It needs the operator token.
    */
   deleteStream(options: Abortable = {}): Promise<void> {
-    return abortable(options, () => deleteStream(this.owner));
+    const { isByName, guard } = { ...this.owner.opening };
+    const isTenant = guard !== undefined && !this.isMigrationSource;
+    return abortable(options, () => deleteSelected(this.owner, isTenant ? "tenant" : isByName ? "name" : "id"));
   }
 
   /**
@@ -196,12 +229,13 @@ export class StreamAdmin {
    * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
-    return abortable(options, () => deleteDocument(this.owner, document, options));
+    return this.#changeStream(options, (owner) => deleteDocument(owner, document, options));
   }
 
   /** Encodes any instruction and submits it as the owner. */
   async submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
     const { voidsGrants, activatesKey } = effectsOf(instruction);
+    await this.owner.requireKnown();
     await (voidsGrants || activatesKey
       ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
       : abortable(options, () => this.owner.submit(instruction)));
@@ -212,11 +246,12 @@ export class StreamAdmin {
       });
   }
 
-  /** A client with memory storage, every verb and every data key. Close it when you are done. */
+  /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */
   connect(options: Abortable = {}): Promise<Remuda> {
     return abortable(options, async () => {
-      const predecessors = await this.owner.predecessors();
-      const client = inheritLanes(await this.owner.connect(), predecessors);
+      const { owner } = await this.selected();
+      requireArrived(await owner.state.load());
+      const client = inheritLanes(await owner.connect(), await owner.predecessors());
       if (options.signal?.aborted) await client.close();
       return client;
     });
@@ -226,22 +261,38 @@ export class StreamAdmin {
     return abortable(options, () => this.state.exclusive(task));
   }
 
-  async #latest(): Promise<StreamAdmin> {
+  /** @internal The last successor of this stream. */
+  async latest(): Promise<StreamAdmin> {
     if (!this.#successor) {
       const id = await this.#successorId();
       if (!id) return this;
       this.#successor ??= new StreamAdmin(this.owner.of(id), this.context, this.isEncrypted);
     }
-    return this.#successor.#latest();
+    return this.#successor.latest();
+  }
+
+  /** @internal The stream that the name or id stands for now. */
+  async selected(): Promise<StreamAdmin> {
+    return this.owner.opening?.isByName ? this.latest() : this;
+  }
+
+  #changeMembers(options: Abortable, task: (owner: Owner, change: Change) => Promise<void>): Promise<void> {
+    const run = async (owner: Owner): Promise<void> => {
+      await owner.state.exclusive((change) => task(owner, change));
+      await owner.directory.indexMembers(owner.state, await owner.state.load());
+    };
+    return this.#changeStream(options, run, () => this.latest());
   }
 
   /** Repeats the task on the successor if a recovery has finished meanwhile. */
-  #changeMembers(options: Abortable, task: (owner: Owner, change: Change) => Promise<void>): Promise<void> {
+  #changeStream<T>(options: Abortable, task: (owner: Owner) => Promise<T>, find = () => this.selected()): Promise<T> {
     return abortable(options, async () => {
-      for (let done: StreamAdmin | undefined, next = await this.#latest(); next !== done; next = await this.#latest()) {
-        const { owner } = next;
-        await owner.state.exclusive((change) => task(owner, change));
-        done = next;
+      for (let stream = await find(); ; ) {
+        await stream.owner.requireKnown();
+        requireNotDeleted(await stream.state.load());
+        const [result, next] = [await task(stream.owner), await find()];
+        if (next === stream) return result;
+        stream = next;
       }
     });
   }

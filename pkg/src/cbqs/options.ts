@@ -32,7 +32,7 @@ export interface WorkerOptions extends ServiceOptions {
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;
   /** The key stream, and the member who follows it. */
-  keyStream: { memberKey: MemberKey; grant: Uint8Array; renewsGrant: boolean } | null;
+  keyStream: { memberKey: MemberKey; grant: Uint8Array; renewsGrant: boolean; onlyPublishes: boolean } | null;
   key: CryptoKey | null;
   renewsGrant: boolean;
   /** Whether the page decides about void appends. */

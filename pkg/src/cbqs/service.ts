@@ -42,6 +42,7 @@ export function streamService(environment: Environment): OpenService {
       members: keyStream && {
         publicKey: keyStream.memberKey.publicKey,
         grant: keyStream.grant,
+        onlyPublishes: keyStream.onlyPublishes,
         renewGrant: renewal(keyStream.renewsGrant, "renewKeyGrant"),
         agree: (publicKey: Uint8Array) => environment.agree(keyStream.memberKey, publicKey),
         load: () => vault.load(),

@@ -62,7 +62,12 @@ export class Setup {
       returnsVoid: Boolean(given.onVoid),
       reseals: given.staleAppends === "reseal",
       keyStream: keyStream
-        ? { memberKey: keyStream.memberKey, grant: keyStream.grant, renewsGrant: Boolean(keyStream.renewGrant) }
+        ? {
+            memberKey: keyStream.memberKey,
+            grant: keyStream.grant,
+            renewsGrant: Boolean(keyStream.renewGrant),
+            onlyPublishes: keyStream.onlyPublishes === true,
+          }
         : null,
     };
     const renewal =

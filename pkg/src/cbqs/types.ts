@@ -408,6 +408,8 @@ export interface KeyBatch {
   dataKey: Uint8Array;
   /** Ed25519, which the stream's record names. Not extractable will do. */
   rotationKey: CryptoKey;
+  /** @internal The last batch, and the earlier recipients of `generation`, for a client that does not read the key stream. */
+  after?: { digest: Uint8Array; recipients: readonly Uint8Array[] };
 }
 
 /** What became of the data key of a generation, by the key stream. Items of it that were `sealed` can be read again once it is `opened`. */
@@ -435,6 +437,8 @@ export interface KeyStreamOptions {
   grant: Uint8Array;
   /** As that of {@link ConnectOptions}, for the key stream. */
   renewGrant?: () => Promise<Uint8Array>;
+  /** @internal The client publishes batches, and reads none. */
+  onlyPublishes?: boolean;
 }
 
 /**

@@ -6,7 +6,7 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative, sep } from "node:path";
 import { folderKeys } from "../admin/folder-store.js";
 import { invalid } from "../common/arguments.js";
-import { KEYS_FILE, OWNER_OPTIONS } from "./owner.js";
+import { KEYS_FILE, STATE_FOLDER } from "./owner.js";
 
 const CHECKSUMS = "SHA256SUMS";
 
@@ -30,7 +30,7 @@ export async function backUpOwner(
   const isDatabase = /^postgres(ql)?:/.test(state);
   if (isDatabase) console.error("The state is in PostgreSQL, so only the keys are copied. Back that database up too.");
   for (const name of isDatabase ? [] : await folderKeys(state))
-    files.set(`${OWNER_OPTIONS.state.default}/${name}.json`, await readFile(join(state, `${name}.json`)));
+    files.set(`${STATE_FOLDER}/${name}.json`, await readFile(join(state, `${name}.json`)));
   const states = files.size - 1;
   if (states === 0 && !isDatabase) throw invalid("--state", "the folder that your servers use as `state`", state);
   // The list is written last, so an interrupted backup does not verify.

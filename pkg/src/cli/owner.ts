@@ -1,28 +1,30 @@
 /// <reference types="node" />
 /** The options that `remuda stream` and `remuda grant` share. */
-import { readFile } from "node:fs/promises";
-import type { OpenStreamOptions, OwnerKeys } from "../admin.js";
+import { readFile, stat } from "node:fs/promises";
+import type { OpenStreamOptions, OwnerKeys, OwnerOptions, Tenant } from "../admin.js";
+import { listTenants } from "../admin.js";
 import { invalid, isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { environmentUrl } from "./address.js";
 
 export const KEYS_FILE = ".remuda-keys.json";
+export const STATE_FOLDER = ".remuda-state";
 
 export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then http://127.0.0.1:8339
   --provider-key HEX    refuses a provider with another key
-  --keys FILE           default ${KEYS_FILE}
-  --state FOLDER        the member list, in a folder or at a postgres:// URL; default .remuda-state
+  --keys FILE           default REMUDA_KEYS_FILE, then ${KEYS_FILE}
+  --state FOLDER        the member list, in a folder or at a postgres:// URL; default REMUDA_STATE, then ${STATE_FOLDER}
 
   A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
 
 export const OWNER_OPTIONS = {
   node: { type: "string", default: environmentUrl() ?? "http://127.0.0.1:8339" },
   "provider-key": { type: "string" },
-  keys: { type: "string", default: KEYS_FILE },
-  state: { type: "string", default: ".remuda-state" },
+  keys: { type: "string", default: process.env.REMUDA_KEYS_FILE?.trim() || KEYS_FILE },
+  state: { type: "string", default: process.env.REMUDA_STATE?.trim() || STATE_FOLDER },
 } as const;
 
-type OwnerValues = Record<"node" | "keys" | "state", string> & { "provider-key"?: string };
+export type OwnerValues = Record<"node" | "keys" | "state", string> & { "provider-key"?: string };
 
 /** Reads text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark. */
 export async function readText(path: string): Promise<string> {
@@ -33,6 +35,23 @@ export async function readText(path: string): Promise<string> {
 
 /** `stream` is a name or an id. */
 export async function ownerOptions(values: OwnerValues, stream: string): Promise<OpenStreamOptions> {
+  return { ...(await readOwner(values)), ...(isName(stream) ? { name: stream } : { streamId: stream }) };
+}
+
+export function hasKeyFile({ keys }: OwnerValues): Promise<boolean> {
+  return stat(keys).then(Boolean, (error: NodeJS.ErrnoException) => error.code !== "ENOENT");
+}
+
+/** The tenant that has or had each stream. It is empty for an operator who has no key file. */
+export async function tenantsById(values: OwnerValues, streamId?: string): Promise<Map<string, Tenant>> {
+  if (!(await hasKeyFile(values))) return new Map();
+  const tenants = await listTenants({ ...(await readOwner(values)), ...(streamId && { streamId }) });
+  const earlier = tenants.flatMap((tenant) => tenant.otherStreamIds.map((id): [string, Tenant] => [id, tenant]));
+  const current = tenants.filter(({ status }) => status !== "moved");
+  return new Map([...earlier, ...current.map((tenant): [string, Tenant] => [tenant.streamId, tenant])]);
+}
+
+export async function readOwner(values: OwnerValues): Promise<OwnerOptions & { state: string }> {
   const text = await readText(values.keys).catch(({ code }: NodeJS.ErrnoException) => {
     throw invalid("--keys", "a readable file from `remuda keygen`", `${values.keys} (${code})`);
   });
@@ -45,7 +64,6 @@ export async function ownerOptions(values: OwnerValues, stream: string): Promise
     providerKey,
     keys,
     token: process.env.REMUDA_OPERATOR_TOKEN,
-    ...(isName(stream) ? { name: stream } : { streamId: stream }),
   };
 }
 

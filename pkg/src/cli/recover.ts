@@ -1,10 +1,12 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
-import type { CopyProgress, MigrationResult, OpenStreamOptions, RecoveryPlan } from "../admin.js";
-import { recoverStream } from "../admin.js";
-import { invalid } from "../common/arguments.js";
-import { report } from "./owner.js";
+import { nullIfLost } from "../admin/error.js";
+import type { CopyProgress, MigrationResult, RecoveryPlan, TenantRecovery } from "../admin.js";
+import { listStreams, readStream, recoverStream, recoverTenants } from "../admin.js";
+import { invalid, isName, toId } from "../common/arguments.js";
+import { RemudaError } from "../common/error.js";
+import { type OwnerValues, readOwner, report, tenantsById } from "./owner.js";
 
 const PROGRESS_MS = 5_000;
 const STEPS = {
@@ -14,7 +16,7 @@ const STEPS = {
   files: "Files copied",
 };
 
-interface Flags {
+interface Flags extends OwnerValues {
   json?: boolean | undefined;
   yes?: boolean | undefined;
   lost?: boolean | undefined;
@@ -23,12 +25,12 @@ interface Flags {
   remove?: string[] | undefined;
 }
 
-export async function recover(
-  options: OpenStreamOptions,
-  { yes, lost = false, add = [], remove = [], "dry-run": isDryRun, json }: Flags,
-): Promise<number> {
-  if (!("name" in options)) throw invalid("NAME", "a name", "an id");
-  const recovery = { ...options, lost, add, remove, onProgress: progressPrinter() };
+export async function recover(flags: Flags, stream: string): Promise<number> {
+  const { yes, lost = false, add = [], remove = [], "dry-run": isDryRun, json } = flags;
+  const owner = await readOwner(flags);
+  const name = isName(stream) ? stream : (await tenantsById(flags, stream)).get(toId(stream, "NAME"))?.name;
+  if (name === undefined) throw invalid("NAME", "a name, or an id that `remuda stream list` shows", stream);
+  const recovery = { ...owner, name, lost, add, remove, onProgress: progressPrinter() };
   if (isDryRun) {
     const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true });
     console.error(describePlan(forecast));
@@ -40,13 +42,63 @@ export async function recover(
     console.error(describePlan(plan));
     return yes || (await ask());
   };
-  const { stream, lanes: _, ...result } = await recoverStream({ ...recovery, confirm });
-  const { streamId } = stream;
+  const { stream: successor, lanes: _, ...result } = await recoverStream({ ...recovery, confirm });
+  const { streamId } = successor;
   report({ json }, { streamId, ...result }, `The new stream ${streamId} has ${describeCounts(result)}.`);
   console.error(
     `${describeLosses(result)}Recovered. Members bring their documents and unsent appends when they next connect. Make a backup now.`,
   );
   return 0;
+}
+
+/** Resolves to whether every stream of these keys was covered. */
+export async function recoverAll(flags: Flags): Promise<boolean> {
+  const { yes, lost = false, add, remove = [], "dry-run": isDryRun } = flags;
+  if (add) throw new Error("--add does not apply to --all. Use `add-member` for each tenant afterwards.");
+  const owner = await readOwner(flags);
+  let tenants: TenantRecovery[] = [];
+  const confirm = async (plan: TenantRecovery[]): Promise<boolean> => {
+    tenants = plan;
+    console.error(plan.map((tenant) => `${describeTenant(tenant)}${describeMembers(tenant)}`).join("\n"));
+    console.error("The state may predate a removal. Correct the lists with --remove USER.");
+    return !isDryRun && (yes || (await ask()));
+  };
+  const onTenant = (tenant: TenantRecovery): void =>
+    console.error(`${describeTenant(tenant)}: ${tenant.error ? "failed" : "done"}`);
+  tenants = await recoverTenants({ ...owner, lost, remove, confirm, onTenant }).catch((thrown: unknown) => {
+    if (isDryRun && RemudaError.from(thrown).code === "admin/not-confirmed") return tenants;
+    throw thrown;
+  });
+  const unnamed: string[] = [];
+  const named = await tenantsById(flags);
+  for (const { streamId, status } of await listStreams(owner)) {
+    if (status === "closed" || named.has(streamId)) continue;
+    const record = await readStream({ ...owner, streamId }).catch(nullIfLost);
+    if (!record || record.stream.owner === owner.keys.owner) unnamed.push(streamId);
+  }
+  const results = tenants.map(({ error, result, ...tenant }) => ({
+    ...tenant,
+    ...result,
+    lanes: undefined,
+    error: error?.message,
+  }));
+  const failed = tenants.filter(({ error }) => error).length;
+  const count = (action: string): number => tenants.filter((it) => it.action === action && !it.error).length;
+  const summary = `Copied: ${count("copy")}. Lost: ${count("lost")}. Deleted or closed: ${count("delete") + count("close")}. Skipped: ${count("skip")}. Failed: ${failed}.`;
+  report(flags, { tenants: results, unnamed }, summary);
+  if (failed > 0) console.error("Fix the cause for each failed tenant, and recover it by its name.");
+  if (unnamed.length > 0)
+    console.error(`The state has no name for these streams. Recover each by its name:\n  ${unnamed.join("\n  ")}`);
+  console.error(isDryRun ? "This was a dry run. Nothing has changed." : "Make a backup now.");
+  return failed + unnamed.length === 0;
+}
+
+function describeTenant({ name, action, error }: TenantRecovery): string {
+  return `${action.padEnd(7)}${JSON.stringify(name)}${error ? ` (${error.message})` : ""}`;
+}
+
+function describeMembers({ members, removed }: TenantRecovery): string {
+  return members ? `, members ${JSON.stringify(members)}, removed ${JSON.stringify(removed)}` : "";
 }
 
 function describeCounts(result: Omit<MigrationResult, "lanes">): string {

@@ -1,5 +1,7 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
+import { each } from "../admin/each.js";
+import { isClosed, requireCurrent } from "../admin/generation.js";
 import type {
   ChainOptions,
   ConfigChanges,
@@ -14,6 +16,7 @@ import {
   createStream,
   deleteStream,
   listStreams,
+  listTenants,
   openStream,
   readUsage,
   withNewAdminKey,
@@ -22,14 +25,25 @@ import { invalid, isName, toU64 } from "../common/arguments.js";
 import { backUpOwner, verifyBackup } from "./backup.js";
 import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
-import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson, report } from "./owner.js";
-import { recover } from "./recover.js";
+import {
+  hasKeyFile,
+  OWNER_OPTIONS,
+  OWNER_USAGE,
+  ownerOptions,
+  printJson,
+  readOwner,
+  report,
+  tenantsById,
+} from "./owner.js";
+import { recover, recoverAll } from "./recover.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
   Manages a stream. At a terminal, each action confirms in a sentence. In a pipe or with --json, it prints JSON.
-  show always prints the stream's record and members as JSON.
+  show always prints the stream's record and members as JSON. NAME may also be a stream id.
+  For configure and rotate-admin-key, --all in place of NAME stands for every active tenant.
 
   create NAME [--class fast|standard] [--encrypted] [--authors] [--set FIELD=NUMBER]...
+  list [ID]             the tenants in the state and their stream ids, or the tenant of one id
   show NAME
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
@@ -46,7 +60,10 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
                         --dry-run: counts what would be copied, and changes nothing
-  delete NAME --yes     deletes the stream's files; the name cannot be used again
+  recover --all [--remove USER]... [--lost] [--yes | --dry-run]
+                        recovers every tenant, finds the lost ones, and deletes deleted ones again; exits 1 if one fails
+                        --lost: --node is a new provider
+  delete NAME --yes     deletes the files of all the name's streams; the name cannot be used again
   delete-document NAME DOCUMENT --yes [--lane] [--now]
                         --now also deletes its records within retention at once
   restore-document NAME DOCUMENT [--lane]
@@ -66,6 +83,7 @@ const OPTIONS = {
   authors: { type: "boolean" },
   set: { type: "string", multiple: true },
   yes: { type: "boolean" },
+  all: { type: "boolean" },
   json: { type: "boolean" },
   lane: { type: "boolean" },
   now: { type: "boolean" },
@@ -78,6 +96,7 @@ const OPTIONS = {
 
 /** The exit code of an action that ran to its end, but could not cover everything. */
 const INCOMPLETE = 1;
+const PARALLEL_CHANGES = 2;
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"];
 
@@ -88,12 +107,23 @@ interface Action {
   options?: (keyof Values)[];
   /** Why it needs `--yes`. */
   warning?: string;
+  /** Runs in place of `run` with `--all`, which takes no argument. */
+  runAll?(values: Values): Promise<number>;
   /** Resolves to the exit code. */
   run(values: Values, ...args: string[]): Promise<number>;
 }
 
 const ACTIONS: Record<string, Action> = {
   create: { counts: [1], options: ["class", "encrypted", "authors", "set"], run: create },
+  list: {
+    counts: [0, 1],
+    async run(values, streamId?: string) {
+      const tenants = await listTenants({ ...(await readOwner(values)), ...(streamId && { streamId }) });
+      if (streamId && tenants.length === 0) throw invalid("ID", "a stream that --state has a name for", streamId);
+      const lines = tenants.map(({ name, status, streamId }) => `${streamId} ${status.padEnd(9)} ${quoted(name)}`);
+      return report(values, tenants, lines.join("\n") || "The state has no tenant of these keys.");
+    },
+  },
   show: { counts: [1], run: show },
   configure: {
     counts: [1],
@@ -101,6 +131,10 @@ const ACTIONS: Record<string, Action> = {
     run(values, name) {
       const config = configOf(values);
       return change(values, name, (admin) => admin.configure(config), "has the new configuration");
+    },
+    runAll(values) {
+      const config = configOf(values);
+      return changeAll(values, (admin) => admin.configure(config));
     },
   },
   "add-member": {
@@ -115,13 +149,11 @@ const ACTIONS: Record<string, Action> = {
     counts: "one or more",
     options: ["yes", "admit-new"],
     warning: "This admits exactly the listed users, and removes every other member.",
-    run: (values, name, ...users) =>
-      change(
-        values,
-        name,
-        (admin) => admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false }),
-        `has ${users.length} confirmed members`,
-      ),
+    async run(values, name, ...users) {
+      const admin = await openStream(await ownerOptions(values, name));
+      await admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false });
+      return confirm(values, name, admin, `has ${users.length} confirmed members`);
+    },
   },
   revoke: {
     counts: [1],
@@ -136,10 +168,13 @@ const ACTIONS: Record<string, Action> = {
   usage: {
     counts: [0, 1],
     async run(values, name?: string) {
-      const usage = await (name === undefined
-        ? listStreams(providerOf(values))
-        : readUsage(await locate(values, name)));
-      return report(values, usage, [usage].flat().map(describeUsage).join("\n") || "The provider has no streams.");
+      const one = name === undefined ? undefined : await readUsage(await locate(values, name));
+      const tenants = await tenantsById(values, one?.streamId);
+      const all = (one ? [one] : await listStreams(providerOf(values))).map((usage) => ({
+        name: tenants.get(usage.streamId)?.name,
+        ...usage,
+      }));
+      return report(values, one ? all[0] : all, all.map(describeUsage).join("\n") || "The provider has no streams.");
     },
   },
   backup: { counts: [0], run: backUp },
@@ -154,14 +189,21 @@ const ACTIONS: Record<string, Action> = {
   recover: {
     counts: [1],
     options: ["yes", "lost", "dry-run", "add", "remove"],
-    run: async (values, name) => recover(await ownerOptions(values, name), values),
+    run: recover,
+    runAll: async (values) => ((await recoverAll(values)) ? 0 : INCOMPLETE),
   },
   delete: {
     counts: [1],
     options: ["yes"],
     warning: "This deletes every record and document of the stream, and its name cannot be used again.",
     async run(values, name) {
-      await deleteStream(await locate(values, name));
+      const stream = await locate(values, name);
+      await deleteStream(stream);
+      const tenants = isName(name) ? await listTenants({ ...(await readOwner(values)), only: name }) : [];
+      for (const { status, streamId } of tenants.filter((tenant) => tenant.status !== "deleted"))
+        console.error(
+          `A migration has moved this name to ${streamId}, which is ${status}. Only its old streams are deleted.`,
+        );
       return report(values, { deleted: name }, `The stream ${quoted(name)} is deleted.`);
     },
   },
@@ -204,6 +246,7 @@ const ACTIONS: Record<string, Action> = {
       const outcome = rotation.isChanged ? "now has" : "already had";
       return report(values, rotation, `The stream ${quoted(name)} ${outcome} the admin key ${rotation.adminKey}.`);
     },
+    runAll: (values) => changeAll(values, (admin) => admin.rotateAdminKey({ now: values.now ?? false })),
   },
 };
 
@@ -212,13 +255,14 @@ export async function run(args: string[]): Promise<number> {
   const [name = "", ...rest] = positionals;
   const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
   const isComplete = action?.counts === "one or more" ? rest.length > 0 : action?.counts.includes(rest.length);
-  if (!action || !isComplete) throw new Error(`usage: ${USAGE}`);
+  const runAll = values.all ? action?.runAll : undefined;
+  if (!action || !(runAll ? rest.length === 0 : isComplete)) throw new Error(`usage: ${USAGE}`);
   const stray = Object.keys(values).find(
-    (option) => !(option in OWNER_OPTIONS) && option !== "json" && !action.options?.includes(option as keyof Values),
+    (option) => !(option in OWNER_OPTIONS) && !["json", runAll && "all", ...(action.options ?? [])].includes(option),
   );
   if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
   if (action.warning && !values.yes) throw new Error(`${action.warning} Add --yes.`);
-  return action.run(values, ...rest);
+  return runAll ? runAll(values) : action.run(values, ...rest);
 }
 
 async function create(values: Values, name: string): Promise<number> {
@@ -227,6 +271,8 @@ async function create(values: Values, name: string): Promise<number> {
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
   const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
   const admin = await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false });
+  // An existing stream has not got --set or --authors if the state is another one.
+  if (values.set || values.authors) await admin.owner.requireKnown();
   return confirm(values, name, admin, `has the id ${admin.streamId}`);
 }
 
@@ -241,6 +287,22 @@ async function change(
   return confirm(values, name, admin, outcome);
 }
 
+/** A tenant that fails does not hold up the others. */
+async function changeAll(values: Values, task: (admin: StreamAdmin) => Promise<unknown>): Promise<number> {
+  const tenants = await listTenants(await readOwner(values));
+  if (tenants.length === 0) throw invalid("--state", "the state that your servers use", "one without tenants");
+  const changed = tenants.filter(({ status }) => status === "active" || status === "migrating").map(({ name }) => name);
+  await each(changed, PARALLEL_CHANGES, (name) =>
+    openCurrent({ name }, values)
+      .then(task)
+      .catch((thrown: Error) => {
+        console.error(`${quoted(name)} failed: ${thrown.message}`);
+        throw thrown;
+      }),
+  );
+  return report(values, { changed }, `Tenants changed: ${changed.length}.`);
+}
+
 async function confirm(values: Values, name: string, admin: StreamAdmin, outcome: string): Promise<number> {
   return report(values, await describe(admin), `The stream ${quoted(name)} ${outcome}.`);
 }
@@ -253,9 +315,11 @@ async function remove(admin: StreamAdmin, user: string): Promise<void> {
 
 async function backUp(values: Values): Promise<number> {
   const backup = await backUpProvider(providerOf(values));
-  const skipped = backup.skipped.map((id) => `\nSkipped: ${quoted(id)}`).join("");
-  report(values, backup, `The provider wrote a backup to ${quoted(backup.folder)}.${skipped}`);
+  report(values, backup, `The provider wrote a backup to ${quoted(backup.folder)}.`);
   if (backup.skipped.length === 0) return 0;
+  const tenants = await tenantsById(values);
+  for (const streamId of backup.skipped)
+    console.error(`Skipped: ${label({ streamId, name: tenants.get(streamId)?.name })}`);
   console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
   return INCOMPLETE;
 }
@@ -284,13 +348,24 @@ async function restore(values: Values, name: string, document: string): Promise<
   return INCOMPLETE;
 }
 
-async function open(values: Values, name: string): Promise<StreamAdmin> {
-  return openStream(await ownerOptions(values, name));
+function open(values: Values, name: string): Promise<StreamAdmin> {
+  return openCurrent(isName(name) ? { name } : { streamId: name }, values);
+}
+
+/** A change with an outdated or foreign state would not reach the servers' state, and could lock their members out. */
+async function openCurrent(which: { name: string } | { streamId: string }, values: Values): Promise<StreamAdmin> {
+  const admin = await openStream({ ...(await readOwner(values)), ...which });
+  await admin.owner.requireKnown();
+  const { stream } = await admin.read();
+  if (!isClosed(stream)) requireCurrent(await admin.state.load(), stream);
+  return admin;
 }
 
 /** An operator who gives a stream's id needs no key file. */
 async function locate(values: Values, name: string): Promise<LocateOptions> {
-  return isName(name) ? ownerOptions(values, name) : { ...providerOf(values), streamId: name };
+  return isName(name) || (await hasKeyFile(values))
+    ? ownerOptions(values, name)
+    : { ...providerOf(values), streamId: name };
 }
 
 function providerOf(values: Values): ChainOptions {
@@ -302,7 +377,9 @@ function documentOf({ lane }: Values, document: string): DocumentName {
 }
 
 async function show(values: Values, name: string): Promise<number> {
-  printJson(await describe(await open(values, name)));
+  const options = await ownerOptions(values, name);
+  const tenant = "name" in options ? options : [...(await tenantsById(values, options.streamId)).values()][0];
+  printJson({ name: tenant?.name, ...(await describe(await openStream(options))) });
   return 0;
 }
 
@@ -310,12 +387,16 @@ async function describe(admin: StreamAdmin): Promise<object> {
   return { context: admin.context, ...(await admin.read()).stream, members: await admin.members() };
 }
 
-function describeUsage(usage: StreamUsage): string {
-  const { streamId, status, problem } = usage;
-  if (problem) return `The stream ${streamId} is ${status}: ${quoted(problem)}`;
+function label({ streamId, name }: { streamId: string; name: string | undefined }): string {
+  return name === undefined ? streamId : `${streamId} of ${quoted(name)}`;
+}
+
+function describeUsage(usage: StreamUsage & { name: string | undefined }): string {
+  const { status, problem } = usage;
+  if (problem) return `The stream ${label(usage)} is ${status}: ${quoted(problem)}`;
   const size = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   return [
-    `The stream ${streamId} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
+    `The stream ${label(usage)} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
     `  Of ${size(usage.limitBytes)} each, records use ${size(usage.recordBytes)}, snapshots ${size(usage.snapshotBytes)},`,
     `  the archive ${size(usage.archiveBytes)}, files ${size(usage.fileBytes)} and bookkeeping ${size(usage.bookkeepingBytes)}.`,
   ].join("\n");

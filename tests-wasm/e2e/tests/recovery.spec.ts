@@ -2,7 +2,7 @@
 import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
-import { createStream, openStream, recoverStream } from "remuda/admin";
+import { createStream, openStream, readStream, recoverStream, streamSet } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
 import { expect, PRODUCTION, type Programs, REMUDA, test } from "../support/programs.js";
@@ -88,8 +88,8 @@ test("the manual's backup and restore lose nothing that a member holds", async (
     code: 0,
     json: { documents: 3, members: ["alice"], removed: ["bob"] },
   });
-  expect(await runManual(programs, team, "Recover")).toMatch(/"documents": 3.*Removed:\n {2}"bob"/s);
-  expect((await team.admin.read()).stream.status).toBe("closed");
+  expect(await runManual(programs, team, "Recover")).toMatch(/"documents": 3.*removed \["bob"\]/s);
+  expect((await readStream({ ...team.owner, streamId: team.admin.streamId })).stream.status).toBe("closed");
   expect(await refusal(team.join("bob"))).toMatch(/removed/);
   const documents = ["plan", "bob's", "no snapshot", "new"];
   team.rights.newcomer = { documents };
@@ -114,6 +114,45 @@ test("the manual's backup and restore lose nothing that a member holds", async (
   team.admin = await openStream(team.owner);
   await team.admin.confirmMembers(["newcomer"]);
   expect(await team.newcomerText(), "the successor is found without the state").toBe("yesterday today offline");
+});
+
+test("the manual's commands restore 200 tenants", async ({ programs }) => {
+  test.setTimeout(1_200_000);
+  const team = await startOwned(programs, {}, ["--backups", "backups"]);
+  const { name: _, ...owner } = team.owner;
+  const streams = streamSet({ ...owner, class: "standard", encrypted: true });
+  const names = Array.from({ length: 200 }, (_, index) => `tenant-${index}`);
+  const [early, late, deleted] = [names.slice(0, 190), names.slice(190), names.slice(0, 5)];
+  /** Appends a text, and returns the tenant's texts through it. */
+  const visit = async (name: string, text: string): Promise<string[]> => {
+    const stream = await streams.get(name);
+    await stream.addMember({ user: "alice" });
+    const [remuda, texts] = [await stream.connect(), []];
+    await put(remuda, text);
+    for await (const { record, payload } of remuda.subscribe({ lanes: ["chat"] })) {
+      if (record === "application") texts.push(new TextDecoder().decode(payload));
+      if (texts.at(-1) === text) break;
+    }
+    await remuda.close();
+    return texts;
+  };
+  for (const name of early) await visit(name, name);
+  const [, backup] = /"folder": "(.*)"/.exec(await runManual(programs, team, "Back up"));
+  for (const name of late) await visit(name, name);
+  for (const name of deleted) await (await streams.get(name)).deleteStream();
+
+  await team.host.end();
+  await runManual(programs, team, "Restore", { BACKUP: resolve(programs.folder, backup) });
+  await team.host.start();
+  const printed = await runManual(programs, team, "Recover");
+  const count = (action: string): number => printed.split(`"action": "${action}"`).length - 1;
+  // The stream "team" is copied too.
+  expect(["copy", "lost", "delete"].map(count)).toEqual([186, 10, 5]);
+  for (const name of deleted) expect(await refusal(visit(name, "again"))).toMatch(/deleted/);
+  for (const name of names.slice(5))
+    expect(await visit(name, "again")).toEqual(late.includes(name) ? ["again"] : [name, "again"]);
+  const stored = (await team.run("stream usage")).json.map(({ name }) => name);
+  expect(stored.filter((name) => !name || deleted.includes(name))).toEqual([]);
 });
 
 test("a browser that missed two recoveries returns its text, but only for the owner's signature", async ({

@@ -10,6 +10,7 @@ import { APP, type World } from "../support/world.js";
 import type { Feature } from "./history.js";
 import type { Model, Tenant } from "./model.js";
 
+const USERS = ["alice", "bob", "carol", "mallory", "victor", "worker", "witness"];
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
 /** An operator interrupts a command that has not ended by then. */
@@ -145,6 +146,16 @@ export class Site {
     return owner;
   }
 
+  /** A server with a state of its own has created the tenant. The others' error tells the operator to confirm its members. */
+  #confirmMembers(tenant: Tenant): Promise<boolean> {
+    const confirm = async (owner: Owner): Promise<void> => {
+      const stream = await owner.stream(tenant);
+      await stream.confirmMembers(USERS.filter((user) => !tenant.removals.has(user)));
+      for (const user of tenant.removals.keys()) await stream.removeMember(user);
+    };
+    return this.call(`confirm ${tenant.name}`, "command", confirm, () => Boolean(tenant.deletion));
+  }
+
   /** A process that has the owner's keys, and a copy of the state that it may spoil. */
   impostor(name: string): Owner {
     return this.#owner(name, new MemoryState(new Map(this.#state.rows)), false);
@@ -167,9 +178,10 @@ export class Site {
       admin,
       options: (tenant, node = tenant.node) => ({ ...kind, keys, state, node, name: tenant.name }),
       set: (node) => sets.get(node) ?? sets.set(node, admin.streamSet({ ...kind, keys, state, node })).get(node),
-      async stream(tenant) {
+      stream: async (tenant) => {
         if (!isServer) return admin.openStream(owner.options(tenant));
         const stream = await owner.set(tenant.node).get(tenant.name);
+        if (!tenant.exists && shared !== this.#state) void this.#confirmMembers(tenant);
         tenant.exists = true;
         Object.assign(tenant.settings, config);
         return stream;

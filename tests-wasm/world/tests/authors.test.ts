@@ -267,11 +267,12 @@ test("the option can be added later, needs state, and outlasts its loss when it 
 
   rmSync(team.owner.state, { recursive: true });
   team.admin = await openStream(team.owner);
-  expect(await refusal(recoverStream({ ...team.owner, confirm: () => true }))).toMatch(/^client\/authors-off/);
+  const recovery = { ...team.owner, add: ["bob"], confirm: () => true };
+  expect(await refusal(recoverStream(recovery))).toMatch(/^client\/authors-off/);
   rmSync(team.owner.state, { recursive: true });
   team.admin = await openStream(options);
   await team.admin.confirmMembers(["bob"]);
-  expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "unknown-key: new"]);
+  expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "alice: new"]);
 });
 
 test("a second tab learns of a removal, and a reload without a network still has the names", async (world) => {

@@ -48,6 +48,9 @@ pub struct Usage {
     pub disk_bytes: u64,
     /// Lanes, including closed ones.
     pub lanes: u64,
+    /// Lanes that the operator has deleted. The owner compares it with its own count to notice a restore.
+    #[serde(default)]
+    pub deleted_lanes: u64,
     /// Open sessions.
     pub sessions: usize,
 }
@@ -318,6 +321,7 @@ impl Exchange {
             file_bytes: Budget::Files.used(store)?,
             disk_bytes: store.stored_bytes()?,
             lanes: lane_book::count(store)?,
+            deleted_lanes: DELETED.count(store)?,
             sessions: self.sessions.count(self.env.now_ms()),
         })
     }

@@ -5,6 +5,7 @@
 
 mod activity;
 mod backup;
+mod certificates;
 mod figures;
 mod idle;
 mod index;

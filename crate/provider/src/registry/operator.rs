@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
 use super::notes::Note;
-use super::{Entry, Registry, Status};
+use super::{certificates, Entry, Registry, Status};
 use crate::http::bytes32;
 use crate::problem::Problem;
 
@@ -118,6 +118,7 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         .route("/admin/streams/{id}", get(report).delete(delete))
         .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
+        .route("/admin/streams/{id}/certificates", post(exchange_certificates))
         .route("/admin/streams/{id}/compact", post(compact))
         .route("/admin/backups", post(back_up))
         .layer(DefaultBodyLimit::max(32 << 10))
@@ -201,6 +202,17 @@ async fn reopen_lanes(
         Problem::new(StatusCode::CONFLICT, "lane-deleted", format!("The lane {lane} was deleted. Use another name."))
     };
     exchange.reopen_lanes(&lanes).await?.map(|()| StatusCode::NO_CONTENT).map_err(deleted)
+}
+
+async fn exchange_certificates(
+    State(registry): State<Arc<Registry>>,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<Json<Value>, Problem> {
+    let (_, Entry::Serving(serving)) = registry.main_stream(&id)? else { return Err(Problem::quarantined()) };
+    let request = certificates::Request::parse(&body).map_err(bad_request)?;
+    let store = Arc::clone(&serving.stream.exchange.env.store);
+    Ok(Json(json!(registry.options.clock.write(move || request.apply(&store)).await?)))
 }
 
 async fn compact(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -> Result<Json<Value>, Problem> {

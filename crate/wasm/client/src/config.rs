@@ -51,11 +51,17 @@ pub fn config(options: &JsValue) -> Result<Config, JsValue> {
 pub fn key_batch(options: &JsValue) -> Result<KeyBatch, JsValue> {
     let wrong = |_| bad_argument("`recipients` must be a list of 32-byte public keys");
     let recipient = |key: JsValue| member_key(&key.dyn_into::<Uint8Array>().map_err(wrong)?.to_vec(), "recipients");
-    let recipients: Array = member(options, "recipients").dyn_into().map_err(wrong)?;
+    let recipients = |of: &JsValue| -> Result<Vec<_>, JsValue> {
+        member(of, "recipients").dyn_into::<Array>().map_err(wrong)?.iter().map(recipient).collect()
+    };
+    let after = |after: JsValue| -> Result<_, JsValue> {
+        Ok((Bytes32(fixed(&bytes(&after, "digest")?, "digest")?), recipients(&after)?))
+    };
     let key = member(options, "dataKey").dyn_into().map_err(|_| bad_argument("`dataKey` must be a Uint8Array"))?;
     Ok(KeyBatch {
         generation: unsigned(options, "generation")?,
-        recipients: recipients.iter().map(recipient).collect::<Result<_, _>>()?,
+        recipients: recipients(options)?,
+        after: optional(options, "after").map(after).transpose()?,
         data_key: data_key(&key)?,
         sign: signer(options)?,
     })
@@ -91,6 +97,7 @@ fn key_stream(options: &JsValue, sign: Signer) -> Result<KeyStream, JsValue> {
     Ok(KeyStream {
         member: member_key(&bytes(options, "publicKey")?, "publicKey")?,
         credentials: credentials(options, sign)?,
+        only_publishes: flag(options, "onlyPublishes"),
         agree: callback(function(options, "agree")?, async |agree, key: Bytes32| {
             promised_secret(&agree, &key.0[..].to_js()).await
         }),

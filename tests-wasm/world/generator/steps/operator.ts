@@ -23,7 +23,7 @@ async function forTenants(
   tenants: Tenant[] = Object.values(model.tenants),
 ): Promise<void> {
   for (const tenant of tenants) {
-    const isMoot = (): boolean => !tenant.exists || Boolean(tenant.deletion);
+    const isMoot = (): boolean => !tenant.exists || tenant.deletion?.doneAtMs !== undefined;
     await site.call(`${title} ${tenant.name}`, "command", (owner) => task(owner, tenant), isMoot);
   }
 }
@@ -36,13 +36,19 @@ function noteCopy({ model }: Stage, tenant: Tenant, { hasGap, incomplete = [] })
 
 async function recover(stage: Stage, { admin, options }: Owner, tenant: Tenant): Promise<void> {
   tenant.copies += 1;
-  const recovery = { ...options(tenant), confirm: () => true };
-  const result = await admin.recoverStream(recovery).catch((thrown) => {
-    // The backup is older than the tenant.
-    const isLost = thrown.code === "admin/stream-lost" && tenant.rollback === "open";
-    return isLost ? admin.recoverStream({ ...recovery, lost: true }) : Promise.reject(thrown);
+  noteCopy(stage, tenant, await admin.recoverStream({ ...options(tenant), confirm: () => true }));
+}
+
+/** `recover --all`. The operator repeats it while a tenant fails. */
+async function recoverAll(stage: Stage, { admin, options }: Owner): Promise<void> {
+  const { model, site } = stage;
+  for (const tenant of Object.values(model.tenants)) tenant.copies += 1;
+  const outcomes = await admin.recoverTenants({
+    ...options(model.tenants.acme, site.provider.url),
+    confirm: () => true,
   });
-  noteCopy(stage, tenant, result);
+  for (const { name, result } of outcomes) if (result) noteCopy(stage, model.tenants[name], result);
+  for (const { error } of outcomes) if (error) throw error;
 }
 
 export const OPERATOR_STEPS: Record<string, StepKind> = {
@@ -76,10 +82,9 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
       site.provider.restart(site.backup.folder);
       for (const tenant of Object.values(model.tenants)) {
         Object.assign(tenant, { rollback: "open", mayHaveGap: true });
-        delete tenant.settings.retainedBytesLimit;
         forfeit(tenant);
       }
-      await forTenants(stage, "recover", (owner, tenant) => recover(stage, owner, tenant));
+      await site.call("recover all", "command", (owner) => recoverAll(stage, owner));
       for (const tenant of Object.values(model.tenants)) {
         forfeit(tenant);
         tenant.rollback = "recovered";
@@ -114,21 +119,19 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
         if (from.streamId === to.streamId) return;
         const redirect = (): unknown => Object.assign(tenant, { node: url });
         noteCopy(stage, tenant, await admin.migrateStream({ from, to, redirect }));
-        delete tenant.settings.retainedBytesLimit;
       });
       site.backUp();
     }),
   },
   replaceKey: {
-    args: [["keepSeeds", "deleteSeeds"]],
-    run: procedure(async (stage, seeds) => {
+    args: [],
+    run: procedure(async (stage) => {
       const { site } = stage;
       const { admin, process } = site.command();
       site.keys = admin.withNewAdminKey(site.keys);
       process.kill();
       site.restartServers();
       await forTenants(stage, "rotate the key of", async (owner, it) => (await owner.stream(it)).rotateAdminKey());
-      if (seeds === "deleteSeeds") site.keys = { ...site.keys, earlierAdminSeeds: [] };
     }),
   },
 };

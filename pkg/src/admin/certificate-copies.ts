@@ -1,0 +1,54 @@
+/**
+ * Encrypted copies of a stream's certificates at Remuda's provider. With them, a server verifies the authors whom a
+ * copy of its state has admitted, and those that it has lost. The provider can withhold a copy, but not read or forge one.
+ */
+import type { Statement } from "../authors/format.js";
+import { concatenate } from "../common/concatenate.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { nullFor } from "./error.js";
+import type { Owner } from "./owner.js";
+
+const IV_BYTES = 12;
+/** Hides the length of the user's id. */
+const PADDING = 128;
+/** An earlier provider lacks the route, and a server may lack the token. The state alone has the certificates then. */
+const nullIfUnavailable = nullFor("admin/refused", "admin/operator-token");
+
+export class CertificateCopies {
+  constructor(private readonly owner: Owner) {}
+
+  async store(id: string, statement: Statement): Promise<void> {
+    const [text, iv] = [JSON.stringify(statement), crypto.getRandomValues(new Uint8Array(IV_BYTES))];
+    const padded = new TextEncoder().encode(text.padEnd(Math.ceil(text.length / PADDING) * PADDING));
+    const sealed = await crypto.subtle.encrypt(algorithm(id, iv), await this.#key(), padded);
+    await this.#exchange({ put: { [id]: bytesToHex(concatenate([iv, new Uint8Array(sealed)])) } });
+  }
+
+  /** A copy that does not decrypt counts as missing. */
+  async find(ids: readonly string[]): Promise<Statement[]> {
+    if (ids.length === 0) return [];
+    const [copies, key] = await Promise.all([this.#exchange({ get: ids }), this.#key()]);
+    const open = async (id: string): Promise<Statement> => {
+      const bytes = hexToBytes(String(copies?.[id]));
+      const text = await crypto.subtle.decrypt(algorithm(id, bytes.slice(0, IV_BYTES)), key, bytes.slice(IV_BYTES));
+      return JSON.parse(new TextDecoder().decode(text));
+    };
+    const results = await Promise.allSettled(ids.filter((id) => copies?.[id]).map(open));
+    return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  }
+
+  async #exchange(request: object): Promise<Record<string, unknown> | null> {
+    const { chain, streamId } = this.owner;
+    if (chain.isIndependent) return null;
+    return chain.operate("POST", `/streams/${streamId}/certificates`, request).catch(nullIfUnavailable);
+  }
+
+  async #key(): Promise<CryptoKey> {
+    const secret = await this.owner.derive(`remuda/certificate-copy/v1\n${this.owner.streamId}`);
+    return crypto.subtle.importKey("raw", hexToBytes(secret), "AES-GCM", false, ["encrypt", "decrypt"]);
+  }
+}
+
+function algorithm(id: string, iv: Uint8Array<ArrayBuffer>): AesGcmParams {
+  return { name: "AES-GCM", iv, additionalData: hexToBytes(id) };
+}
