@@ -134,8 +134,8 @@ const users = ({ attribution }: Replica, count: number) =>
 test("content belongs to the record that brought it, also after a reload and a compaction", () => {
   const [first, second, third] = typed(1, "a", "b", "c");
   const replica = new Replica();
-  replica.add([by("ada", first), by("eve", first), by(null, second)], null);
-  replica.add([by("ada", second), by("ada", third)], null);
+  replica.add([by("ada", first), by("eve", first), by(null, second)]);
+  replica.add([by("ada", second), by("ada", third)]);
   for (const _ of [1, 2]) {
     const reloaded = new Replica();
     reloaded.restore(replica.rows);
@@ -147,14 +147,14 @@ test("content belongs to the record that brought it, also after a reload and a c
 test("no member can put text under another's name", () => {
   const [[first, second], [, forged]] = [typed(1, "a", "b"), typed(1, "a", "X")];
   const waiting = new Replica();
-  waiting.add([by("ada", second), by("eve", forged), by("ada", first)], null);
+  waiting.add([by("ada", second), by("eve", forged), by("ada", first)]);
   expect(users(waiting, 2)).toEqual(["ada", null]);
 
   const [spliced, parts] = [new Replica(), split(first, 4)];
   const entryOf = (part, index) => [part, 1, { author: index ? "ada" : "eve", authorship: "verified" }];
-  spliced.add(parts.map(entryOf), null);
+  spliced.add(parts.map(entryOf));
   const [table] = tableEntry({ vouchers: [], claims: [[1, 0, 1, "ada", false]] });
-  spliced.add([[table, 1, { author: "eve", authorship: "verified" }]], null);
+  spliced.add([[table, 1, { author: "eve", authorship: "verified" }]]);
   expect([spliced.doc.getText().toJSON(), users(spliced, 1)]).toEqual(["a", [null]]);
 });
 

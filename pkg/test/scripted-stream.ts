@@ -58,11 +58,14 @@ export class ScriptedStream {
   /** Commits a batch of one sequence. Null stands for a record without its key. */
   commit(payloads: (Uint8Array | null)[], isDelivered = true): void {
     const [brokerEpoch, after] = [this.epoch, this.#head?.place ?? null];
+    const previous = this.#head?.checkpoint ?? "0".repeat(64);
     const sequence = this.#head?.brokerEpoch === brokerEpoch ? this.#head.sequence + 1n : 0n;
     const place = placeKey(brokerEpoch, sequence);
     this.#head = { place, brokerEpoch, sequence, checkpoint: place, receipt: new Uint8Array() };
     const batch: Batch = {
       end: this.#head,
+      previous,
+      firstSequence: sequence,
       committedAtMs: 1n,
       records: payloads.map((payload) => ({
         lane: LANE,
@@ -72,8 +75,7 @@ export class ScriptedStream {
       })),
     };
     this.batches.push(batch);
-    if (this.#follow && isDelivered)
-      this.#client.emit({ ...batch, type: "followed", key: this.#follow.id, after, firstSequence: sequence });
+    if (this.#follow && isDelivered) this.#client.emit({ ...batch, type: "followed", key: this.#follow.id, after });
   }
 
   paint(sequence: bigint, payload: Uint8Array, lane = LANE): void {

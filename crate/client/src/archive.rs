@@ -5,6 +5,7 @@
 use alloc::vec::Vec;
 
 use remuda_verify::authentic::{Authority, KeySource, Verified};
+use remuda_verify::coverage::Link;
 use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
 use remuda_verify::payload::{open_payload, seal_payload};
 use remuda_verify::signature::{verify_signature, PublicKey};
@@ -16,10 +17,11 @@ use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::keccak256;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
-use remuda_wire::verdict::{AdmissionRefused, Refusal, VerifyError};
+use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::{object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
 
 use crate::keyring::no_key;
@@ -63,17 +65,17 @@ impl Archive {
         Ok(Authority { context, stream_id, keys: &self.keys() }.authenticate_held(object)?)
     }
 
-    /// Checks that each batch has exactly the lane's records under a signed checkpoint. With `after`, it also checks that
-    /// they follow that checkpoint without a hole. Otherwise it cannot tell whether a batch was left out.
+    /// Checks that each batch has exactly the lane's records under a signed checkpoint.
+    /// Only the links that it returns can show that no batch was left out.
     ///
     /// # Errors
-    /// Those of a subscription with scoped proofs.
-    pub fn verify_batches(
-        &self,
-        lane: Bytes32,
-        batches: &[LaneBatch],
-        after: Option<&CheckpointReceipt>,
-    ) -> Result<(), Refusal> {
+    /// Those of a subscription with scoped proofs, and `protocol/record-order` unless the batches ascend.
+    pub fn verify_batches(&self, lane: Bytes32, batches: &[LaneBatch]) -> Result<Vec<Link>, Refusal> {
+        if !batches.is_sorted_by(|one, next| {
+            StreamPoint::before_batch(&one.checkpoint.receipt) < StreamPoint::before_batch(&next.checkpoint.receipt)
+        }) {
+            return Err(ProtocolViolation::RecordOrder.into());
+        }
         let config = FastSubscriptionConfig {
             context: self.grant.context.clone(),
             stream_id: self.grant.stream_id,
@@ -81,21 +83,15 @@ impl Archive {
             subscription_id: Bytes32::ZERO,
             verification: Verification::ScopedProofs(LaneScope::Exact(lane)),
         };
-        let state = after.map_or_else(FastState::default, |receipt| FastState {
-            broker_epoch: Some(receipt.broker_epoch),
-            next_sequence: Some(receipt.last_sequence.saturating_add(1)),
-            tail: Some(receipt.digest()),
-            ..FastState::default()
-        });
-        let (mut verifier, keys) = (FastSubscription::new(config, state), self.keys());
+        let (mut verifier, keys) = (FastSubscription::new(config, FastState::default()), self.keys());
+        let mut links = Vec::new();
         for batch in batches {
-            if after.is_none() {
-                verifier.forget();
-            }
+            verifier.forget();
             batch.records.iter().try_for_each(|record| verifier.handle_delivery(record, ()))?;
-            verifier.handle_checkpoint(batch.checkpoint.clone(), &keys)?;
+            let verified = verifier.handle_checkpoint(batch.checkpoint.clone(), &keys)?;
+            links.push(Link::new(&verified, &FastState::default(), None));
         }
-        Ok(())
+        Ok(links)
     }
 
     /// An unsigned manifest that binds `part` to a checkpoint.

@@ -164,6 +164,13 @@ pub enum Event {
         /// Number of the last durable item.
         last_item: u64,
     },
+    /// A subscription that stores nothing has passed a signed floor.
+    Floor {
+        /// Its key.
+        key: PositionKey,
+        /// The last place that has expired.
+        through: FastRecordId,
+    },
     /// What came of [`crate::Engine::hydrate`].
     Hydrated {
         /// Which.
@@ -253,6 +260,8 @@ pub enum Event {
 pub struct FollowedBatch {
     /// The end of the batch or floor that it provably follows. `None` for the first batch from the head or from genesis.
     pub after: Option<FastRecordId>,
+    /// The evidence for a lane's coverage.
+    pub link: remuda_verify::coverage::Link,
     /// Its checkpoint.
     pub receipt: CheckpointReceipt,
     /// Its records in the subscribed lanes.

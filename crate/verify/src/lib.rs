@@ -10,6 +10,7 @@
 //! | [`standard`] | §14.1 append receipts, global and per lane |
 //! | [`group`] | §11.2, §14.2 group and delivery-state chains |
 //! | [`retention`] | §15 retention floors and refused cursors |
+//! | [`coverage`] | whether a reader has every record of a lane |
 //! | [`evidence`] | two signed objects that contradict each other, and a pool that finds such pairs |
 //! | [`audit`] | `RESOLUTIONS.md` §8 whole audit files, streamed |
 //! | [`grant`], [`subscription`] | §7 grants and what they permit, §13.1 legal subscriptions |
@@ -34,6 +35,7 @@ pub mod audit;
 pub mod authentic;
 pub mod authors;
 pub mod chain_view;
+pub mod coverage;
 #[cfg(feature = "endpoint")]
 pub mod endpoint;
 pub mod evidence;

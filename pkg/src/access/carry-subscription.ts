@@ -141,15 +141,8 @@ export class CarriedSubscription {
 
   /** The place through which a fast stream's records have expired, by the provider's signature. */
   async #floor(): Promise<PlaceKey> {
-    let floor: PlaceKey | undefined;
-    await replay(this.remuda, {
-      lanes: this.items.spec.lanes as string[] | "all",
-      after: null,
-      onBatch: ({ after }) => (floor ??= after ?? ""),
-      onEnd: (place) => (floor ??= place),
-      isDone: () => floor !== undefined,
-    });
-    return floor ?? "";
+    const lanes = this.items.spec.lanes as string[] | "all";
+    return (await replay(this.remuda, { lanes, after: null, through: "" })).floor;
   }
 
   /** The position before the oldest stored item of the latest earlier stream. Null if the subscription is new. */

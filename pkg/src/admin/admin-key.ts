@@ -6,6 +6,7 @@
  * the next rotation. Such snapshots are first published again at a new checkpoint.
  */
 import type { Remuda } from "../cbqs/remuda.js";
+import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { Checkpoint, OpenedSnapshot } from "../cbqs/store/types.js";
 import { invalid } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
@@ -13,13 +14,13 @@ import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { pack } from "../documents/content.js";
 import { documentError } from "../documents/error.js";
-import type { Entry } from "../documents/message.js";
-import { markEntries } from "../documents/proof-mark.js";
-import { LaneArchive } from "./archive.js";
+import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
+import { LaneStore } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { adminError } from "./error.js";
 import { noteAdminKey } from "./facts.js";
 import type { Owner } from "./owner.js";
+import { readLane, recordsOf } from "./read-lane.js";
 import { submitAccounted } from "./revocation.js";
 import type { StateFile } from "./state.js";
 import type { StreamRecord } from "./types.js";
@@ -69,9 +70,10 @@ export async function rotateAdminKey(
 
 async function secureSnapshots(owner: Owner, remuda: Remuda, stream: StreamRecord): Promise<string[]> {
   const republished: string[] = [];
-  for (const lane of await lanesWithSnapshots(remuda)) {
-    const archive = new LaneArchive(owner, remuda, lane);
-    const file = await archive.file();
+  const client = storeClient(remuda);
+  for (const lane of await lanesWithSnapshots(remuda, client)) {
+    const archive = new LaneStore(client, lane);
+    const file = await client.getSnapshot(lane);
     const snapshot = file && (await archive.open(file));
     // A snapshot that nobody can open today has nothing to lose.
     if (!file || !snapshot || snapshot instanceof RemudaError) continue;
@@ -86,12 +88,12 @@ async function secureSnapshots(owner: Owner, remuda: Remuda, stream: StreamRecor
   return republished;
 }
 
-async function lanesWithSnapshots(remuda: Remuda): Promise<string[]> {
+async function lanesWithSnapshots(remuda: Pick<Remuda, "lanes">, client: StoreClient): Promise<string[]> {
   const all: string[] = [];
   for await (const { lane } of remuda.lanes()) all.push(lane);
   const found: string[] = [];
   while (all.length > 0) {
-    const { lanes } = await remuda.worker.call("heads", [{ lanes: all.splice(0, LANES_PER_QUERY) }]);
+    const { lanes } = await client.heads({ lanes: all.splice(0, LANES_PER_QUERY) });
     for (const { lane, snapshot } of lanes) if (snapshot) found.push(lane);
   }
   return found;
@@ -100,7 +102,7 @@ async function lanesWithSnapshots(remuda: Remuda): Promise<string[]> {
 /** An idle stream has no checkpoint under its present admin key. The event of a new lane makes one. */
 async function awaitCheckpointUnder(owner: Owner, remuda: Remuda, adminKey: string): Promise<void> {
   const hasCheckpoint = async (): Promise<boolean> => {
-    const { checkpoint } = await remuda.worker.call("heads", [{ lanes: [] }]);
+    const { checkpoint } = await storeClient(remuda).heads({ lanes: [] });
     return checkpoint !== null && (await streamAt(owner, checkpoint))?.adminKey === adminKey;
   };
   if (await hasCheckpoint()) return;
@@ -110,23 +112,17 @@ async function awaitCheckpointUnder(owner: Owner, remuda: Remuda, adminKey: stri
 }
 
 /** The content of a snapshot is a list of records, so later records extend it. */
-async function republish(archive: LaneArchive, snapshot: OpenedSnapshot): Promise<void> {
-  const { batches, expired, end } = await archive.records(snapshot.end.place);
-  const entries: Entry[] = [];
-  let isWhole = expired <= snapshot.end.place;
-  for (const { records, committedAtMs } of batches) {
-    for (const { payload } of records) {
-      if (payload) entries.push([payload, Number(committedAtMs)]);
-      else isWhole = false;
-    }
-  }
-  if (!isWhole || !end) {
+async function republish(store: LaneStore, snapshot: OpenedSnapshot): Promise<void> {
+  const { checkpoint: end } = await store.index();
+  const { batches, lastLost, isProven } = await readLane(store, end, null, snapshot.end);
+  const entries = recordsOf(store, batches);
+  if (lastLost > snapshot.end.place || !end) {
     const fix = "restore that document first, or rotate with `now`";
-    throw documentError("client/history-missing", `lane ${archive.lane} needs a new snapshot; ${fix}`);
+    throw documentError("client/history-missing", `lane ${store.lane} needs a new snapshot; ${fix}`);
   }
-  // Only the provider's index lists the later records.
-  const mark = markEntries({ unproven: { after: snapshot.end }, isUnprovable: false });
-  await archive.publish(concatenate([snapshot.content, pack([...entries, ...mark])]), end);
+  // The snapshot's own marks stay in its content.
+  const marks = markEntries(isProven ? PROVEN : UNPROVABLE);
+  await store.publish(concatenate([snapshot.content, pack([...entries, ...marks])]), end);
 }
 
 /** The stream's record at the block of a checkpoint; undefined if the node has pruned that block. */

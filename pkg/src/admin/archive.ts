@@ -1,10 +1,12 @@
-/** The owner's verified access to what the snapshot store holds of one lane. It does not interpret the content. */
-import type { Remuda } from "../cbqs/remuda.js";
-import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
+/** Verified access to the snapshot and the archived batches of one lane. It does not interpret the content. */
+import type { StoreClient } from "../cbqs/store/client.js";
+import type { Batch, Checkpoint, HistoryPage, LaneHead, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import type { Owner } from "./owner.js";
-import { storeRequest } from "./store-request.js";
+import { earlier, later, NEVER } from "../common/place.js";
+import { entriesOf } from "../documents/content.js";
+import type { Entry } from "../documents/message.js";
+import { adminError } from "./error.js";
 
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
 const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
@@ -18,103 +20,101 @@ export interface SnapshotVersion {
   storedAtMs: number;
 }
 
-export interface LaneRecords {
-  batches: Batch[];
-  /** The last batch that is gone. Batches before it may be missing too. */
-  expired: PlaceKey;
-  /** The stream's last checkpoint. The lane has no batch between the last of `batches` and it. */
-  end: Checkpoint | null;
-  /** The place of the snapshot, by the provider's index. */
-  snapshot: PlaceKey;
+/** A readable snapshot. */
+export interface Snapshot {
+  entries: Entry[];
+  end: Checkpoint;
 }
 
-/** The current snapshot and the kept records, through any client. */
-export class LaneReader {
+/** The provider's unsigned index of a lane, and its last checkpoint of the stream. */
+export interface LaneIndex extends LaneHead {
+  checkpoint: Checkpoint | null;
+}
+
+/** The current snapshot and the kept batches, through any client. The provider chooses which of them it shows. */
+export class LaneStore {
   constructor(
-    readonly remuda: Remuda,
+    readonly client: StoreClient,
     readonly lane: string,
   ) {}
 
-  /** The file of the current snapshot, or null. */
-  current(): Promise<Uint8Array | null> {
-    return this.remuda.worker.call("getSnapshot", [this.lane]);
+  async index(): Promise<LaneIndex> {
+    const { checkpoint, lanes } = await this.client.heads({ lanes: [this.lane] });
+    if (!lanes[0]) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
+    return { ...lanes[0], checkpoint };
+  }
+
+  /** The current snapshot. Null if there is none, or if no member can use it. */
+  async snapshot(index: LaneIndex): Promise<Snapshot | null> {
+    const file = await this.client.getSnapshot(this.lane);
+    if (!file && index.snapshot)
+      throw adminError("admin/copy-incomplete", `the snapshot of lane ${this.lane} is listed, but not served`);
+    const opened = file && (await this.open(file));
+    if (!opened || opened instanceof RemudaError) return null;
+    const entries = entriesOf(opened.content);
+    return entries && { entries, end: opened.end };
   }
 
   /** Verifies and decrypts a file. Returns the error of a snapshot that no member can use. */
   async open(file: Uint8Array): Promise<OpenedSnapshot | RemudaError> {
     for (const waitsMs = [...SIGNER_WAITS_MS]; ; ) {
       try {
-        return await this.remuda.worker.call("openSnapshot", [this.lane, file]);
+        return await this.client.openSnapshot(this.lane, file);
       } catch (thrown) {
         const error = RemudaError.from(thrown);
         if (!DAMAGED.test(error.code)) throw error;
         const waitMs = error.code === "admission/snapshot-signer" ? waitsMs.shift() : undefined;
         if (waitMs === undefined) return error;
-        await this.remuda.wait(waitMs);
+        await this.client.wait(waitMs);
       }
     }
   }
 
-  /** Every kept batch after a place, verified. A record without a payload is one that no data key decrypts. */
-  async records(after: PlaceKey): Promise<LaneRecords> {
-    const { worker } = this.remuda;
-    const { checkpoint, lanes } = await worker.call("heads", [{ lanes: [this.lane] }]);
-    const [head] = lanes;
-    if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
-    const result: LaneRecords = { batches: [], expired: head.expired, end: checkpoint, snapshot: head.snapshot };
-    for (let place = after; place < head.last; ) {
-      const { expired, batches } = await worker.call("history", [this.lane, place]);
-      const last = batches.at(-1)?.end;
-      const isInOrder = batches.every(({ end }, index) => end.place > (batches[index - 1]?.end.place ?? place));
-      if (last ? !isInOrder : expired < head.last)
+  /** The batches that the index lists between two places. Nothing proves that it lists them all. */
+  async batches(index: LaneIndex, after: PlaceKey, through: PlaceKey = NEVER): Promise<HistoryPage> {
+    const found: Batch[] = [];
+    let { expired } = index;
+    for (let place = after; place < earlier(index.last, through); ) {
+      const page = await this.client.history(this.lane, place);
+      const [first, last] = [page.batches[0], page.batches.at(-1)];
+      if (first ? first.end.place <= place : page.expired < index.last)
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
-      if (expired > result.expired) result.expired = expired;
+      expired = later(expired, page.expired);
       if (!last) break;
-      result.batches.push(...batches);
-      if (last.place > (result.end?.place ?? "")) result.end = last;
-      place = last.place;
+      found.push(...page.batches.filter(({ end }) => end.place <= through));
+      place = last.end.place;
     }
-    // The owner has every key but one that a rotation has just made. Such a record is not damaged.
-    if (result.batches.some(({ records }) => records.some(({ sealed }) => sealed === "encryption/no-key"))) {
-      const meaning = "The data key was rotated while the document was read. Try again.";
-      throw new RemudaError({ code: "encryption/no-key", remedy: "retry", meaning });
-    }
-    return result;
+    return { batches: found, expired: earlier(expired, through) };
   }
 
   /** Stores `content`, which must be complete through `end`, as the lane's snapshot under the active data key. */
   async publish(content: Uint8Array, end: Checkpoint): Promise<void> {
-    const { worker } = this.remuda;
-    const { generation } = await worker.call("heads", [{ lanes: [] }]);
-    const file = await worker.call("sealSnapshot", [this.lane, end.receipt, content, generation]);
-    await worker.call("putSnapshot", [this.lane, file]);
+    const { client, lane } = this;
+    const { generation } = await client.heads({ lanes: [] });
+    await client.putSnapshot(lane, await client.sealSnapshot(lane, end.receipt, content, generation));
   }
 }
 
-/** Adds the earlier snapshots, for which the owner signs its own requests. */
-export class LaneArchive extends LaneReader {
+/** Adds the earlier snapshots. `request` posts to a route of the store with the owner's own signature. */
+export class LaneArchive extends LaneStore {
   constructor(
-    private readonly owner: Owner,
-    remuda: Remuda,
+    client: StoreClient,
     lane: string,
+    private readonly request: (route: string, body: string) => Promise<Uint8Array>,
   ) {
-    super(remuda, lane);
+    super(client, lane);
   }
 
   /** Oldest first. The last is the current one. */
   async versions(): Promise<SnapshotVersion[]> {
-    const versions = jsonObject(await this.#request("versions", ""))?.versions;
+    const versions = jsonObject(await this.request(`${this.lane}/versions`, ""))?.versions;
     if (!Array.isArray(versions)) throw RemudaError.client("client/snapshot-store", "its answer lists no versions");
     return versions;
   }
 
   /** The file of a version, by default the current one. Null if there is none. */
   async file(version?: number): Promise<Uint8Array | null> {
-    const file = await this.#request("get", String(version ?? ""));
+    const file = await this.request(`${this.lane}/get`, String(version ?? ""));
     return file.length > 0 ? file : null;
-  }
-
-  #request(action: string, body: string): Promise<Uint8Array> {
-    return storeRequest(this.owner, this.remuda, `${this.lane}/${action}`, body);
   }
 }

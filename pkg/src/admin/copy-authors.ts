@@ -3,10 +3,12 @@
 import { isSigned } from "../authors/magic.js";
 import { authorError } from "../cbqs/author-error.js";
 import type { AuthorFields } from "../cbqs/author-types.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { StoreClient } from "../cbqs/store/client.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { readTable, tableEntry } from "../documents/author-table.js";
 import { type Entry, PART_BYTES } from "../documents/message.js";
+
+export type Copy = Pick<AppendRecord, "signAs" | "messageId"> & { payload: Uint8Array };
 
 /** A signature holds for one stream, so the owner signs the copy for the author whom it has verified. */
 export function signatureOf({ author = null, authorship }: AuthorFields): Pick<AppendRecord, "signAs"> {
@@ -14,13 +16,14 @@ export function signatureOf({ author = null, authorship }: AuthorFields): Pick<A
 }
 
 /** A fast lane's history is not checked for repeats, so only the first record of each author and message id keeps its name. */
-export function copiesOf(entries: Entry[]): Pick<AppendRecord, "payload" | "signAs">[] {
+export function copiesOf(entries: Entry[]): Copy[] {
   const seen = new Set<string>();
   return entries.map(([payload, , signed]) => {
     const id = `${signed?.messageId} ${signed?.author}`;
     const isRepeat = seen.has(id);
     seen.add(id);
-    return { payload, ...signatureOf(signed && !isRepeat ? signed : {}) };
+    if (!signed || isRepeat) return { payload, signAs: null };
+    return { payload, ...signatureOf(signed), ...(signed.messageId && { messageId: signed.messageId }) };
   });
 }
 
@@ -33,6 +36,9 @@ export function tableRecords(payload: Uint8Array, maxBytes = PART_BYTES): { payl
 }
 
 /** Refuses a signed record if the state has lost the `authors` option. Its copy would be unreadable. */
-export function requireChecked({ worker }: Remuda, { payload }: { payload: Uint8Array | null }): void {
-  if (payload && !worker.layer && isSigned(payload)) throw authorError("client/authors-off");
+export function requireChecked(
+  { hasAuthors }: Pick<StoreClient, "hasAuthors">,
+  { payload }: { payload: Uint8Array | null },
+): void {
+  if (payload && !hasAuthors && isSigned(payload)) throw authorError("client/authors-off");
 }

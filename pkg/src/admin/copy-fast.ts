@@ -1,114 +1,132 @@
-/** Copies a fast stream: every document, and the retained records of its other lanes. */
-import type { Heads } from "../cbqs/store/types.js";
-import { pack } from "../documents/content.js";
-import { ANSWERED, AWARENESS, decode, type Entry, PART, PART_BYTES, REQUEST, UPDATE } from "../documents/message.js";
-import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
+/**
+ * Copies a fast stream. Every retained record is copied in order, whatever its lane holds.
+ * A lane's snapshot and archive add the content that has outlived the stream's retention.
+ */
+
+import { type StoreClient, storeClient } from "../cbqs/store/client.js";
+import type { Replayed } from "../cbqs/store/replay.js";
+import type { Batch, PlaceKey, Point } from "../cbqs/store/types.js";
+import { decode, PART, PART_BYTES, UPDATE } from "../documents/message.js";
+import { isMark, pointOf } from "../documents/proof-mark.js";
 import { inParallel } from "../yjs/scheduling.js";
-import { LaneReader } from "./archive.js";
+import { LaneStore } from "./archive.js";
 import { copiesOf } from "./copy-authors.js";
-import { appendAll, copyDocument, EMPTY_UPDATE, type LaneContent, readLane, updatesOf } from "./copy-document.js";
-import { isEqual, type LaneCopy, requireListedAsCreated } from "./copy-lanes.js";
-import { RetainedBatches } from "./copy-proof.js";
-import { copyRecords, type RecordCopy } from "./copy-records.js";
-import { adminError } from "./error.js";
+import type { LaneCopy } from "./copy-lanes.js";
+import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
+import { ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
+import { type Goal, isProven, recordsOf, requireBefore } from "./read-lane.js";
 import type { MigrationResult } from "./state.js";
 
 /** The header of a part, an author's signature, and the tag of an encrypted payload. */
 const PART_OVERHEAD_BYTES = 13 + 84 + 16;
 
-/** The messages that a document's lane and its lane of cursors hold. */
-const EDITS = [UPDATE, PART];
-const CURSORS = [AWARENESS, REQUEST, ANSWERED];
+/** A lane's retained records, by a replay. */
+interface Retained {
+  count: number;
+  unreadable: Point[];
+  /** Whether each could be an edit of a document. */
+  hasOnlyEdits: boolean;
+}
 
-const kindOf = (payload: Uint8Array): number => decode(payload)?.kind ?? -1;
+interface Survey {
+  goal: Goal | null;
+  replayed: Replayed;
+  lanes: Map<string, Retained>;
+  /** The lanes that the provider archives although they have no snapshot. */
+  registered: Set<string>;
+}
+
+/** The outcome for one lane. */
+interface LaneResult {
+  isDocument: boolean;
+  hasGap: boolean;
+  isProven: boolean;
+  records: number;
+  /** The archived records that no key decrypts. */
+  unreadable: number;
+}
 
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
 export async function copyFast(copy: RecordCopy, maxMessageBytes: number): Promise<Omit<MigrationResult, "lanes">> {
-  const { source, target, lanes, progress } = copy;
+  const [source, target] = [storeClient(copy.source), copy.target && storeClient(copy.target)];
   const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
-  const { plain, retained, hasExpired } = await survey(copy);
-  const { records, unreadable, hasGap: hasPassedFloor } = await copyRecords(copy, [...plain]);
-  // Behind a floor, only the provider's index says which lanes had records.
-  let isExpired = retained.hasFloor || hasPassedFloor;
-  const hasGap = hasExpired || unreadable > 0;
-  const result = { records, proven: records, unreadable, hasGap, documents: 0, incomplete: [] as string[] };
-  await inParallel(
-    lanes.filter((lane) => !plain.has(lane) && !lane.isDeleted),
-    async ({ from, to, isNamed }) => {
-      const content = await readLane(new LaneReader(source, from));
-      await retained.requireWhole(from, content);
-      const hasOnly = (kinds: number[]): boolean =>
-        !isNamed && content.entries.every(([payload]) => kinds.includes(kindOf(payload)));
-      // Cursors are out of date by now.
-      if (!content.hasSnapshot && hasOnly(CURSORS)) return;
-      const isDocument = content.hasSnapshot || hasOnly(EDITS);
-      const isProven = retained.proves(content);
-      isExpired ||= !isProven;
-      // The target's checkpoints can never prove what the source's have not.
-      const marks = markEntries(isProven ? PROVEN : UNPROVABLE);
-      const count = content.hasSnapshot ? (await updatesOf(content.entries)).size : content.entries.length;
-      if (target && content.hasSnapshot)
-        await copyDocument(content.entries, new LaneReader(target, to), { partBytes, marks });
-      else if (target) await copyInOrder(content, new LaneReader(target, to), isDocument ? marks : null);
-      progress.add(target ? "documents" : "verify", count, 0);
-      result.records += count;
-      if (isProven) result.proven += count;
-      result.unreadable += content.unreadable;
-      result.hasGap ||= content.hasGap;
-      if (isDocument) result.documents += 1;
-      if (isDocument && content.hasGap) result.incomplete.push(to);
-    },
-  );
-  return { ...result, completeness: isExpired ? "expired" : "proven" };
+  const lanes = copy.lanes.filter(({ isDeleted }) => !isDeleted);
+  const results = new Map<LaneCopy, LaneResult>();
+  let first: Promise<Batch> | undefined;
+
+  const copyLane = async (lane: LaneCopy, survey: Survey, { after, floor, send }: ArchiveCopy): Promise<void> => {
+    const { goal, replayed } = survey;
+    const { count, unreadable, hasOnlyEdits } = survey.lanes.get(lane.from) ?? { ...NONE, hasOnlyEdits: false };
+    const store = new LaneStore(source, lane.from);
+    const index = await store.index();
+    const snapshot = await store.snapshot(index);
+    if (target) requireBefore(store, snapshot, goal);
+    const { batches, expired } = await store.batches(index, after, floor);
+    const isStored = Boolean(snapshot || index.snapshot) || batches.length > 0 || survey.registered.has(lane.from);
+    // A provider may deny that it has a snapshot. The copy of such a document must still say that it is not proven.
+    const isDocument = isStored || (replayed.floor !== "" && !lane.isNamed && hasOnlyEdits);
+    const isWhole = !isDocument || (await isProven(store, { goal, snapshot, replayed, unreadable }));
+    const content = snapshot?.entries.filter((entry) => !isMark(entry)) ?? [];
+    if (target && isDocument) {
+      const start = (): Promise<Batch> => (first ??= firstBatch(target, "all"));
+      await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, isWhole), start);
+    }
+    // The new provider could withhold the snapshot, so content without a retained record becomes records too.
+    const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, partBytes) : [];
+    const archived = recordsOf(store, batches);
+    for (const record of [...base, ...copiesOf(archived)]) await send({ ...record, lane: lane.to });
+
+    const isUncovered = (place: PlaceKey): boolean => place.slice(0, 32) > (snapshot?.end.place ?? "");
+    const sealed = batches.flatMap(({ end, records }) => records.flatMap(({ payload }) => (payload ? [] : end.place)));
+    const earlier = results.get(lane);
+    results.set(lane, {
+      isDocument,
+      hasGap: Boolean(earlier?.hasGap) || [expired, ...sealed, ...unreadable].some(isUncovered),
+      isProven: isWhole,
+      records: (earlier?.records ?? count) + base.length + archived.length,
+      unreadable: (earlier?.unreadable ?? 0) + sealed.length,
+    });
+  };
+  const counts = await copyRecords(copy, lanes, async (archives) => {
+    const found = await survey(source, copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint);
+    await inParallel(lanes, (lane) => copyLane(lane, found, archives));
+  });
+
+  const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));
+  const documents = all.filter(({ isDocument }) => isDocument).length;
+  if (target) copy.progress.add("documents", documents, 0);
+  const unproven = all.filter((it) => !it.isProven);
+  const unreadable = all.reduce((sum, it) => sum + it.unreadable, counts.unreadable);
+  return {
+    records: counts.records,
+    proven: Math.max(
+      0,
+      unproven.reduce((rest, { records }) => rest - records, counts.records),
+    ),
+    unreadable,
+    hasGap: counts.unreadable > 0 || all.some(({ hasGap }) => hasGap),
+    documents,
+    incomplete: all.filter(({ isDocument, hasGap }) => isDocument && hasGap).map(({ lane }) => lane),
+    // Behind a floor, only the provider's index says which lanes had records.
+    completeness: counts.hasGap || unproven.length > 0 ? "expired" : "proven",
+  };
 }
 
-/**
- * Finds the plain lanes, which a replay gives whole, and the retained batches of the others.
- * A plain lane has no snapshot and no archive, and it has a name or a record that no document writes.
- */
-async function survey({ source, end, lanes }: RecordCopy) {
-  const heads = (ids: string[]): Promise<Heads> => source.worker.call("heads", [{ lanes: ids }]);
-  const through = end?.place ?? (await heads([])).checkpoint?.place ?? "";
-  const floor = await RetainedBatches.floor(source, through);
-  const candidates = new Map<string, { copy: LaneCopy; hasExpired: boolean }>();
-  await inParallel(lanes, async (copy) => {
-    const [head] = (await heads([copy.from])).lanes;
-    if (!head || head.snapshot || copy.isDeleted) return;
-    const mayHaveArchive = floor !== "" && head.last > head.expired;
-    const [first] = mayHaveArchive ? (await source.worker.call("history", [copy.from, ""])).batches : [];
-    if (!first || first.end.place > floor) candidates.set(copy.from, { copy, hasExpired: head.expired !== "" });
-  });
-  const plain = new Set(lanes.filter(({ from, isNamed }) => isNamed && candidates.has(from)));
-  const retained = await RetainedBatches.read(source, "all", through, ({ lane, payload }) => {
-    const copy = candidates.get(lane)?.copy;
-    if (!copy) return true;
-    if (payload && ![...EDITS, ...CURSORS].includes(kindOf(payload))) plain.add(copy);
-    return !plain.has(copy);
-  });
-  retained.requireListed(lanes.map(({ from }) => from));
-  requireListedAsCreated(lanes, retained.laneEvents);
-  return { plain, retained, hasExpired: [...plain].some(({ from }) => candidates.get(from)?.hasExpired) };
-}
+const NONE: Retained = { count: 0, unreadable: [], hasOnlyEdits: true };
 
-/** A lane without a snapshot may only look like a document, so its records are copied exactly. Such a one has `marks`. */
-async function copyInOrder({ entries }: LaneContent, target: LaneReader, marks: Entry[] | null): Promise<void> {
-  const payloads = entries.map(([payload]) => payload);
-  const readCopy = async (): Promise<LaneContent> => {
-    const copy = await readLane(target);
-    // The entries that a snapshot adds to its records have the time zero.
-    const records = copy.entries.filter(([, atMs]) => atMs > 0);
-    if (!records.every(([payload], index) => isEqual(payload, payloads[index])))
-      throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
-    return { ...copy, entries: records };
+/** Replays the stream once for all lanes. */
+async function survey(source: StoreClient, goal: Goal | null): Promise<Survey> {
+  const lanes = new Map<string, Retained>();
+  const onBatch = ({ records, end }: Batch): void => {
+    for (const { lane, payload } of records) {
+      const { count, unreadable, hasOnlyEdits } = lanes.get(lane) ?? NONE;
+      lanes.set(lane, {
+        count: count + (payload ? 1 : 0),
+        unreadable: payload ? unreadable : [...unreadable, pointOf(end)],
+        hasOnlyEdits: hasOnlyEdits && (!payload || [UPDATE, PART].includes(decode(payload)?.kind ?? -1)),
+      });
+    }
   };
-  const publish = async (content: Entry[], { end, hasSnapshot }: LaneContent): Promise<void> => {
-    if (marks && end && !hasSnapshot) await target.publish(pack([...content, ...marks]), end);
-  };
-  const before = await readCopy();
-  // Records in a snapshot lose their authors, so signed records follow an empty one.
-  if (target.remuda.worker.layer && before.entries.length === 0) await publish([EMPTY_UPDATE], before);
-  await appendAll(target.remuda, target.lane, copiesOf(entries).slice(before.entries.length), true);
-  const copy = await readCopy();
-  if (copy.entries.length < payloads.length) throw adminError("admin/migration-mismatch", `lane ${target.lane}`);
-  await publish(copy.entries, copy);
+  const replayed = await source.replay({ lanes: "all", after: null, through: goal?.place ?? "", onBatch });
+  return { goal, replayed, lanes, registered: new Set((await source.dueLanes()).lanes.map(({ lane }) => lane)) };
 }

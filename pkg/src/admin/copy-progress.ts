@@ -7,7 +7,7 @@ import type { Failure } from "../common/failure.js";
 export interface CopyProgress {
   /** Records are copied and then read back. Documents and files follow. A dry run has only `verify`. */
   step: "copy" | "verify" | "documents" | "files";
-  /** The records, document updates or files of this step so far. */
+  /** The records, documents or files of this step so far. */
   count: number;
   /** Their size. Documents are not counted. */
   bytes: number;

@@ -1,22 +1,26 @@
 /** Copies retained records in the order of their stream, and reads them back verified. */
 import { substituteId } from "../access/place-map.js";
-import { placeOf } from "../access/stored-items.js";
+import { placeBefore, placeOf } from "../access/stored-items.js";
 import { mayApply } from "../authors/documents.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { storeClient } from "../cbqs/store/client.js";
+import type { AppendRecord, GapItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import { requireChecked, signatureOf } from "./copy-authors.js";
+import { randomId } from "../common/hex.js";
+import { type PlaceKey, placeKey } from "../common/place.js";
+import { type Copy, requireChecked, signatureOf } from "./copy-authors.js";
 import { isEqual, type LaneCopy, requireListedAsCreated, withinRate } from "./copy-lanes.js";
 import type { AnyRecord, PlaceRecorder } from "./copy-places.js";
 import type { Progress } from "./copy-progress.js";
-import { markEnd } from "./end-place.js";
+import { type End, markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
-import { type End, readToEnd } from "./read-records.js";
+import { readToEnd } from "./read-records.js";
 import { whenOpen } from "./session.js";
+import { Tally } from "./tally.js";
 import type { StreamClass } from "./types.js";
 
 type Readable = AnyRecord & { payload: Uint8Array };
-/** Null stands for records that have expired. */
-type Records = AsyncGenerator<Readable | null, void>;
+type Records = AsyncGenerator<Readable | GapItem, void>;
 
 const RETRY_MS = 250;
 
@@ -50,6 +54,16 @@ export interface RecordCopy {
   progress: Progress;
 }
 
+/** A stretch that has expired from the source. A fast stream's snapshots and archives may still hold its content. */
+export interface ArchiveCopy {
+  after: PlaceKey;
+  floor: PlaceKey;
+  /** Copies a record into a lane of the target, unless an earlier run has done so. */
+  send(record: Copy & { lane: string }): Promise<void>;
+}
+
+type CopyArchives = (stretch: ArchiveCopy) => Promise<void>;
+
 export interface RecordCounts {
   records: number;
   unreadable: number;
@@ -58,29 +72,56 @@ export interface RecordCounts {
 
 /**
  * Copies the records of the `chosen` lanes. The target may hold a prefix from an interrupted run.
+ * `copyArchives` runs before the first record is sent, and again whenever retention overtakes the copy.
  * Nothing else may write to either stream.
  */
-export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise<RecordCounts> {
+export async function copyRecords(
+  copy: RecordCopy,
+  chosen: LaneCopy[],
+  copyArchives?: CopyArchives,
+): Promise<RecordCounts> {
   const { target, places, progress } = copy;
   const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
   const counts = { records: 0, unreadable: 0, hasGap: false };
   if (!target) {
-    for await (const it of originalsOf(copy, lanes, counts)) if (it) progress.add("verify", 1, it.payload.length);
+    const send = async ({ payload }: Copy): Promise<void> => progress.add("verify", 1, payload.length);
+    await new Originals(originalsOf(copy, lanes, counts)).drain(send, copyArchives, (record) => {
+      counts.records += 1;
+      return send(record);
+    });
     return counts;
   }
+  // The target's records without a retained original, and those of them that this run has asked for.
+  const [present, expected] = [new Tally(), new Tally()];
   let originals = new Originals(originalsOf(copy, lanes));
-  for await (const [, { payload }] of pairs(originals, target, lanes, copy)) progress.add("copy", 1, payload.length);
+  for await (const [original, { lane, payload }] of pairs(originals, target, lanes, copy)) {
+    if (!original) await present.add(lane, payload);
+    progress.add("copy", 1, payload.length);
+  }
   await copy.begin();
-  await sendAll(originals, target, lanes, progress);
+  const send = senderTo(target, progress);
+  const sendOriginal = (original: Readable): Promise<void> => {
+    const { payload, expiresAtMs, messageId } = original;
+    const lane = lanes.get(original.lane) as string;
+    return send({ lane, payload, expiresAtMs, messageId, ...signatureOf(original) }, substituteOf(original));
+  };
+  await originals.drain(sendOriginal, copyArchives, async (record) => {
+    await expected.add(record.lane, record.payload);
+    if (!(await present.remove(record.lane, record.payload))) await send(record, randomId());
+  });
 
   originals = new Originals(originalsOf(copy, lanes, counts));
   for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
     if (original) places.add(original, copied);
-    else places.skip(copied);
-    if (!original) counts.records += 1;
+    else {
+      places.skip(copied);
+      counts.records += 1;
+      await expected.remove(copied.lane, copied.payload);
+    }
     progress.add("verify", 1, copied.payload.length);
   }
-  if (await originals.peek()) throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  if ((await originals.peek()) || !expected.isEmpty)
+    throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
   return counts;
 }
 
@@ -88,16 +129,38 @@ export async function copyRecords(copy: RecordCopy, chosen: LaneCopy[]): Promise
 class Originals {
   /** Whether records have expired just before the next one, or before the end. */
   followsGap = false;
+  /** The last stretch that has expired. */
+  #gap = { after: "", floor: "" };
   #next: Readable | undefined;
 
   constructor(private readonly records: Records) {}
+
+  /** Passes each remaining record to `send`, and each expired stretch to `copyArchives`, in the order of the stream. */
+  async drain(
+    send: (original: Readable) => Promise<void>,
+    copyArchives: CopyArchives | undefined,
+    sendArchived: ArchiveCopy["send"],
+  ): Promise<void> {
+    await this.peek();
+    await copyArchives?.({ after: "", floor: this.#gap.floor, send: sendArchived });
+    for (let original = await this.take(); original; original = await this.take()) {
+      await send(original);
+      await this.peek();
+      if (this.followsGap) await copyArchives?.({ ...this.#gap, send: sendArchived });
+    }
+  }
 
   async peek(): Promise<Readable | undefined> {
     while (!this.#next) {
       const { done, value } = await this.records.next();
       if (done) break;
-      if (value) this.#next = value;
-      else this.followsGap = true;
+      if (value.kind !== "gap") this.#next = value;
+      else {
+        const { after, before } = value;
+        if (!this.followsGap) this.#gap.after = after ? placeKey(after.brokerEpoch, after.sequence) : "";
+        this.#gap.floor = placeBefore(placeKey(before.brokerEpoch, before.sequence));
+        this.followsGap = true;
+      }
     }
     return this.#next;
   }
@@ -111,6 +174,7 @@ class Originals {
 
 /** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
 async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
+  const store = storeClient(copy.source);
   const listed = new Set(copy.lanes.map(({ from }) => from));
   for await (const item of readToEnd(copy.source, copy.end)) {
     if (item.kind === "transition" || item.kind === "snapshot") continue;
@@ -119,7 +183,7 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
       counts.hasGap ||= item.kind === "gap";
     }
     if (item.kind === "gap") {
-      yield null;
+      yield item;
       continue;
     }
     if (item.record === "lane-created" && item.payload) requireListedAsCreated(copy.lanes, [item.payload]);
@@ -129,7 +193,7 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     if (!lanes.has(item.lane)) continue;
     if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
       throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
-    requireChecked(copy.source, item);
+    requireChecked(store, item);
     // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
     if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
     if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
@@ -167,21 +231,24 @@ function substituteOf(original: Readable): string {
   return substituteId(original.messageId, placeOf(original));
 }
 
-/** Sends one record at a time. The outbox would keep order only within a lane, and would drop records past `expiresAtMs`. */
-async function sendAll(originals: Originals, target: Remuda, lanes: Map<string, string>, progress: Progress) {
+/**
+ * Sends without the outbox, which would keep order only within a lane, and would drop records past `expiresAtMs`.
+ * A record gets the id `substitute` if the target knows its own with other content.
+ */
+function senderTo(
+  target: Remuda,
+  progress: Progress,
+): (record: AppendRecord & Copy, substitute: string) => Promise<void> {
   let isInterrupted = false;
   target.addEventListener("status", ({ detail }) => {
     isInterrupted ||= detail.connection !== "open";
   });
-  for (let original = await originals.take(); original; original = await originals.take()) {
-    const { payload, expiresAtMs } = original;
-    const record = { lane: lanes.get(original.lane) as string, payload, expiresAtMs, ...signatureOf(original) };
-    for (let { messageId } = original; !isInterrupted; ) {
+  return async (record, substitute) => {
+    for (let messageId = record.messageId ?? randomId(); !isInterrupted; ) {
       const refusal = await target.send({ ...record, messageId }).then(() => null, RemudaError.from);
       if (!refusal) break;
       const { code, remedy } = refusal;
-      if (code === "provider/idempotency-conflict" && messageId === original.messageId)
-        messageId = substituteOf(original);
+      if (code === "provider/idempotency-conflict" && messageId !== substitute) messageId = substitute;
       else if (code === "client/no-session" || code === "command/outcome-unknown") isInterrupted = true;
       else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
       else {
@@ -193,6 +260,6 @@ async function sendAll(originals: Originals, target: Remuda, lanes: Map<string, 
       await whenOpen(target);
       throw new Interruption();
     }
-    progress.add("copy", 1, payload.length);
-  }
+    progress.add("copy", 1, record.payload.length);
+  };
 }

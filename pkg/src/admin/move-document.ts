@@ -1,20 +1,26 @@
 /** Moving one document to a stream with other members and keys (§16.2). */
 import type { Remuda } from "../cbqs/remuda.js";
-import type { PlaceKey } from "../cbqs/store/types.js";
+import { storeClient } from "../cbqs/store/client.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { later } from "../common/place.js";
+import { isTable } from "../documents/author-table.js";
 import { documentError } from "../documents/error.js";
-import type { Entry } from "../documents/message.js";
-import { markEntries, PROVEN, UNPROVABLE } from "../documents/proof-mark.js";
+import { encode, UPDATE } from "../documents/message.js";
 import { laneNonce, lanesOf } from "../yjs/lanes.js";
 import type { Room } from "../yjs/types.js";
-import { LaneReader } from "./archive.js";
-import { copyDocument, readLane, updateEntry } from "./copy-document.js";
+import { LaneStore } from "./archive.js";
+import { TIMEOUT_MS } from "./chain.js";
+import { type Copy, copiesOf } from "./copy-authors.js";
 import { closeOnce, withinRate } from "./copy-lanes.js";
-import { RetainedBatches } from "./copy-proof.js";
+import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
+import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
+import { type Goal, readLane, recordsOf } from "./read-lane.js";
 import { whenOpen } from "./session.js";
+import { Tally } from "./tally.js";
+
+/** Appends that await their receipt together. */
+const WINDOW = 32;
 
 /** Options of `moveDocument`: the Yjs document, and a client of each stream. */
 export interface MoveDocumentOptions extends Abortable {
@@ -40,7 +46,7 @@ export interface MovedDocument {
 
 /**
  * Copies a document, verifies the copy, calls `redirect`, and closes the original. After any failure, call it again.
- * Members of the old stream can still read the text up to the move.
+ * Members of the old stream can still read the text up to the move. The copy has every kept edit, also of deleted text.
  * Throws `admin/no-document`, and `client/history-missing` if part of the document is lost and `include` is not given.
  */
 export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocument> {
@@ -51,20 +57,34 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     if (oldLane === lane) throw invalid("to", "a client of another stream", "the same stream");
     const exists = await hasLane(from, oldLane);
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
-    const read = async (closedAt: PlaceKey = ""): Promise<{ entries: Entry[]; marks: Entry[] }> => {
-      const content = await readLane(new LaneReader(from, oldLane));
-      const retained = await RetainedBatches.read(from, [oldLane], later(closedAt, content.end?.place ?? ""));
-      await retained.requireWhole(oldLane, content);
-      const { entries, hasGap } = content;
-      if (hasGap && !include)
+    const [source, target] = [new LaneStore(storeClient(from), oldLane), new LaneStore(storeClient(to), lane)];
+    const copy = async (closedAt: string | undefined): Promise<void> => {
+      const snapshot = await source.snapshot(await source.index());
+      const { goal, isSigned } = await endOf(from, source, closedAt);
+      const { batches, floor, lastLost, isProven } = await readLane(source, goal, snapshot);
+      if (lastLost > (snapshot?.end.place ?? "") && !include)
         throw documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
-      const marks = markEntries(retained.proves(content) ? PROVEN : UNPROVABLE);
-      return { entries: include ? [...entries, updateEntry(include)] : entries, marks };
+      const { hasAuthors } = target.client;
+      const base = await snapshotRecords(snapshot?.entries ?? [], hasAuthors);
+      const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
+      const records = copiesOf(recordsOf(source, batches)).map(({ messageId: _, ...record }) => record);
+
+      const nonce = await laneNonce(as, "document");
+      if (nonce && !(await hasLane(to, lane))) await withinRate(to, () => to.createLane({ laneNonce: nonce }));
+      // The provider then keeps the records beyond retention, until a member's snapshot has them with their authors.
+      await target.client.heads({ lanes: [], documents: [lane] });
+      // A member cannot sign for others, and can only vouch for them in a snapshot.
+      const tables = hasAuthors ? (snapshot?.entries.filter(isTable) ?? []) : [];
+      const marks = [...marksOf(snapshot, isProven && isSigned), ...tables];
+      if (marks.length > 0) {
+        // The snapshot needs a checkpoint before the copied records.
+        await appendLacking(to, target, [{ payload: EMPTY_UPDATE, signAs: null }]);
+        await ensureSnapshot(target, [], marks, () => firstBatch(target.client, [lane]));
+      }
+      // The first record with some content names its author. Only the snapshot knows the authors of expired content.
+      await appendLacking(to, target, [...(floor ? [...base, ...records] : [...records, ...base]), ...included]);
     };
-    const first = await read();
-    const nonce = await laneNonce(as, "document");
-    if (nonce && !(await hasLane(to, lane))) await withinRate(to, () => to.createLane({ laneNonce: nonce }));
-    await copyDocument(first.entries, new LaneReader(to, lane), { marks: first.marks, isShared: true });
+    await copy("");
     signal?.throwIfAborted();
     await redirect?.({ lane });
     const oldNonce = await laneNonce(document, "document");
@@ -72,15 +92,56 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     if (!exists && oldNonce) await withinRate(from, () => from.createLane({ laneNonce: oldNonce }));
     const closed = await closeOnce(from, oldLane);
     // Members may have written until the lane was closed.
-    const last = await read(closed?.place);
-    await copyDocument(last.entries, new LaneReader(to, lane), { marks: last.marks, isShared: true });
+    await copy(closed?.place);
     return { lane };
   });
 }
 
+/**
+ * The end of the source stream, which a new lane marks. A grant for single lanes cannot create one.
+ * Its holder takes the provider's head, which is signed for only by the receipt of closing the lane at `closedAt`.
+ */
+async function endOf(
+  from: Remuda,
+  source: LaneStore,
+  closedAt: string | undefined,
+): Promise<{ goal: Goal | null; isSigned: boolean }> {
+  if (!(await source.client.permissions()).lanes)
+    return { goal: (await withinRate(from, () => markEnd(from, "fast"))).goal ?? null, isSigned: true };
+  for (const endMs = performance.now() + TIMEOUT_MS; ; await from.wait(100)) {
+    const { checkpoint } = await source.index();
+    if ((checkpoint?.place ?? "") >= (closedAt ?? "")) return { goal: checkpoint, isSigned: closedAt !== undefined };
+    if (performance.now() > endMs)
+      throw adminError("admin/copy-incomplete", "its head lies before the closing of the lane");
+  }
+}
+
+/** Appends the records that the target lacks, in order, and reads them back. */
+async function appendLacking(to: Pick<Remuda, "append">, target: LaneStore, records: Copy[]): Promise<void> {
+  const { lane } = target;
+  const findLacking = async (): Promise<Copy[]> => {
+    const [present, lacking] = [new Tally(), [] as Copy[]];
+    const { batches } = await target.batches(await target.index(), "");
+    for (const { payload } of batches.flatMap((batch) => batch.records)) if (payload) await present.add(lane, payload);
+    for (const record of records) if (!(await present.remove(lane, record.payload))) lacking.push(record);
+    return lacking;
+  };
+  const lacking = await findLacking();
+  const append = async (record: Copy): Promise<unknown> =>
+    (await to.append({ ...record, lane, ordered: true })).durable;
+  for (let at = 0; at < lacking.length; at += WINDOW) {
+    const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
+    await abortable({ signal }, () => Promise.all(lacking.slice(at, at + WINDOW).map(append))).catch((thrown) => {
+      throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
+    });
+  }
+  if (lacking.length > 0 && (await findLacking()).length > 0)
+    throw adminError("admin/migration-mismatch", `lane ${lane}`);
+}
+
 function checkOptions(options: MoveDocumentOptions): MoveDocumentOptions {
   for (const name of ["from", "to"] as const)
-    if (!options?.[name]?.worker)
+    if (typeof options?.[name]?.createLane !== "function")
       throw invalid(name, "the result of `connect()` or `stream.connect()`", options?.[name]);
   const { document, as = document, include, redirect } = options;
   if (typeof document !== "string" && !document?.awareness)

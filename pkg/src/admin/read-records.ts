@@ -3,7 +3,7 @@ import { placeOf } from "../access/stored-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Item } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import type { PlaceKey } from "../common/place.js";
+import type { End } from "./end-place.js";
 import { adminError } from "./error.js";
 
 const PAGE_BYTES = 1 << 20;
@@ -12,19 +12,10 @@ const WINDOW_BYTES = 8 << 20;
 const ITEM_BYTES = 512;
 const EVERYTHING = { lanes: "all", from: "start" } as const;
 
-/** The result of `markEnd`. */
-export interface End {
-  place: PlaceKey;
-  receipt: string;
-}
-
 /** Without a signed `end`, it stops at the head that the provider claims. */
 export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerator<Item, void> {
   const isEnd = (item: Item): boolean =>
-    end !== null &&
-    (item.kind === "record"
-      ? placeOf(item) >= end.place
-      : item.kind === "standard-record" && item.receipt === end.receipt);
+    end !== null && (item.kind === "record" || item.kind === "standard-record") && placeOf(item) >= end.place;
   const subscription = remuda.subscribe(EVERYTHING);
   for (let after = 0n, isAtHead = false; ; ) {
     // A subscription downloads only while it is iterated, so a slow consumer reads stored items instead.
@@ -38,12 +29,19 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
           "admin/copy-incomplete",
           `the stream starts at record ${item.sequence} without a signed floor`,
         );
+      // Two histories share their places, so only the digest shows that this one leads to the end.
+      if (isEnd(item) && digestOf(item) !== (end?.goal?.checkpoint ?? end?.receipt))
+        throw adminError("admin/copy-incomplete", "its records are of another history than its signed end");
       yield item;
       if (isEnd(item)) return subscription.remove();
       after = item.item;
     }
     if (items.length > 0) await subscription.prune({ through: after });
   }
+}
+
+function digestOf(item: Item): string | null {
+  return item.kind === "record" ? item.checkpoint : item.kind === "standard-record" ? item.receipt : null;
 }
 
 /** Stores the next items. Returns whether it has stopped at the claimed head. */

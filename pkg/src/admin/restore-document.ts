@@ -1,6 +1,7 @@
 /** The owner's recovery of a document from the history that the provider has kept. */
 import * as Y from "yjs";
 import type { Remuda } from "../cbqs/remuda.js";
+import { storeClient } from "../cbqs/store/client.js";
 import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
@@ -15,6 +16,9 @@ import { TIMEOUT_MS } from "./chain.js";
 import { type DocumentName, findDocument, requireFast } from "./documents.js";
 import { adminError } from "./error.js";
 import { reopenLanes } from "./operator.js";
+import type { Owner } from "./owner.js";
+import { readLane, recordsOf } from "./read-lane.js";
+import { storeRequest } from "./store-request.js";
 import type { StreamAdmin } from "./stream.js";
 
 /** The header of a part, and the tag of an encrypted payload. */
@@ -73,7 +77,7 @@ export function restoreDocument(
       );
       const reopened = existing.filter(({ status }) => status === "closed").map((entry) => entry.lane);
       const partBytes = Math.max(1, Math.min(PART_BYTES, record.config.maxMessageBytes - PART_OVERHEAD_BYTES));
-      return { lane, reopened, ...(await restore(remuda, new LaneArchive(owner, remuda, lane), partBytes)) };
+      return { lane, reopened, ...(await restore(remuda, archiveOf(owner, remuda, lane), partBytes)) };
     });
   });
 }
@@ -94,10 +98,14 @@ export function readDocumentAt(
     requireFast((await owner.read()).stream);
     return owner.withClient(async (remuda) => {
       const { lane } = await findDocument(owner, remuda, document);
-      const { whole, unreadable, hasGap } = await readHistory(new LaneArchive(owner, remuda, lane), atMs);
+      const { whole, unreadable, hasGap } = await readHistory(archiveOf(owner, remuda, lane), atMs);
       return { doc: whole.doc, unreadable, hasGap };
     });
   });
+}
+
+function archiveOf(owner: Owner, remuda: Remuda, lane: string): LaneArchive {
+  return new LaneArchive(storeClient(remuda), lane, (route, body) => storeRequest(owner, remuda, route, body));
 }
 
 function checkStream(stream: StreamAdmin): StreamAdmin {
@@ -122,14 +130,15 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   const restored = Y.snapshot(whole.doc);
   if (missing) for (const part of split(missing, partBytes)) await appendDurably(remuda, archive.lane, part);
   // The snapshot must also hold the edits that members have made meanwhile.
-  const { batches, expired, end } = await archive.records(readThrough?.place ?? "");
+  const { checkpoint: end } = await archive.index();
+  const { batches, expired } = await readLane(archive, end, null, readThrough);
   if (!end || expired > (readThrough?.place ?? ""))
     throw adminError("admin/not-stored", "its newest records expired while it was read");
   addBatches(whole, batches);
   // With this mark, members who have more of the document append it.
   whole.hasAcceptedGap = summary.hasGap;
-  // Only the provider's index lists the records that were merged, so readers prove them.
-  whole.unproven = { after: null };
+  // The kept snapshots may be of any history, so readers prove the result themselves.
+  whole.distrust();
   await archive.publish(whole.encode(), end);
   const current = await openVersion(archive);
   if (typeof current === "string" || !covers(Y.snapshot(readerOf(current).doc), restored))
@@ -140,7 +149,10 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
 async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<KeptHistory> {
   // The versions are listed first, so none is ahead of the records.
   const versions = (await archive.versions()).filter(({ storedAtMs }) => storedAtMs <= untilMs);
-  const { batches: all, expired, end } = await archive.records("");
+  const { checkpoint: end } = await archive.index();
+  const { batches: all, expired } = await readLane(archive, end, null);
+  // It throws for a record that only lacks its key, and so is not damaged.
+  recordsOf(archive, all);
   const batches = all.filter(({ committedAtMs }) => committedAtMs <= untilMs);
   const history = new MergedHistory(batches);
   const { records, unreadable, lastSealed } = checkRecords(batches);

@@ -3,7 +3,7 @@ import type { Wrapped } from "../keys/wrapping.js";
 import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
-import type { FollowedEvent } from "./store/types.js";
+import type { FloorEvent, FollowedEvent } from "./store/types.js";
 import type {
   AppendEvent,
   BatchEvent,
@@ -44,6 +44,7 @@ export type ClientEvent =
   | CommittedEvent
   | SignedEvent
   | FollowedEvent
+  | FloorEvent
   | BatchEvent
   | ReceiptsEvent
   | TransitionEvent

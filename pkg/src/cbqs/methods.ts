@@ -11,6 +11,7 @@ import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
 import { snapshotMethods } from "./store/methods.js";
+import type { Judgement, LaneCoverage } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {
@@ -29,6 +30,8 @@ export function streamMethods(service: StreamService) {
         "verifySignature",
         "checkAuthors",
       ),
+      judgeLanes: (lanes: LaneCoverage[], links: Uint8Array[], floor: string): Judgement =>
+        client.judgeLanes(lanes, links, floor),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       ...bind(service, "announce"),

@@ -440,6 +440,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         return;
       }
       case "followed":
+      case "floor":
       case "presence":
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
         return;

@@ -49,11 +49,10 @@ export function decode(message: Uint8Array): Message | null {
   return { kind, numbers, bytes: message.subarray(1 + 4 * count) };
 }
 
-/** An update as records of a document's lane. */
-export function split(update: Uint8Array, partBytes = PART_BYTES): Uint8Array[] {
+/** An update as records of a document's lane. Its parts share the number `id`, which is random by default. */
+export function split(update: Uint8Array, partBytes = PART_BYTES, id = crypto.getRandomValues(new Uint32Array(1))[0] ?? 0): Uint8Array[] {
   const count = Math.ceil(update.length / partBytes);
   if (count <= 1) return [encode(UPDATE, [], update)];
-  const [id = 0] = crypto.getRandomValues(new Uint32Array(1));
   return Array.from({ length: count }, (_, index) =>
     encode(PART, [id, index, count], update.subarray(index * partBytes, (index + 1) * partBytes)),
   );

@@ -1,6 +1,6 @@
 /** The entry by which a snapshot says that part of its history rests on the provider's index (`spec/AUTHORS.md`). */
 
-import type { Checkpoint } from "../cbqs/store/types.js";
+import type { Checkpoint, Point } from "../cbqs/store/types.js";
 import { concatenate } from "../common/concatenate.js";
 import { jsonObject } from "../common/http.js";
 import { placeKey } from "../common/place.js";
@@ -25,14 +25,19 @@ export const UNPROVABLE: ProofState = { unproven: null, isUnprovable: true };
 /** No entry for a proven history. */
 export function markEntries({ unproven, isUnprovable }: ProofState): Entry[] {
   if (!unproven && !isUnprovable) return [];
-  const after = unproven && (unproven.after ? unproven.after.place + unproven.after.checkpoint : "");
+  const after = unproven && pointOf(unproven.after);
   const json = new TextEncoder().encode(JSON.stringify({ after, isUnprovable }));
   return [[concatenate([Uint8Array.of(MARK), json]), 0]];
 }
 
-/** The weakest state of all marks. No record has the time zero, so a member cannot append a mark. */
+/** No record has the time zero, so a member cannot append a mark. */
+export function isMark([payload, atMs]: Entry): boolean {
+  return atMs === 0 && payload[0] === MARK;
+}
+
+/** The weakest state of all marks. */
 export function readMarks(entries: Entry[]): ProofState {
-  const marks = entries.filter(([payload, atMs]) => atMs === 0 && payload[0] === MARK);
+  const marks = entries.filter(isMark);
   return marks.map(([payload]) => readMark(payload)).reduce(weaker, PROVEN);
 }
 
@@ -49,12 +54,16 @@ function readMark(payload: Uint8Array): ProofState {
   const { after, isUnprovable } = jsonObject(payload.subarray(1)) ?? {};
   if (typeof isUnprovable !== "boolean") return UNPROVABLE;
   if (after === null) return { unproven: null, isUnprovable };
-  if (after === "") return { unproven: { after: null }, isUnprovable };
-  const [, epoch, last, checkpoint] = /^([\da-f]{16})([\da-f]{16})([\da-f]{64})$/.exec(String(after)) ?? [];
-  if (!checkpoint) return UNPROVABLE;
-  const [brokerEpoch, sequence] = [BigInt(`0x${epoch}`), BigInt(`0x${last}`)];
-  return {
-    unproven: { after: { place: placeKey(brokerEpoch, sequence), brokerEpoch, sequence, checkpoint } },
-    isUnprovable,
-  };
+  const isPoint = typeof after === "string" && /^([\da-f]{96})?$/.test(after);
+  return isPoint ? { unproven: { after: readPoint(after) }, isUnprovable } : UNPROVABLE;
+}
+
+export function pointOf(end: Pick<Checkpoint, "place" | "checkpoint"> | null): Point {
+  return end ? end.place + end.checkpoint : "";
+}
+
+export function readPoint(point: Point): ProvenEnd | null {
+  if (point === "") return null;
+  const [brokerEpoch, sequence] = [BigInt(`0x${point.slice(0, 16)}`), BigInt(`0x${point.slice(16, 32)}`)];
+  return { place: placeKey(brokerEpoch, sequence), brokerEpoch, sequence, checkpoint: point.slice(32) };
 }

@@ -31,6 +31,8 @@ export interface Row {
   unproven?: ProofState["unproven"];
   /** Some of those batches expired before they were proven complete. */
   isUnprovable?: boolean;
+  /** The checkpoints of those batches. The proof must pass through each. */
+  claimed?: string[];
 }
 
 interface StoredRow extends Omit<Row, "bytes"> {

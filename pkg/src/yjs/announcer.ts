@@ -1,16 +1,31 @@
 import type { RemudaError } from "../common/error.js";
-import type { RemudaProvider } from "./provider.js";
-import type { ProviderEvents } from "./types.js";
+import type { DurablePlace } from "./types.js";
 
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
+
+/** The properties of a provider that have events. */
+export interface Announced {
+  readonly wsconnected: boolean;
+  readonly wsconnecting: boolean;
+  readonly durable: DurablePlace | null;
+  readonly assurance: string;
+  readonly synced: boolean;
+  readonly pendingDurable: number;
+  readonly stored: boolean;
+  readonly archived: boolean;
+  readonly saveError: RemudaError | null;
+  readonly historyError: RemudaError | null;
+  readonly error: RemudaError | null;
+  emit(name: string, args: unknown[]): void;
+}
 
 /** Turns the changes of a provider's properties into its events. */
 export class Announcer {
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
 
-  constructor(private readonly provider: RemudaProvider) {}
+  constructor(private readonly provider: Announced) {}
 
   /** Emits an event for each value that has changed. `errors` has the current error of each part, by its name. */
   update(errors: Record<string, RemudaError | null | undefined>): void {
@@ -38,7 +53,7 @@ export class Announcer {
   }
 
   /** A listener's exception becomes an uncaught error. It must not interrupt storing, or other documents. */
-  emit<Name extends keyof ProviderEvents>(name: Name, ...args: Parameters<ProviderEvents[Name]>): void {
+  emit(name: string, ...args: unknown[]): void {
     try {
       this.provider.emit(name, args);
     } catch (thrown) {

@@ -2,8 +2,7 @@ import type { Heads, HeadsQuery } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
-import type { Document } from "./document.js";
-import type { Hub } from "./hub.js";
+import type { Document, DocumentHub } from "./document.js";
 import type { Replica } from "./replica.js";
 import { isRewritten, isRolledBack, type Known } from "./rollback.js";
 import { inParallel } from "./scheduling.js";
@@ -27,7 +26,7 @@ export class CatchUps {
   #lacksBundles = false;
 
   constructor(
-    private readonly hub: Hub,
+    private readonly hub: DocumentHub,
     private readonly owner: CatchUpOwner,
     private readonly signal: AbortSignal,
   ) {}
@@ -71,7 +70,7 @@ export class CatchUps {
     const named = new Set(open.map(({ lane }) => lane));
     const others = (lanes: string[] = []): string[] => lanes.filter((lane) => !named.has(lane));
     const bundle = await getBundle(
-      (body) => this.hub.remuda.worker.call("getBundle", [body], this.signal),
+      (body) => this.hub.archive.bundle(body, this.signal),
       { ...query, lanes: others(query.lanes), documents: others(query.documents) },
       open,
     );
@@ -95,7 +94,7 @@ export class CatchUps {
     // A retry decides from the heads whether it downloads anything again.
     const wanted = stale.filter(({ history, options }) => !history.problem && !options.snapshots);
     const bundle = early ?? (await this.#bundle(query, wanted));
-    const answer = hub.remuda.worker.call("heads", [query, bundle?.heads], signal).then((heads) => {
+    const answer = hub.archive.heads(query, bundle?.heads, signal).then((heads) => {
       owner.onHeads(heads);
       return heads;
     });
@@ -139,7 +138,7 @@ export class CatchUps {
     const isReplayed = !history.problem && replica.place >= heads.replayFrom;
     const isUnchanged = head?.last === known.last && this.owner.hasMany();
     if (isReplayed || isUnchanged || this.#compared.has(replica)) return false;
-    const hasLost = await isRewritten(this.hub.remuda, lane, replica, known);
+    const hasLost = await isRewritten(this.hub.archive, lane, replica, known);
     this.#compared.add(replica);
     return hasLost;
   }

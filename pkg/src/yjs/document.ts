@@ -1,25 +1,38 @@
 import * as Y from "yjs";
-import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import type { StoreClient } from "../cbqs/store/client.js";
+import type { PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
-import { UNPROVEN } from "../documents/proof-mark.js";
 import type { Row, RowStore } from "../documents/row-store.js";
 import type { EarlyBundle } from "./bundle.js";
 import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
-import { History } from "./history.js";
+import { History, type HistoryClient } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
-import type { Hub } from "./hub.js";
 import { Journal } from "./journal.js";
 import { importItems, OutboxCopy, outboxOf } from "./outbox.js";
-import { Publisher } from "./publisher.js";
+import { Publisher, type PublisherClient } from "./publisher.js";
 import { Replica, updateEntry } from "./replica.js";
 import { Alarm } from "./scheduling.js";
-import { Sender } from "./sender.js";
+import { Sender, type SenderClient } from "./sender.js";
 import type { ProviderOptions, PublishedSnapshot } from "./types.js";
 import { applyAll, contains, isUpdate, merge } from "./updates.js";
+
+/** The part of a client's `Hub` that one document uses. */
+export interface DocumentHub extends HistoryClient, PublisherClient, SenderClient {
+  readonly archive: StoreClient;
+  readonly store: RowStore;
+  readonly provided: Set<Document>;
+  readonly isOffline: boolean;
+  readonly ended: RemudaError | null;
+  generation: number;
+  attach(document: Document): void;
+  detach(document: Document, failure?: RemudaError): void;
+  wake(): void;
+  report(thrown: unknown): void;
+}
 
 /** The provider of a document. */
 export interface DocumentObserver {
@@ -46,7 +59,7 @@ export class Document {
   readonly sender: Sender = new Sender(this);
   readonly publisher: Publisher = new Publisher(this);
   readonly replica: Replica;
-  hub: Hub | null = null;
+  hub: DocumentHub | null = null;
   journal: Journal | null = null;
   lane = "";
   awarenessLane: string | null = null;
@@ -94,7 +107,7 @@ export class Document {
   }
 
   get hasAuthors(): boolean {
-    return Boolean(this.hub?.remuda.worker.layer);
+    return Boolean(this.hub?.archive.hasAuthors);
   }
 
   rows(): Row[] {
@@ -107,7 +120,7 @@ export class Document {
     this.#show(updates);
   }
 
-  async load(hub: Hub, lane: string, store: RowStore): Promise<void> {
+  async load(hub: DocumentHub, lane: string, store: RowStore): Promise<void> {
     this.hub = hub;
     this.lane = lane;
     this.journal ??= new Journal(store, lane, this);
@@ -119,13 +132,13 @@ export class Document {
       const updates = this.replica.restore(states);
       for (const row of edits) this.edits.restore(row);
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
-      if (this.replica.end && edits.some(({ isLost }) => isLost)) this.replica.weaken(UNPROVEN);
+      if (this.replica.end && edits.some(({ isLost }) => isLost)) this.replica.distrust();
       const isShown = states.every(({ id }) => this.#previewed.includes(id));
       this.#show([...(isShown ? [] : updates), ...edits.map(({ bytes }) => bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;
-    if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)], null);
+    if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)]);
     await this.#import(hub);
     this.epoch = this.replica.end && Number(this.replica.end.brokerEpoch);
     this.isLoaded = true;
@@ -197,8 +210,8 @@ export class Document {
     this.changed();
   }
 
-  addVerified(entries: Entry[], end: Checkpoint | null): void {
-    const { updates, malformed } = this.replica.add(entries, end);
+  addVerified(entries: Entry[]): void {
+    const { updates, malformed } = this.replica.add(entries);
     if (malformed > 0) this.report(documentError("client/not-an-update", `${malformed} in lane ${this.lane}`));
     this.showVerified(updates);
   }
@@ -276,7 +289,7 @@ export class Document {
     return obstacle();
   }
 
-  async #import({ remuda }: Hub): Promise<void> {
+  async #import({ remuda }: DocumentHub): Promise<void> {
     const hasBase = Boolean(await this.options.base);
     const [hasItems, entries] = await Promise.all([importItems(remuda, this, hasBase), outboxOf(remuda)]);
     this.#awaitsKey = !this.#outbox.adopt(entries) || !hasItems;

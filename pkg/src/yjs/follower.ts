@@ -6,8 +6,7 @@ import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
 import { CatchUps } from "./catch-ups.js";
-import type { Document } from "./document.js";
-import type { Hub } from "./hub.js";
+import type { Document, DocumentHub } from "./document.js";
 import { replaces } from "./rollback.js";
 import { Alarm, endsWithin, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
@@ -20,6 +19,8 @@ const LINGER_MS = 2_000;
 const PATIENCE_MS = 500;
 /** The longest time between the end of a catch-up and its subscription. */
 const MAX_WAIT_MS = 8_000;
+/** These failures say that the provider's history lacks the checkpoint that a subscription started from. */
+const FORKS = ["verify/checkpoint-predecessor", "verify/transition-checkpoint", "provider/not-checkpoint-boundary"];
 
 interface Subscription {
   id: string;
@@ -55,7 +56,7 @@ export class Follower {
   readonly #rolledBack = new WeakSet<Document>();
 
   constructor(
-    private readonly hub: Hub,
+    private readonly hub: DocumentHub & { canAppend: boolean },
     private readonly signal: AbortSignal,
   ) {
     this.#isEarly = !hub.isOpen;
@@ -87,8 +88,6 @@ export class Follower {
     const { end, firstSequence } = batch;
     const startOfEpoch = Number(end.brokerEpoch) === this.#heads?.epoch ? subscription.place : NEVER;
     const after = batch.after ?? (firstSequence > 0n ? placeKey(end.brokerEpoch, firstSequence - 1n) : startOfEpoch);
-    // Only the unsigned heads say that the earlier epochs have no further batch.
-    const isAssumed = !subscription.isAnchored && firstSequence === 0n && end.brokerEpoch > 0n;
     subscription.place = end.place;
     subscription.isAnchored = true;
     subscription.cursor = null;
@@ -96,7 +95,7 @@ export class Follower {
     const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
-      history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after, isAssumed);
+      history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
     this.#wakeIfStale();
     this.#evaluate();
   }
@@ -210,21 +209,21 @@ export class Follower {
 
   /** A lane outside the grant first tries one renewal, because the user may have been invited since. */
   async #permissions(): Promise<Permissions> {
-    const { remuda } = this.hub;
+    const { remuda, archive } = this.hub;
     const { signal } = this;
-    const known = await remuda.worker.call("permissions", [], signal);
+    const known = await archive.permissions(signal);
     const granted = known.lanes && new Set(known.lanes);
     if (!remuda.setup.options.renewsGrant || ![...this.documents].some(({ lane }) => granted?.has(lane) === false))
       return known;
     await remuda.renew({ signal });
-    return remuda.worker.call("permissions", [], signal);
+    return archive.permissions(signal);
   }
 
   /** No cursor names the start of an epoch. A subscription from the head is good only if the head did not move meanwhile. */
   async #confirm(): Promise<void> {
     const subscription = this.#subscription;
     if (!subscription?.isLive || subscription.isAnchored || subscription.isConfirmed || !this.#heads) return;
-    const { checkpoint } = await this.hub.remuda.worker.call("heads", [{ lanes: [] }], this.signal);
+    const { checkpoint } = await this.hub.archive.heads({ lanes: [] }, undefined, this.signal);
     subscription.isConfirmed = (checkpoint?.place ?? "") === subscription.place;
     if (subscription === this.#subscription && !subscription.isConfirmed && !subscription.isAnchored) this.#restart();
   }
@@ -268,13 +267,13 @@ export class Follower {
       : { lanes: "all", verification: "full-stream" };
     this.#subscription = { id, lanes, place, cursor: after, isAnchored: after !== null, isConfirmed: false };
     this.#evaluate();
-    await this.hub.remuda.worker.call("subscribe", [{ ...spec, id, after }]);
+    await this.hub.archive.follow({ ...spec, id, after });
   }
 
   #unsubscribe(): void {
     const { hub } = this;
     if (this.#subscription && hub.remuda.status.connection !== "closed")
-      hub.remuda.worker.call("unsubscribe", [this.#subscription.id]).catch((thrown: unknown) => hub.report(thrown));
+      hub.archive.unfollow(this.#subscription.id).catch((thrown: unknown) => hub.report(thrown));
     if (this.#subscription) this.#isEarly = false;
     this.#subscription = null;
   }
@@ -286,7 +285,7 @@ export class Follower {
 
   #failed(error: RemudaError): void {
     const followed = this.#followed();
-    const cursor = error.code === "verify/checkpoint-predecessor" && this.#subscription?.cursor?.checkpoint;
+    const cursor = FORKS.includes(error.code) && this.#subscription?.cursor?.checkpoint;
     const forked = followed.filter(
       (document) => document.replica.end?.checkpoint === cursor && !this.#rolledBack.has(document),
     );

@@ -1,18 +1,41 @@
 import * as Y from "yjs";
+import type { StoreClient } from "../cbqs/store/client.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later } from "../common/place.js";
 import { unpack } from "../documents/content.js";
+import { follows } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
 import { authorProblem } from "./author-problem.js";
 import type { Contents } from "./bundle.js";
-import type { Document } from "./document.js";
-import type { Hub } from "./hub.js";
-import { GAP_ACCEPTED } from "./replica.js";
+import type { Publisher } from "./publisher.js";
+import { GAP_ACCEPTED, type Replica } from "./replica.js";
 import { backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
+import type { ProviderOptions } from "./types.js";
 import { applyAll, hasOrphans } from "./updates.js";
+
+export interface HistoryClient {
+  readonly archive: Pick<StoreClient, "history" | "openSnapshot" | "getSnapshot" | "putSnapshot">;
+  readonly generation: number;
+  readonly prover: { wake(delayMs?: number): void } | null;
+  noteGeneration(generation: number): void;
+}
+
+export interface HistoryOwner {
+  readonly hub: HistoryClient | null;
+  readonly lane: string;
+  readonly options: Pick<ProviderOptions, "snapshots">;
+  readonly view: Y.Doc | null;
+  readonly replica: Replica;
+  readonly publisher: Publisher;
+  addVerified(entries: Entry[]): void;
+  showVerified(updates: Uint8Array[]): void;
+  repair(theirs: Y.Snapshot): void;
+  report(thrown: unknown): void;
+  changed(): void;
+}
 
 /** Brings the replica of one document up to the head of the stream, and knows whether it is complete. */
 export class History {
@@ -36,7 +59,7 @@ export class History {
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
   #missingAt: string | null = null;
 
-  constructor(private readonly document: Document) {}
+  constructor(private readonly document: HistoryOwner) {}
 
   /** Whether it is known which edits the stream lacks. */
   get isCurrent(): boolean {
@@ -66,7 +89,7 @@ export class History {
     if (this.target === null || this.problem) return;
     this.synced = replica.place >= this.target && replica.isExact;
     if (!this.synced) return;
-    if (replica.unproven) this.document.hub?.prover?.wake();
+    if (replica.completeness === "indexed") this.document.hub?.prover?.wake();
     if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) {
       this.fail(documentError("client/history-missing", "some updates build on others that are not there"));
     } else {
@@ -75,17 +98,16 @@ export class History {
     }
   }
 
-  /** Takes a batch of the subscription, which directly follows the place `after`. `isAssumed` says that nothing proves this. */
-  follow(batch: Batch, after: PlaceKey, isAssumed: boolean): void {
+  /** Takes a batch of the subscription, which has no batch between the place `after` and this one. */
+  follow(batch: Batch, after: PlaceKey): void {
     const { replica } = this.document;
-    if (isAssumed && after <= replica.place && replica.place < batch.end.place) replica.assume();
     const unreadable = this.#take([batch], after <= replica.place);
     this.seen = later(this.seen, batch.end.place);
     if (unreadable && !this.problem) this.fail(unreadable);
   }
 
   /** Fetches what the subscription will not replay. `signal` is aborted when the connection ends. */
-  async catchUp(hub: Hub, heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
+  async catchUp(hub: HistoryClient, heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
     const { replica, lane, publisher } = this.document;
     const target = heads.checkpoint?.place ?? "";
     let problem: RemudaError | null = null;
@@ -106,7 +128,13 @@ export class History {
     else this.document.changed();
   }
 
-  async #fetch(hub: Hub, heads: Heads, head: LaneHead, signal: AbortSignal, contents?: Contents): Promise<void> {
+  async #fetch(
+    hub: HistoryClient,
+    heads: Heads,
+    head: LaneHead,
+    signal: AbortSignal,
+    contents?: Contents,
+  ): Promise<void> {
     const { checkpoint, replayFrom } = heads;
     const { replica, lane, options } = this.document;
     const { acceptsGap } = this;
@@ -128,13 +156,12 @@ export class History {
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {
-      const { expired, batches } = await hub.remuda.worker.call("history", [lane, after, page], signal);
+      const { expired, batches } = await hub.archive.history(lane, after, page, signal);
       if (replica.rollbacks !== rollbacks) throw documentError("client/stream-rolled-back");
       page = undefined;
       const end = batches.at(-1)?.end.place ?? expired;
       if (end <= after || (!problem && isMissing(expired)))
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
-      if (!problem && batches.some(({ end }) => end.place > replica.place)) replica.assume();
       const unreadable = this.#take(batches, !problem);
       problem ??= unreadable;
       after = end;
@@ -144,33 +171,34 @@ export class History {
       this.#missingAt = head.expired;
       throw problem;
     }
-    if (checkpoint && checkpoint.place > replica.place) replica.assume();
-    replica.advance(checkpoint);
+    replica.assume(checkpoint);
     if (!acceptsGap) return;
     this.acceptsGap = false;
-    this.document.addVerified([GAP_ACCEPTED], null);
+    this.document.addVerified([GAP_ACCEPTED]);
     this.document.publisher.replace();
   }
 
   /** Takes a page that has every batch of the stream after the replica's end. */
-  async #replay({ remuda }: Hub, page: Uint8Array): Promise<void> {
+  async #replay({ archive }: HistoryClient, page: Uint8Array): Promise<void> {
     const { replica, lane } = this.document;
     const { end, rollbacks } = replica;
     if (!end) return;
     // The subscription replays the same batches if this fails, and tells a rollback from a false proof.
-    const [answer] = await Promise.allSettled([remuda.worker.call("history", [lane, end.place, page, end.receipt])]);
+    const [answer] = await Promise.allSettled([archive.history(lane, end.place, page)]);
     if (answer.status === "rejected" || replica.rollbacks !== rollbacks) return;
-    const unreadable = this.#take(answer.value.batches, true);
+    const { batches } = answer.value;
+    if (!batches.every((batch, index) => follows(batch, batches[index - 1]?.end ?? end))) return;
+    const unreadable = this.#take(batches, true);
     if (unreadable) throw unreadable;
   }
 
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
-  async #hydrate(hub: Hub, bundled?: Uint8Array): Promise<RemudaError | null> {
+  async #hydrate(hub: HistoryClient, bundled?: Uint8Array): Promise<RemudaError | null> {
     const { replica, lane, publisher } = this.document;
     try {
-      const file = bundled ?? (await publisher.withStore(hub, (store) => store.get(lane)));
+      const file = bundled ?? (await publisher.withStore(hub.archive, (store) => store.get(lane)));
       if (!file) return null;
-      const { end, generation, content } = await hub.remuda.worker.call("openSnapshot", [lane, file]);
+      const { end, generation, content } = await hub.archive.openSnapshot(lane, file);
       const updates = replica.hydrate(content, end);
       hub.noteGeneration(Number(generation));
       publisher.noteSnapshot(end.place, Number(generation));
@@ -214,17 +242,16 @@ export class History {
           unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });
         }
       }
-      if (isContinuous && !unreadable) complete = batch;
+      if (!isContinuous || unreadable) continue;
+      replica.advance(batch);
+      complete = batch;
     }
     if (entries.length > 0) {
-      this.document.addVerified(entries, complete?.end ?? null);
+      this.document.addVerified(entries);
       publisher.noteRecords(entries);
     }
-    if (complete) {
-      replica.advance(complete.end);
-      // The proof may still find the missing parts of an update.
-      if (!replica.unproven) replica.joiner.expire(Number(complete.committedAtMs));
-    }
+    // The proof may still find the missing parts of an update.
+    if (complete && replica.completeness !== "indexed") replica.joiner.expire(Number(complete.committedAtMs));
     return unreadable;
   }
 }

@@ -1,5 +1,6 @@
 import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
@@ -16,6 +17,7 @@ const hubs = new WeakMap<Remuda, Hub>();
 /** What the documents of one client share. */
 export class Hub {
   readonly store: RowStore;
+  readonly archive: StoreClient;
   readonly lanes: LaneCreator;
   /** Many documents take turns, because the client's queue of requests is bounded. No kind delays another. */
   readonly sending = limited(32);
@@ -46,6 +48,7 @@ export class Hub {
 
   private constructor(readonly remuda: Remuda) {
     this.store = RowStore.of(remuda);
+    this.archive = storeClient(remuda);
     // In a burst of new documents, none is saved until the provider has created many lanes.
     this.lanes = new LaneCreator(remuda, () => {
       Diagnosis.of(remuda).progressMs.save = performance.now();
@@ -190,7 +193,7 @@ export class Hub {
   }
 
   async #reencrypt(): Promise<void> {
-    const { generation, lanes } = await this.remuda.worker.call("dueLanes", []);
+    const { generation, lanes } = await this.archive.dueLanes();
     const outdated = lanes.filter((head) => head.generation < generation).map(({ lane }) => lane);
     // Members start at different lanes, and each skips what another has done.
     outdated.push(...outdated.splice(0, Math.random() * outdated.length));

@@ -39,9 +39,9 @@ export async function keepDocuments(remuda: Remuda, options: KeeperOptions = {})
     else if (hub.isOpen) onSnapshot?.(lane);
   };
   const round = async (): Promise<void> => {
-    if (!(await remuda.worker.call("permissions", [])).canAppend)
+    if (!(await hub.archive.permissions()).canAppend)
       throw new RemudaError({ code: "provider/verb-denied", remedy: "fix-request", meaning: "A keeper needs APPEND." });
-    await inParallel((await remuda.worker.call("dueLanes", [])).lanes, keep);
+    await inParallel((await hub.archive.dueLanes()).lanes, keep);
   };
   for (let dueMs = 0; !isOver(); await new Promise((resolve) => setTimeout(resolve, Math.min(intervalMs, 250)))) {
     if (!hub.isOpen || performance.now() < dueMs) continue;

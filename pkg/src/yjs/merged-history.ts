@@ -79,7 +79,8 @@ export function addBatches(replica: Replica, batches: Batch[]): void {
   const entries = batches.flatMap(({ records, committedAtMs }) =>
     records.flatMap((record): Entry[] => (record.payload ? [[record.payload, Number(committedAtMs), record]] : [])),
   );
-  replica.add(entries, last.end);
+  replica.assume(last.end);
+  replica.add(entries);
   replica.joiner.expire(Number(last.committedAtMs));
 }
 

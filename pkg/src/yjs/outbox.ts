@@ -4,8 +4,8 @@ import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
-import type { Document } from "./document.js";
-import { isRelayed } from "./edits.js";
+import { type Edits, isRelayed } from "./edits.js";
+import type { Replica } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
 import { isUpdate, merge } from "./updates.js";
 
@@ -13,11 +13,24 @@ const COPY_MS = 250;
 /** Documents that open together read the outbox once. */
 const readings = new WeakMap<Remuda, Promise<OutboxEntry[]>>();
 
+export interface OutboxOwner {
+  readonly hub: { readonly remuda: Pick<Remuda, "append" | "dismiss">; readonly isOpen: boolean } | null;
+  readonly signal: AbortSignal;
+  readonly lane: string;
+  readonly edits: Edits;
+  readonly replica: Replica;
+  readonly isAttached: boolean;
+  readonly hasAuthors: boolean;
+  adopt(update: Uint8Array): void;
+  addVerified(entries: Entry[]): void;
+  report(thrown: unknown): void;
+}
+
 /**
  * Imports the items of a subscription to the document's lane alone. Version 0.1 stored documents that way, and an
  * application that hydrates by hand still does. Returns false if some items wait for their key.
  */
-export async function importItems(remuda: Remuda, document: Document, hasBase: boolean): Promise<boolean> {
+export async function importItems(remuda: Remuda, document: OutboxOwner, hasBase: boolean): Promise<boolean> {
   const { replica, lane } = document;
   if (replica.end || replica.imported !== null) return true;
   const subscription = remuda.subscribe({ lanes: [lane], verification: "scoped-proofs" });
@@ -40,7 +53,7 @@ export async function importItems(remuda: Remuda, document: Document, hasBase: b
   }
   isWhole &&= hasBase || entries.length > 0;
   if (hasKeys) replica.imported = isWhole ? placeKey(boundary.brokerEpoch, boundary.sequence ?? 0) : "";
-  document.addVerified(entries, null);
+  document.addVerified(entries);
   return hasKeys;
 }
 
@@ -54,7 +67,7 @@ export class OutboxCopy {
   #entries: bigint[] = [];
   #copiedNumber = 0;
 
-  constructor(private readonly document: Document) {
+  constructor(private readonly document: OutboxOwner) {
     this.#alarm = new Alarm(document.signal, this.write);
   }
 

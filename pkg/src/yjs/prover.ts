@@ -2,16 +2,20 @@
  * Proves that the provider's index left out no batch of a document.
  *
  * A document that is far behind takes its batches from the index, which is quick and unsigned.
- * The prover then replays that stretch of the stream through range reads, and adds any update that the document lacks.
+ * The prover then replays that stretch of the stream, adds any update that the document lacks, and asks the lane reader.
  */
 
-import { replay } from "../cbqs/store/replay.js";
-import type { FollowedEvent, PlaceKey } from "../cbqs/store/types.js";
+import type { StoreClient } from "../cbqs/store/client.js";
+import { historyWithheld } from "../cbqs/store/replay.js";
+import type { FollowedEvent, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { later, NEVER } from "../common/place.js";
+import { markOf } from "../documents/coverage.js";
+import { documentError } from "../documents/error.js";
 import { type Entry, Joiner, PART } from "../documents/message.js";
+import { PROVEN, type ProvenEnd, pointOf, readPoint } from "../documents/proof-mark.js";
 import { authorProblem } from "./author-problem.js";
 import type { Document } from "./document.js";
-import type { Hub } from "./hub.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
 import { contains, hasOrphans, isUpdate } from "./updates.js";
@@ -23,16 +27,22 @@ const MAX_LANES = 32;
 /** Documents that open within this time share a replay. */
 const DELAY_MS = 1_000;
 
-/** One document's part of a replay. */
-interface Part {
-  document: Document;
-  through: PlaceKey;
-  rollbacks: number;
-  assumptions: number;
-  joiner: Joiner;
+export interface ProverOwner {
+  readonly archive: Pick<StoreClient, "replay" | "judge">;
+  readonly documents: ReadonlySet<Document>;
+  /** Lets documents catch up again. */
+  wake(): void;
 }
 
-const startOf = ({ replica }: Document): PlaceKey => replica.unproven?.after?.place ?? "";
+/** One document's part of a replay. It is void once the replica's `revision` has changed. */
+interface Task {
+  document: Document;
+  revision: number;
+  coverage: LaneCoverage;
+  joiner: Joiner;
+  /** The last batch that the document did not take. */
+  skipped?: Point;
+}
 
 /** Lives as long as one connection. */
 export class Prover {
@@ -40,11 +50,11 @@ export class Prover {
   readonly #alarm: Alarm;
 
   constructor(
-    private readonly hub: Hub,
+    private readonly owner: ProverOwner,
     private readonly signal: AbortSignal,
   ) {
     this.#alarm = new Alarm(signal, this.#run);
-    for (const { history } of hub.documents) history.proofError = null;
+    for (const { history } of owner.documents) history.proofError = null;
   }
 
   /** Starts a replay soon, if a document needs one. */
@@ -53,99 +63,172 @@ export class Prover {
   }
 
   #wantsProof = ({ replica, history, observer, isAttached }: Document): boolean =>
-    Boolean(replica.unproven && isAttached && !history.proofError && observer) &&
-    (history.proofWaiters > 0 || this.#budget > 0);
+    Boolean(replica.completeness === "indexed" && isAttached && !history.proofError && observer) &&
+    (history.proofWaiters > 0 || (this.#budget > 0 && replica.end !== null));
 
   readonly #run = serialized(async () => {
-    const due = [...this.hub.documents].filter((document) => document.history.synced && this.#wantsProof(document));
+    const due = [...this.owner.documents].filter((document) => document.history.synced && this.#wantsProof(document));
     const asked = due.filter(({ history }) => history.proofWaiters > 0);
-    const documents = (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
+    const empty = asked.find(({ replica }) => !replica.end);
+    const documents = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
     if (documents.length === 0 || this.signal.aborted) return;
     try {
-      await this.#replay(documents.sort((one, other) => (startOf(one) < startOf(other) ? -1 : 1)));
+      await (empty ? this.#proveEmpty(empty) : this.#prove(documents));
     } catch (thrown) {
       if (this.signal.aborted) return;
-      const error = RemudaError.from(thrown);
-      for (const document of documents) {
-        document.history.proofError = error;
-        if (error.code !== "client/no-range-reads") document.report(error);
-      }
+      for (const document of documents.filter(this.#wantsProof)) fail(document, RemudaError.from(thrown));
     }
     for (const document of documents.filter(({ isAttached }) => isAttached)) {
-      document.replica.compact();
+      if (document.replica.end) document.replica.compact();
       document.showVerified([]);
     }
-    this.wake();
+    this.wake(empty ? 0 : DELAY_MS);
   });
 
-  /** Ends when every document is proven or closed, or the budget is used up. `documents` start with the earliest. */
-  #replay(documents: Document[]): Promise<void> {
-    let parts: Part[] = documents.map((document) => {
-      const { place, rollbacks, assumptions } = document.replica;
-      return { document, through: place, rollbacks, assumptions, joiner: new Joiner() };
-    });
-    // Over long-poll the replay itself can interrupt `synced`, so that alone does not end a part.
-    const current = (): Part[] => {
-      parts = parts.filter(
-        ({ document: { replica }, rollbacks, assumptions }) =>
-          replica.rollbacks === rollbacks && replica.assumptions === assumptions,
-      );
-      return parts;
-    };
-    return replay(this.hub.remuda, {
-      lanes: [...new Set(documents.map(({ lane }) => lane))],
-      after: documents[0]?.replica.unproven?.after ?? null,
+  /** Only the index says that the stream has no checkpoint. The document takes any batch that a replay finds. */
+  async #proveEmpty({ lane, replica, history }: Document): Promise<void> {
+    const { links, floor } = await this.owner.archive.replay({
+      lanes: [lane],
+      after: null,
+      through: NEVER,
       signal: this.signal,
+      onBatch: (batch) => history.follow(batch, batch.after ?? ""),
+    });
+    if (replica.end) return;
+    if (links.length > 0 || floor) throw historyWithheld();
+    replica.prove(PROVEN);
+  }
+
+  async #prove(documents: Document[]): Promise<void> {
+    const tasks = documents.map(taskOf);
+    const { next } = await this.owner.archive.judge(tasks.map(({ coverage }) => coverage));
+    const after = readPoint(next ?? "");
+    const isFromStart = tasks.every(({ coverage }) => coverage.proven === "");
+    try {
+      await this.#replay(tasks, after, true);
+    } catch (thrown) {
+      if (isFromStart || RemudaError.from(thrown).remedy === "retry") throw thrown;
+      // A mark may name a checkpoint of another history, from which no replay leads to the document's end.
+      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), null, false).catch(() =>
+        Promise.reject(thrown),
+      );
+    }
+  }
+
+  /**
+   * Ends when every goal is reached, or early with the progress so far. Throws if a proof has failed.
+   * With `trustsMarks`, a document skips the batches that its mark calls proven.
+   */
+  async #replay(all: Task[], after: ProvenEnd | null, trustsMarks: boolean): Promise<void> {
+    const { archive } = this.owner;
+    const isCurrent = ({ document, revision }: Task): boolean =>
+      document.replica.revision === revision && !document.history.proofError;
+    const isWanted = (task: Task): boolean =>
+      !this.signal.aborted && isCurrent(task) && this.#wantsProof(task.document);
+    if (!all.some(isWanted)) return;
+    let [reached, wasStopped] = ["", false];
+    const replayed = await archive.replay({
+      lanes: [...new Set(all.map(({ document }) => document.lane))],
+      after,
+      through: all.reduce((last, { coverage }) => later(last, placeOf(coverage.goal)), ""),
       onBatch: (batch) => {
         this.#budget -= 1;
-        parts = current().filter((part) => take(part, batch));
-      },
-      onEnd: (place) => {
-        for (const { document, through } of current())
-          if (document.replica.unproven && place >= through) document.replica.prove(null, true);
+        reached = batch.end.place;
+        for (const task of all.filter(isCurrent)) {
+          if (trustsMarks && reached <= placeOf(task.coverage.proven)) task.skipped = pointOf(batch.end);
+          else take(task, batch);
+        }
       },
       isDone: () => {
-        parts = current().filter(({ document }) => this.#wantsProof(document));
-        return parts.length === 0;
+        wasStopped = !all.some(isWanted);
+        return wasStopped;
       },
     });
+    const coverages = all.map(({ coverage }) => coverage);
+    const { verdicts } = await archive.judge(coverages, replayed);
+    let failure: RemudaError | null = null;
+    for (const [index, task] of all.entries()) {
+      const verdict = verdicts[index] as LaneVerdict;
+      const isUnfinished = verdict.kind === "pending" && !wasStopped;
+      const mark = markOf(verdict);
+      if (!isCurrent(task)) continue;
+      // The lane reader counts every batch as taken, which is true of skipped ones only if they lead to the mark.
+      const { proven } = task.coverage;
+      if ((task.skipped ?? proven) !== proven && replayed.floor < placeOf(proven)) {
+        if (!wasStopped) failure ??= secondHistory();
+      } else if (verdict.kind === "mixed") this.#rollBack(task.document);
+      else if (mark && !isUnfinished) task.document.replica.prove(mark);
+      else failure ??= reached < placeOf(task.coverage.goal) && mark ? historyWithheld() : secondHistory();
+    }
+    if (failure) throw failure;
+  }
+
+  /** The document has content that its history lacks, as after a restored backup. */
+  #rollBack(document: Document): void {
+    document.rebase();
+    fail(document, documentError("client/stream-rolled-back"));
+    this.owner.wake();
   }
 }
 
-/** Takes the next batch of the stream. Returns false if the proof cannot continue. */
-function take({ document, through, joiner }: Part, { after, end, records, committedAtMs }: FollowedEvent): boolean {
-  const { replica, lane, history } = document;
-  if (!replica.unproven || end.place <= startOf(document)) return true;
-  const own = records.filter((record) => record.lane === lane && end.place <= through);
+function taskOf(document: Document): Task {
+  const { revision, coverage } = document.replica;
+  return { document, revision, coverage, joiner: new Joiner() };
+}
+
+function placeOf(point: Point): string {
+  return point.slice(0, 32);
+}
+
+function secondHistory(): RemudaError {
+  return new RemudaError({
+    code: "verify/checkpoint-predecessor",
+    remedy: "surface",
+    meaning: "The provider's proof is of another history than this document. Tell its operator.",
+  });
+}
+
+function fail(document: Document, error: RemudaError): void {
+  document.history.proofError = error;
+  if (error.code !== "client/no-range-reads") document.report(error);
+  document.changed();
+}
+
+/** Adds the updates of a batch that the document lacks. */
+function take({ document, coverage, joiner }: Task, { end, records, committedAtMs }: FollowedEvent): void {
+  const { replica, lane } = document;
+  const own = records.filter((record) => record.lane === lane && end.place <= placeOf(coverage.goal));
   const problem = own.map(authorProblem).find(Boolean);
   if (problem) {
-    history.proofError = problem;
-    document.report(problem);
-    document.changed();
-    return false;
+    fail(document, problem);
+    return;
   }
-  const updates = own.flatMap(({ payload }) => (payload && joiner.take(payload, Number(committedAtMs))) ?? []);
-  const missing: Entry[] = updates.filter((it) => isUpdate(it) && !contains(replica.doc, it)).map(updateEntry);
+  if (own.some(({ payload }) => !payload)) coverage.unreadable.push(pointOf(end));
+  const missing = own.flatMap((record): Entry[] => {
+    const update = record.payload && joiner.take(record.payload, Number(committedAtMs));
+    if (!update || !isUpdate(update) || contains(replica.doc, update)) return [];
+    return [
+      record.payload?.[0] === PART
+        ? updateEntry(update)
+        : [record.payload as Uint8Array, Number(committedAtMs), record],
+    ];
+  });
   // The other parts of an update may lie outside this replay, so the replica joins them.
   const pieces = own.flatMap((it): Entry[] =>
     it.payload?.[0] === PART ? [[it.payload, Number(committedAtMs), it]] : [],
   );
-  if (pieces.length > 0) document.addVerified(pieces, null);
+  if (pieces.length > 0) document.addVerified(pieces);
   replica.joiner.expire(Number(committedAtMs));
-  if (missing.length > 0) document.addVerified(missing, null);
+  if (missing.length === 0) return;
+  document.addVerified(missing);
   // An update that waits behind an accepted gap always seems to be missing.
-  if (missing.length > 0 && !(replica.hasAcceptedGap && hasOrphans(replica.doc))) {
-    document.publisher.replace();
-    document.report(
-      new RemudaError({
-        code: "client/index-incomplete",
-        remedy: "surface",
-        meaning: "The provider's index left out edits of this document. They were added. Tell its operator.",
-      }),
-    );
-  }
-  // The replay passes expired batches. It then follows a floor that is later than the proven place.
-  const isPassed = (after ?? "") > startOf(document);
-  replica.prove(end.place < through ? end : null, isPassed || own.some(({ payload }) => !payload));
-  return true;
+  if (replica.hasAcceptedGap && hasOrphans(replica.doc)) return;
+  document.publisher.replace();
+  document.report(
+    new RemudaError({
+      code: "client/index-incomplete",
+      remedy: "surface",
+      meaning: "The provider's index left out edits of this document. They were added. Tell its operator.",
+    }),
+  );
 }

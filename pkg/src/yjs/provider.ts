@@ -2,6 +2,7 @@ import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { Remuda } from "../cbqs/remuda.js";
 import { documentItem } from "../cbqs/snapshots.js";
+import type { TransitionItem } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
@@ -23,10 +24,40 @@ import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
 import { claim, Subdocuments } from "./subdocuments.js";
-import type { Completeness, DocumentAuthor, DurablePlace, ProviderEvents, ProviderOptions, Room } from "./types.js";
+import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
 import { typistOf } from "./typist.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
+
+/** The events of a {@link RemudaProvider}, as `y-websocket` has them, and what only a verified stream can tell. */
+export interface ProviderEvents {
+  status(event: { status: "connecting" | "connected" | "disconnected" }): void;
+  /** Whether `doc` holds everything that the stream held when it was connected. */
+  sync(isSynced: boolean): void;
+  synced(isSynced: boolean): void;
+  /** The connection is gone: it comes back by itself. */
+  "connection-close"(event: null, provider: RemudaProvider): void;
+  /** Something failed, or the document has made no progress for some seconds. No edit was dropped. */
+  "connection-error"(error: RemudaError, provider: RemudaProvider): void;
+  /** Connecting again by itself cannot help: `connect` tries again. */
+  closed(event: { code: number; reason: string; error: RemudaError }, provider: RemudaProvider): void;
+  /** `synced`, `pendingDurable`, `stored`, `archived`, `error`, `saveError` or `historyError` has changed. */
+  "sync-status"(event: { pending: number }): void;
+  snapshot(snapshot: PublishedSnapshot): void;
+  durable(place: DurablePlace): void;
+  assurance(assurance: "none" | "lane-set"): void;
+  /** The provider began another broker epoch. */
+  epoch(transition: TransitionItem): void;
+  /** The provider lost what was not durable. It is appended again by whoever has it. */
+  void(transition: TransitionItem): void;
+  /**
+   * Never emitted. Lexical has it for providers that put another document in the place of `doc` ("legacy support"), and binds its editor anew then. Here it
+   * is one document for good: what a void took is merged into it again.
+   */
+  reload(doc: Y.Doc): void;
+  /** Never emitted: editors listen to the document itself. */
+  update(update: unknown): void;
+}
 
 /**
  * Keeps a Yjs document in IndexedDB and in a lane of a fast stream, and its awareness in another lane. It replaces
@@ -45,7 +76,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   readonly #end = new AbortController();
   readonly #startup: Startup;
   readonly #stall: Stall;
-  readonly #subdocuments: Subdocuments | null;
+  readonly #subdocuments: Subdocuments<RemudaProvider> | null;
   /** Aborted when the stored copy may enter `doc`. Lexical misses content that arrives before it observes. */
   readonly #held = new AbortController();
   #whenLoaded: Promise<void> | null = null;
@@ -220,13 +251,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * Whether the provider left out no batch between the document's snapshot and `durable`.
    *
    * - `proven`: signed checkpoints prove it.
-   * - `indexed`: it is the word of the provider's index so far. The proof runs in the background.
+   * - `indexed`: nothing is read yet, records are missing, or it is the word of the provider's index so far.
+   *   The proof runs in the background.
    * - `expired`: it is proven for all retained history. Older batches have expired, so they rest on the index.
    */
   get completeness(): Completeness {
-    const { unproven, isUnprovable } = this.#document.replica;
-    if (unproven) return "indexed";
-    return isUnprovable ? "expired" : "proven";
+    const { replica, history, edits } = this.#document;
+    return history.problem || !replica.isExact || edits.lost.length > 0 ? "indexed" : replica.completeness;
   }
 
   /**
@@ -234,13 +265,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {
-    const { history, replica } = this.#document;
+    const { history } = this.#document;
     history.proofWaiters += 1;
     history.proofError = null;
     this.#document.hub?.prover?.wake(0);
     await this.#until(
       options,
-      () => history.synced && !replica.unproven,
+      () => history.synced && this.completeness !== "indexed",
       () => history.proofError ?? this.#ended(),
     ).finally(() => history.proofWaiters--);
     return this.completeness;
@@ -447,7 +478,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #attach(): void {
     const { hub } = this.#document;
     if (!hub || !this.shouldConnect) return;
-    this.#members ??= new Members(hub, this.#document, this.doc, this.awareness, this.#awarenessNonce);
+    this.#members ??= new Members(Hub.of(hub.remuda), this.#document, this.doc, this.awareness, this.#awarenessNonce);
     if (this.#startup.isLoaded) hub.attach(this.#document);
   }
 

@@ -1,11 +1,11 @@
-import { httpSnapshotStore } from "../cbqs/store/store.js";
+import type { StoreClient } from "../cbqs/store/client.js";
 import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later, placeKey } from "../common/place.js";
 import type { Entry } from "../documents/message.js";
-import type { Document } from "./document.js";
-import type { Hub } from "./hub.js";
-import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
+import type { Replica } from "./replica.js";
+import { Alarm, backoffMs, type Limited, REPORTED_ATTEMPT } from "./scheduling.js";
+import type { ProviderOptions, PublishedSnapshot } from "./types.js";
 
 /** A pause of this length publishes a snapshot, if a newcomer would download more without one. */
 const QUIET_MS = 400;
@@ -15,6 +15,28 @@ const LATEST_MS = 20_000;
 const RECORD_BYTES = 400;
 /** A refused snapshot is built again after this long, unless the document shrinks or a caller asks. */
 export const REFUSED_MS = 600_000;
+
+type SnapshotRoutes = Pick<StoreClient, "getSnapshot" | "putSnapshot">;
+
+export interface PublisherClient {
+  readonly archive: SnapshotRoutes & Pick<StoreClient, "heads" | "permissions" | "sealSnapshot">;
+  readonly publishing: Limited;
+  readonly canAppend: boolean;
+  generation: number;
+  noteGeneration(generation: number): void;
+}
+
+export interface PublisherOwner {
+  readonly hub: PublisherClient | null;
+  readonly signal: AbortSignal;
+  readonly lane: string;
+  readonly options: Pick<ProviderOptions, "snapshots">;
+  readonly replica: Replica;
+  readonly history: { readonly synced: boolean };
+  readonly hasEdited: boolean;
+  readonly observer: { published(snapshot: PublishedSnapshot): void; error(error: RemudaError): void } | null;
+  changed(): void;
+}
 
 /** Publishes the snapshots of one document. Writers wait for different times, and the first one does it for all. */
 export class Publisher {
@@ -39,7 +61,7 @@ export class Publisher {
   /** The code that was reported since the last success. */
   #reported = "";
 
-  constructor(private readonly document: Document) {
+  constructor(private readonly document: PublisherOwner) {
     this.#quiet = new Alarm(document.signal, () => this.#attempts === 0 && this.#run());
     this.#deadline = new Alarm(document.signal, () => this.#run());
   }
@@ -108,9 +130,14 @@ export class Publisher {
   }
 
   /** Gives the errors of an application's store a code. */
-  async withStore<T>(hub: Hub, use: (store: SnapshotStore) => Promise<T>): Promise<T> {
+  async withStore<T>(archive: SnapshotRoutes, use: (store: SnapshotStore) => Promise<T>): Promise<T> {
     try {
-      return await use(this.document.options.snapshots ?? httpSnapshotStore(hub.remuda));
+      return await use(
+        this.document.options.snapshots ?? {
+          get: archive.getSnapshot,
+          put: (lane, file) => archive.putSnapshot(lane, file),
+        },
+      );
     } catch (thrown) {
       throw RemudaError.is(thrown) ? thrown : RemudaError.client("client/snapshot-store", String(thrown), thrown);
     }
@@ -124,7 +151,7 @@ export class Publisher {
 
   get #lacksProof(): boolean {
     const { replica, hub } = this.document;
-    return this.awaitsProof && !replica.unproven && Boolean(hub?.canAppend);
+    return this.awaitsProof && replica.completeness !== "indexed" && Boolean(hub?.canAppend);
   }
 
   async #run(): Promise<void> {
@@ -153,12 +180,12 @@ export class Publisher {
     this.document.changed();
   }
 
-  async #publish(hub: Hub): Promise<void> {
+  async #publish(hub: PublisherClient): Promise<void> {
     const { lane, replica } = this.document;
-    const { worker } = hub.remuda;
-    const heads = await worker.call("heads", [{ lanes: [lane] }]);
+    const { archive } = hub;
+    const heads = await archive.heads({ lanes: [lane] });
     // A generation that the provider has claimed before, and claims no longer, must not block snapshots.
-    if (heads.generation < hub.generation) hub.generation = Number((await worker.call("permissions", [])).generation);
+    if (heads.generation < hub.generation) hub.generation = Number((await archive.permissions()).generation);
     hub.noteGeneration(heads.generation);
     for (const head of heads.lanes) this.noteIndex(head);
     const [{ end }, { generation }] = [replica, hub];
@@ -166,9 +193,9 @@ export class Publisher {
     if (end && this.covered > end.place && this.#isDue && !this.covers(replica.last))
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
     if (!end || !this.#isDue || !hub.canAppend) return;
-    const awaitsProof = replica.unproven !== null;
-    const file = await worker.call("sealSnapshot", [lane, end.receipt, replica.encode(), generation]);
-    await this.withStore(hub, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
+    const awaitsProof = replica.completeness === "indexed";
+    const file = await archive.sealSnapshot(lane, end.receipt, replica.encode(), generation);
+    await this.withStore(archive, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
     this.noteSnapshot(end.place, generation);
     this.awaitsProof = awaitsProof;
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });

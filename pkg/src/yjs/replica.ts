@@ -1,13 +1,15 @@
 import * as Y from "yjs";
-import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import type { Batch, Checkpoint, LaneCoverage, PlaceKey, Point } from "../cbqs/store/types.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
 import { pack, unpack } from "../documents/content.js";
+import { coverageOf, follows } from "../documents/coverage.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
-import { markEntries, type ProofState, type ProvenEnd, readMarks, weaker } from "../documents/proof-mark.js";
+import { markEntries, PROVEN, type ProofState, pointOf, readMarks, UNPROVEN, weaker } from "../documents/proof-mark.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { Attribution } from "./attribution.js";
 import { hasDeletedContent } from "./history-mark.js";
+import type { Completeness } from "./types.js";
 import { applyAll, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */
@@ -25,15 +27,17 @@ export class Replica {
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
-  /** See `Row`. */
-  unproven: ProofState["unproven"] = null;
-  isUnprovable = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
-  /** Rises when content is taken without a proof. A proof that began earlier does not cover that content. */
-  assumptions = 0;
+  /** Rises when it is cleared, or takes content without a proof. A proof that began earlier is then void. */
+  revision = 0;
   readonly joiner = new Joiner();
   attribution = new Attribution();
+  /** How much of the content through `end` is proven. Null until there is any evidence. */
+  #mark: ProofState | null = null;
+  /** The checkpoints of the unproven content, and how many of them are in rows. */
+  #claimed: Point[] = [];
+  #storedClaims = 0;
   #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
   #deferred: Uint8Array[] = [];
@@ -64,6 +68,16 @@ export class Replica {
     return this.place >= this.last;
   }
 
+  get completeness(): Completeness {
+    if (!this.#mark || this.#mark.unproven) return "indexed";
+    return this.#mark.isUnprovable ? "expired" : "proven";
+  }
+
+  /** The input of the lane reader. */
+  get coverage(): LaneCoverage {
+    return { ...coverageOf(this.#mark ?? UNPROVEN, this.end), claimed: [...this.#claimed] };
+  }
+
   get storedBytes(): number {
     return this.rows.reduce((sum, { bytes }) => sum + bytes.length + ROW_BYTES, 0);
   }
@@ -75,25 +89,28 @@ export class Replica {
     if (this.#isExposed) this.expose();
     for (const row of rows) {
       this.rows.push(row);
-      this.advance(row.end ?? null);
+      const { end = null, unproven = null, isUnprovable = false, claimed = [] } = row;
+      if (end || unproven || isUnprovable) this.#extend(end, { unproven, isUnprovable });
+      if (claimed.length > 0) this.#claimed = [...new Set([...this.#claimed, ...claimed])];
       this.last = later(this.last, row.last ?? "");
       this.imported ??= row.imported ?? null;
-      this.weaken({ unproven: row.unproven ?? null, isUnprovable: row.isUnprovable ?? false });
     }
+    this.#storedClaims = this.#claimed.length;
     return updates;
   }
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
-    this.weaken(readMarks(unpack(content)));
+    this.#extend(end, readMarks(unpack(content)));
+    if (this.#mark?.unproven) this.#claimed.push(pointOf(end));
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
       this.#doc.gc = false;
     return updates;
   }
 
-  /** Takes verified entries. `end` is given if they make the content complete through it. */
-  add(entries: Entry[], end: Checkpoint | null): { updates: Uint8Array[]; malformed: number } {
+  /** Takes verified entries. If they complete a batch, call `advance` first, so that their row has the new end. */
+  add(entries: Entry[]): { updates: Uint8Array[]; malformed: number } {
     const [added, authors] = [new Attribution(), new Map<Uint8Array, string | null>()];
     const updates = this.#join(entries, authors);
     const claim = (update: Uint8Array): void => added.claim(this.#doc, update, authors.get(update) ?? null);
@@ -106,7 +123,6 @@ export class Replica {
     for (const [payload, , signed] of entries)
       if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
     this.attribution.merge(added.table());
-    this.advance(end);
     this.rows.push(this.#row(pack([...entries, ...tableOf(added)])));
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
     if (this.storedBytes > 1.5 * largest + 32_000) this.compact();
@@ -119,50 +135,74 @@ export class Replica {
     this.#doc = new Y.Doc({ gc: this.#doc.gc });
     this.attribution = new Attribution();
     this.rollbacks += 1;
+    this.revision += 1;
     this.rows = [];
-    this.end = this.unproven = null;
-    this.isUnprovable = false;
+    this.#claimed = [];
+    this.#storedClaims = 0;
+    this.end = this.#mark = null;
     this.last = this.imported = "";
     return content;
   }
 
-  advance(end: Checkpoint | null): void {
-    if (end && end.place > this.place) this.end = end;
+  /** Moves the end past a batch. Unless the batch names the end as its predecessor, that rests on the provider's word. */
+  advance(batch: Batch): void {
+    if (follows(batch, this.end)) this.#extend(batch.end, PROVEN);
+    else this.assume(batch.end);
   }
 
-  /** Call it just before `end` moves on the provider's word. */
-  assume(): void {
-    this.weaken({ unproven: { after: this.end }, isUnprovable: false });
+  /** Moves the end on the provider's word that the lane has no further batch through it. */
+  assume(end: Checkpoint | null): void {
+    if (!end || end.place <= this.place) return;
+    if (this.end && !this.#mark?.unproven) this.#claimed.push(pointOf(this.end));
+    this.#claimed.push(pointOf(end));
+    this.#extend(end, { unproven: { after: this.end }, isUnprovable: false });
   }
 
-  /** The replica becomes at most as proven as `other`. */
-  weaken(other: ProofState): void {
-    if (other.unproven) this.assumptions += 1;
-    Object.assign(this, weaker(this, other));
+  /** Forgets every proof, so that the next one starts at the stream's first batch. */
+  distrust(): void {
+    this.#extend(null, UNPROVEN);
   }
 
-  /** No batch is left out through `end`, or through the replica's place if it is null. `hasGap` excepts expired batches. */
-  prove(end: ProvenEnd | null, hasGap: boolean): void {
-    this.unproven = end && { after: end };
-    this.isUnprovable ||= hasGap;
+  /** Takes the lane reader's verdict on `coverage`. The `revision` must not have changed since that was read. */
+  prove(mark: ProofState): void {
+    this.#mark = mark;
+    this.#claimed = this.#claimed.filter((point) => mark.unproven && point > pointOf(mark.unproven.after));
+    this.#storedClaims = 0;
   }
 
   /** The content of a snapshot. It includes the parts of updates that end after it, and says what is not proven. */
   encode(): Uint8Array {
     const accepted = this.hasAcceptedGap ? [GAP_ACCEPTED] : [];
     const update = updateEntry(Y.encodeStateAsUpdate(this.doc));
-    return pack([update, ...this.joiner.unfinished(), ...accepted, ...markEntries(this), ...tableOf(this.attribution)]);
+    return pack([
+      update,
+      ...this.joiner.unfinished(),
+      ...accepted,
+      ...markEntries(this.#mark ?? UNPROVEN),
+      ...tableOf(this.attribution),
+    ]);
   }
 
   /** Replaces all rows by one, unless it would take more than `share` of their bytes. */
   compact(share = Infinity): void {
     const bytes = this.encode();
-    if (bytes.length + ROW_BYTES <= share * this.storedBytes) this.rows = [this.#row(bytes)];
+    if (bytes.length + ROW_BYTES > share * this.storedBytes) return;
+    this.#storedClaims = 0;
+    this.rows = [this.#row(bytes)];
   }
 
   #row(bytes: Uint8Array): Row {
-    const { end, last, imported, unproven = null, isUnprovable } = this;
-    return { id: rowId(), kind: "state", bytes, end, last, imported, unproven, isUnprovable };
+    const { end, last, imported } = this;
+    const claimed = this.#claimed.slice(this.#storedClaims);
+    this.#storedClaims = this.#claimed.length;
+    return { id: rowId(), kind: "state", bytes, end, last, imported, ...this.#mark, claimed };
+  }
+
+  /** Moves the end forward. The replica is then at most as proven as `mark`. */
+  #extend(end: Checkpoint | null, mark: ProofState): void {
+    if (mark.unproven) this.revision += 1;
+    this.#mark = this.#mark ? weaker(this.#mark, mark) : mark;
+    if (end && end.place > this.place) this.end = end;
   }
 
   /** `authors` receives the signer of each update that came from checked records. */

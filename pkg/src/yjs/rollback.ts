@@ -1,5 +1,5 @@
 /** Finds out whether the provider has lost verified history, for example to a restored backup. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { StoreClient } from "../cbqs/store/client.js";
 import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { placeKey } from "../common/place.js";
 import { Joiner } from "../documents/message.js";
@@ -40,7 +40,7 @@ export function replaces({ end, firstSequence }: FollowedEvent, known: Checkpoin
  * This reads the lane from the replica's last batch, and compares. A batch that has expired cannot be compared.
  */
 export async function isRewritten(
-  { worker }: Remuda,
+  archive: Pick<StoreClient, "history">,
   lane: string,
   replica: Replica,
   { end, last }: Known,
@@ -48,7 +48,7 @@ export async function isRewritten(
   const place = end?.place ?? "";
   // A restored provider starts another epoch, so it never rewrites the first one.
   if (last < placeKey(1, 0) || last > place) return false;
-  const { expired, batches } = await worker.call("history", [lane, before(last)]);
+  const { expired, batches } = await archive.history(lane, before(last));
   if (expired >= last) return false;
   const known = batches.filter(({ end }) => last <= end.place && end.place <= place);
   const joiner = new Joiner();

@@ -1,12 +1,12 @@
+import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
-import type { Document } from "./document.js";
-import { type Edit, isRelayed } from "./edits.js";
-import type { Hub } from "./hub.js";
+import { type Edit, type Edits, isRelayed } from "./edits.js";
+import type { LaneCreator } from "./lane-creator.js";
 import { sendTo } from "./lanes.js";
-import { Alarm, backoffMs, REPORTED_ATTEMPT, serialized } from "./scheduling.js";
+import { Alarm, backoffMs, type Limited, REPORTED_ATTEMPT, serialized } from "./scheduling.js";
 import { merge } from "./updates.js";
 
 /** Only another grant or configuration can change these answers. */
@@ -14,6 +14,24 @@ const REFUSALS = /^provider\/(verb-denied|lane-|message-too-large|stream-)/;
 const MIN_PART_BYTES = 500;
 /** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
 const WINDOW = 4;
+
+export interface SenderClient {
+  readonly remuda: Remuda;
+  readonly lanes: LaneCreator;
+  readonly sending: Limited;
+  readonly isOpen: boolean;
+  readonly canAppend: boolean;
+}
+
+export interface SenderOwner {
+  readonly hub: SenderClient | null;
+  readonly signal: AbortSignal;
+  readonly lane: string;
+  readonly edits: Edits;
+  readonly history: { readonly isCurrent: boolean };
+  readonly hasAuthors: boolean;
+  changed(): void;
+}
 
 /** Sends the stored edits of one document. Edits that find the window full are merged into the next record. */
 export class Sender {
@@ -31,7 +49,7 @@ export class Sender {
   /** Whether the provider took the last record. Until it has, the lane may be missing, so records go one at a time. */
   #isFlowing = false;
 
-  constructor(private readonly document: Document) {
+  constructor(private readonly document: SenderOwner) {
     this.#alarm = new Alarm(document.signal, () => {
       this.#isWaiting = false;
       this.wake();
@@ -69,7 +87,7 @@ export class Sender {
   });
 
   /** Returns whether a part was sent and answered. */
-  async #sendPart({ remuda, lanes, sending }: Hub): Promise<boolean> {
+  async #sendPart({ remuda, lanes, sending }: SenderClient): Promise<boolean> {
     const { lane, edits } = this.document;
     const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
     if (this.#current && (!isWanted || Date.now() - this.#current.progressMs > ABANDONED_MS / 2)) this.#abandon();

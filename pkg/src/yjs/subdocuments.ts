@@ -1,9 +1,16 @@
 import type * as Y from "yjs";
-import type { RemudaProvider } from "./provider.js";
+
+/** The provider of a subdocument. */
+export interface Child {
+  readonly isDestroyed: boolean;
+  readonly pendingDurable: number;
+  on(name: "sync", listener: (isSynced: boolean) => void): unknown;
+  destroy(): void;
+}
 
 /** The documents that the application has given a provider itself. */
 const claimed = new WeakSet<Y.Doc>();
-const automatic = new WeakMap<Y.Doc, RemudaProvider>();
+const automatic = new WeakMap<Y.Doc, Child>();
 /** The subdocument whose automatic provider is being constructed. */
 let opening: Y.Doc | null = null;
 
@@ -15,15 +22,15 @@ export function claim(doc: Y.Doc): void {
 }
 
 /** Gives each loaded or edited subdocument of a document a provider, unless the application does. */
-export class Subdocuments {
-  readonly #providers = new Map<Y.Doc, RemudaProvider>();
+export class Subdocuments<Provider extends Child> {
+  readonly #providers = new Map<Y.Doc, Provider>();
   /** The application has the rest of this turn to claim these. */
   readonly #due = new Set<Y.Doc>();
 
   constructor(
     doc: Y.Doc,
     private readonly signal: AbortSignal,
-    private readonly open: (subdocument: Y.Doc) => RemudaProvider,
+    private readonly open: (subdocument: Y.Doc) => Provider,
   ) {
     const want = (subdocument: Y.Doc): void => {
       this.#due.add(subdocument);
@@ -41,7 +48,7 @@ export class Subdocuments {
   }
 
   /** The automatic providers. One that was destroyed stays until its edits are durable. */
-  get all(): RemudaProvider[] {
+  get all(): Provider[] {
     this.#openDue();
     for (const [subdocument, provider] of this.#providers)
       if (provider.isDestroyed && provider.pendingDurable === 0) this.#providers.delete(subdocument);

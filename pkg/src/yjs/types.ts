@@ -1,9 +1,5 @@
-import type { Doc } from "yjs";
 import type { Awareness } from "y-protocols/awareness";
-import type { RemudaError } from "../common/error.js";
-import type { TransitionItem } from "../cbqs/types.js";
 import type { SnapshotStore } from "../cbqs/store/types.js";
-import type { RemudaProvider } from "./provider.js";
 
 /**
  * Where a document is: by a name, from which both of its lanes derive, or by the ids of its lanes. Several documents may share an awareness lane:
@@ -61,34 +57,4 @@ export interface DurablePlace {
   checkpoint: string;
   /** Names this place for `Subscription.publishSnapshots`. It ascends, but is no number of a stored item. */
   item: bigint;
-}
-
-/** The events of a {@link RemudaProvider}, as `y-websocket` has them, and what only a verified stream can tell. */
-export interface ProviderEvents {
-  status(event: { status: "connecting" | "connected" | "disconnected" }): void;
-  /** Whether `doc` holds everything that the stream held when it was connected. */
-  sync(isSynced: boolean): void;
-  synced(isSynced: boolean): void;
-  /** The connection is gone: it comes back by itself. */
-  "connection-close"(event: null, provider: RemudaProvider): void;
-  /** Something failed, or the document has made no progress for some seconds. No edit was dropped. */
-  "connection-error"(error: RemudaError, provider: RemudaProvider): void;
-  /** Connecting again by itself cannot help: `connect` tries again. */
-  closed(event: { code: number; reason: string; error: RemudaError }, provider: RemudaProvider): void;
-  /** `synced`, `pendingDurable`, `stored`, `archived`, `error`, `saveError` or `historyError` has changed. */
-  "sync-status"(event: { pending: number }): void;
-  snapshot(snapshot: PublishedSnapshot): void;
-  durable(place: DurablePlace): void;
-  assurance(assurance: "none" | "lane-set"): void;
-  /** The provider began another broker epoch. */
-  epoch(transition: TransitionItem): void;
-  /** The provider lost what was not durable. It is appended again by whoever has it. */
-  void(transition: TransitionItem): void;
-  /**
-   * Never emitted. Lexical has it for providers that put another document in the place of `doc` ("legacy support"), and binds its editor anew then. Here it
-   * is one document for good: what a void took is merged into it again.
-   */
-  reload(doc: Doc): void;
-  /** Never emitted: editors listen to the document itself. */
-  update(update: unknown): void;
 }

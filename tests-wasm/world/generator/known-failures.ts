@@ -18,29 +18,12 @@ interface KnownFailure extends Failure {
 
 export const KNOWN_FAILURES: KnownFailure[] = [
   {
-    title: "a document of which nothing was read is proven",
-    symptom: "assurances/proven-unread",
-    seed: 6,
-    setup: "fast",
-    steps: ["edit b2 +1676"],
-    after: [],
-  },
-  {
     title: '"Saved" ignores the unsent text of another tab',
     symptom: "assurances/saved-without-other-tab",
     seed: 22,
     setup: "fast",
     steps: ["edit b1 +1204", "edit b2 +1118"],
     after: [],
-  },
-  {
-    title: "a chat that was once opened as a document is not copied",
-    symptom: "delivery/durable-message-lost",
-    seed: 107,
-    setup: "fast",
-    steps: ["sendMany b1 +1628", "snapshot m chat +0", "migrate copyFirst +1484"],
-    shows: /^(delivery\/(hole|.*message-lost)|convergence\/lacks-message)/,
-    after: [/^snapshot m chat/, /^(migrate|recover|restore) /],
   },
   {
     title: "a floor on a stream that keeps everything passes as a gap",

@@ -66,4 +66,18 @@ export const REGRESSIONS: Failure[] = [
       "recover acme +1008",
     ],
   },
+  {
+    title: "a document of which nothing was read is proven",
+    symptom: "assurances/proven-unread",
+    seed: 6,
+    setup: "fast",
+    steps: ["edit b2 +1676"],
+  },
+  {
+    title: "a chat that was once opened as a document is not copied",
+    symptom: "delivery/durable-message-lost",
+    seed: 107,
+    setup: "fast",
+    steps: ["sendMany b1 +1628", "snapshot m chat +0", "migrate copyFirst +1484"],
+  },
 ];

@@ -224,7 +224,7 @@ for (const [mover, author] of [
     await Promise.all(pages.map((page) => page.whenSynced));
     expect(pages.map((page) => [page.text, ...authors(team, page)])).toEqual([
       ["a", author],
-      ["da", "(dave)", author],
+      ["da", author ? "dave" : "(dave)", author],
     ]);
   });
 }
@@ -249,7 +249,7 @@ test("a move keeps the authors of edits that reach the copy before the original 
   await expireRecords(world, team);
   const carol = await team.load(await team.join("carol"));
   await carol.whenSynced;
-  expect([carol.text, ...authors(team, carol)]).toEqual(["ade", "alice", "(dave)", "(dave)"]);
+  expect([carol.text, ...authors(team, carol)]).toEqual(["ade", "alice", "dave", "dave"]);
 });
 
 test("the option can be added later, needs state, and outlasts its loss when it is passed", async (world) => {

@@ -4,16 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { open as openAnswer } from "../lies/answers.js";
 import { runCommand } from "../support/command.js";
+import { publishSnapshot } from "../support/false-snapshot.js";
 import { Folder } from "../support/folder.js";
-import { PACKAGE } from "../support/scripts.js";
 import { put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
-
-const [{ LaneReader }, { pack }, { markEntries }] = await Promise.all(
-  ["admin/archive", "documents/content", "documents/proof-mark"].map(
-    (name) => import(join(PACKAGE, `dist/${name}.js`)),
-  ),
-);
 
 const KIND = { class: "standard", encrypted: true, authors: true } as const;
 
@@ -112,9 +106,7 @@ test("a migration copies the edits that the author of an unproven snapshot lacke
   {
     await using owner = await team.admin.connect();
     await (await owner.append({ lane: "chat", payload: "a later checkpoint" })).durable;
-    const reader = new LaneReader(owner, lane);
-    const unproven = markEntries({ unproven: { after: null }, isUnprovable: false });
-    await reader.publish(pack(unproven), (await reader.records("")).end);
+    await publishSnapshot(owner, lane, "");
   }
   const to = await createStream({ ...team.owner, name: "next", encrypted: true });
   const result = await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });

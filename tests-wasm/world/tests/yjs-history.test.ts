@@ -17,7 +17,8 @@ test("a read-only newcomer gets a document alone, after retention, restarts and 
   const reader = join({ ...READ_ONLY, scheme: "http" });
   expect(await reader.sync()).toBe("in a snapshot, and after it");
   expect([reader.page.assurance, reader.errors]).toEqual(["lane-set", []]);
-  expect(await reader.page.whenProven()).toBe("expired");
+  // The archived batch names the snapshot's checkpoint, and is the stream's last.
+  expect(await reader.page.whenProven()).toBe("proven");
   await author.sync();
   await author.page.type("!").whenDurable();
   await reader.sees("in a snapshot, and after it!");

@@ -134,12 +134,14 @@ impl Engine {
                 Ok(())
             }
             (Work::Checkpoint(frame), Verifier::Fast(verifier)) => {
+                let before = *verifier.state();
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
                 (subscription.unproven_since_ms, subscription.is_stalled) =
                     ((verifier.waiting() > 0).then_some(now_ms), false);
                 let receipt = batch.receipt();
                 let followed = subscription.is_transient.then(|| FollowedBatch {
                     after: subscription.boundary.passed(),
+                    link: super::follow::link(&batch, before, &subscription.boundary),
                     receipt: **receipt,
                     records: batch.records().to_vec(),
                 });
@@ -418,6 +420,9 @@ impl Engine {
             Told::Started if last_item == 0 => return,
             Told::Started => Event::Gap { key, last_item },
             Told::Begun(begun) => {
+                if let Some(through) = subscription.boundary.passed().filter(|_| subscription.is_transient) {
+                    self.tell(Event::Floor { key, through });
+                }
                 self.begun(key, now_ms);
                 match begun {
                     Begun::Gap => Event::Gap { key, last_item },

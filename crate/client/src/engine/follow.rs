@@ -3,7 +3,11 @@
 use alloc::boxed::Box;
 
 use remuda_position::{Anchor, Boundary, CheckpointEnd, FastPosition, PositionKey, StoredPosition};
+use remuda_verify::coverage::Link;
+use remuda_verify::fast::{FastState, VerifiedBatch};
 use remuda_wire::context::FinalizedView;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::RecordId;
 
 use super::{Engine, Output};
 use crate::catch_up::Reason;
@@ -19,7 +23,7 @@ impl Engine {
     }
 
     /// As [`Engine::follow`], through range reads. Without `after` it starts at the oldest retained record.
-    /// It passes expired records by itself, and emits [`Event::Gap`] for them.
+    /// It passes expired records by itself, and emits [`Event::Floor`] for them.
     pub fn replay(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
         let mut subscription = transient(key, spec, after, now_ms);
         (subscription.start, subscription.is_newcomer) = (Start::First, true);
@@ -45,6 +49,15 @@ impl Engine {
         }
         self.tell(Event::Archive { id, outcome: archive.map(Box::new).ok_or_else(Failure::no_session) });
     }
+}
+
+/// The link of a batch that was verified from the state `before`, and that `boundary` has not passed yet.
+pub(super) fn link<R>(batch: &VerifiedBatch<R>, mut before: FastState, boundary: &Boundary) -> Link {
+    // A verifier that restarts at the beginning of an epoch does not know what its transition named.
+    if before.last_checkpoint.is_none() {
+        (before.tail, before.last_checkpoint) = (boundary.tail(), boundary.last_durable_checkpoint());
+    }
+    Link::new(batch, &before, boundary.passed().map(|id| StreamPoint::before(RecordId::Fast(id)).next()))
 }
 
 fn transient(key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) -> Subscription {

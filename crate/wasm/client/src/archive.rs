@@ -6,6 +6,7 @@ use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
 use remuda_position::{
     CheckpointEnd, DeliveredRecord, ItemAssurance, PositionKey, StoredItem, StoredItemBody, StoredTransition,
 };
+use remuda_verify::coverage::Link;
 use remuda_web::clock::random_bytes;
 use remuda_web::driver::Command;
 use remuda_wire::archive::{HistoryPage, SnapshotFile};
@@ -14,7 +15,7 @@ use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::grant::Verb;
-use remuda_wire::record::RecordKind;
+use remuda_wire::record::{FastRecordId, RecordKind};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::{Bytes24, Canonical, Signed};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -114,20 +115,16 @@ impl Client {
     }
 
     /// Verifies and decrypts a page of a lane's history: `{ expired, batches }`.
-    /// Unless `after` is empty, it is the receipt of a verified checkpoint, which the page must follow without a hole.
     ///
     /// # Errors
     /// Throws a `decode/…`, `protocol/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyHistory)]
-    pub async fn verify_history(&self, lane: String, bytes: Uint8Array, after: Uint8Array) -> Result<JsValue, JsValue> {
+    pub async fn verify_history(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
         let page: HistoryPage = object(&bytes.to_vec())?;
-        let after = (after.length() > 0).then(|| object(&after.to_vec())).transpose()?;
-        self.archive(None)
-            .await?
-            .verify_batches(digest(&lane, "lane")?, &page.batches, after.as_ref())
-            .map_err(refused)?;
+        let links = self.archive(None).await?.verify_batches(digest(&lane, "lane")?, &page.batches).map_err(refused)?;
         let batches: Array = self.with_keyring(|keys| {
-            page.batches.iter().map(|it| batch(&it.checkpoint.receipt, &mut it.records.iter(), keys).build()).collect()
+            let linked = page.batches.iter().zip(&links);
+            linked.map(|(it, link)| batch(&it.checkpoint.receipt, link, &mut it.records.iter(), keys).build()).collect()
         });
         let expired = page.expired.map(|id| place(id.broker_epoch, id.sequence));
         Ok(Builder::new().with("expired", &expired.unwrap_or_default()).with_value("batches", &batches).build())
@@ -200,19 +197,23 @@ pub fn settled(outcome: &Result<Box<Archive>, Failure>) -> Result<JsValue, JsVal
 
 /// The `followed` event.
 pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Keyring>) -> JsValue {
-    let records = || followed.records.iter().map(DeliveredRecord::delivery);
-    let created = records().filter(|record| record.header.kind == RecordKind::LaneCreated);
-    batch(&followed.receipt, &mut records(), keyring)
-        .with_value("laneEvents", &created.map(|record| record.payload[..].to_js()).collect::<Array>())
+    batch(&followed.receipt, &followed.link, &mut followed.records.iter().map(DeliveredRecord::delivery), keyring)
         .with("type", "followed")
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
-        .with("firstSequence", &followed.receipt.first_sequence)
+        .with("link", &followed.link.export()[..])
         .build()
+}
+
+/// The `floor` event.
+pub fn floor(key: PositionKey, through: &FastRecordId) -> JsValue {
+    let through = place(through.broker_epoch, through.sequence);
+    Builder::new().with("type", "floor").with("key", &key.0).with("through", &through).build()
 }
 
 fn batch(
     receipt: &CheckpointReceipt,
+    link: &Link,
     records: &mut dyn Iterator<Item = &RecordDelivery>,
     keyring: Option<&Keyring>,
 ) -> Builder {
@@ -226,6 +227,8 @@ fn batch(
     });
     Builder::new()
         .with("end", &checkpoint(receipt))
+        .with("previous", &link.previous())
+        .with("firstSequence", &receipt.first_sequence)
         .with("committedAtMs", &receipt.committed_at_ms)
         .with_value("records", &records.collect::<Array>())
 }

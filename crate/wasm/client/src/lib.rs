@@ -4,6 +4,7 @@ mod archive;
 mod authors;
 mod client;
 mod config;
+mod coverage;
 mod group;
 mod observer;
 mod options;

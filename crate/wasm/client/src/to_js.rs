@@ -336,6 +336,7 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Drafted { .. }
         | Event::Painted { .. }
         | Event::Followed { .. }
+        | Event::Floor { .. }
         | Event::Archive { .. }
         | Event::Range { .. }
         | Event::Recorded(_)

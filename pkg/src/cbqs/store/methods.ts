@@ -4,7 +4,7 @@ import { hexToBytes } from "../../common/hex.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { bind } from "../../runtime/rpc.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
-import type { Batch, Heads, HeadsQuery, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
+import type { Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
 type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & {
@@ -39,14 +39,8 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       };
     },
     dueLanes: (): Promise<Index> => query("due", {}),
-    /** With `receipt`, the batches must follow that checkpoint without a hole. */
-    history: async (
-      lane: string,
-      after: PlaceKey,
-      page?: Uint8Array,
-      receipt: Uint8Array = new Uint8Array(),
-    ): Promise<{ expired: PlaceKey; batches: Batch[] }> =>
-      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after)), receipt),
+    history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
+      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after))),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {
       const file = await request(access, `${lane}/get`, "");
       return file.length > 0 ? file : null;

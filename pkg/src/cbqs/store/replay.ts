@@ -1,54 +1,66 @@
-/** Replays the retained batches of a fast stream through range reads. Signed checkpoints prove that none is left out. */
+/** Replays the retained batches of a fast stream through range reads, and collects the evidence for the lane reader. */
 
 import { RemudaError } from "../../common/error.js";
-import { placeKey } from "../../common/place.js";
+import { randomId } from "../../common/hex.js";
+import { later } from "../../common/place.js";
 import type { Remuda } from "../remuda.js";
-import type { Boundary, SubscriptionSpec } from "../types.js";
-import type { FollowedEvent, FollowSpec, PlaceKey } from "./types.js";
+import type { SubscriptionSpec } from "../types.js";
+import type { FloorEvent, FollowedEvent, FollowSpec, PlaceKey } from "./types.js";
 
 export interface Replay {
   lanes: string[] | "all";
   /** Null starts at the oldest retained batch. */
   after: FollowSpec["after"];
+  /** The replay ends with the batch that reaches this place, or with the provider's last one. */
+  through: PlaceKey;
   signal?: AbortSignal | undefined;
-  onBatch(batch: FollowedEvent): void;
-  /** The provider has no later batch. Signed floors show that those after the last one, through `place`, have expired. */
-  onEnd?(place: PlaceKey): void;
-  /** It is asked after each call above, and when the client's status changes. */
-  isDone(): boolean;
+  onBatch?(batch: FollowedEvent): void;
+  /** Ends the replay early. It is asked after each batch, and when the client's status changes. */
+  isDone?(): boolean;
 }
 
-/** Resolves once `isDone` is true. Throws `client/history-withheld` if the provider's pages end before that. */
-export async function replay(remuda: Remuda, { lanes, after, signal, onBatch, onEnd, isDone }: Replay): Promise<void> {
+/** The evidence of a replay. Only the lane reader says what it proves. */
+export interface Replayed {
+  links: Uint8Array[];
+  /** A signed floor says that the batches through this place have expired. */
+  floor: PlaceKey;
+}
+
+export async function replay(remuda: Remuda, options: Replay): Promise<Replayed> {
+  const { lanes, after, through, signal, onBatch, isDone } = options;
   signal?.throwIfAborted();
-  const id = (crypto.randomUUID() + crypto.randomUUID()).replaceAll("-", "");
+  const id = randomId();
   const verification = lanes === "all" ? "full-stream" : "scoped-proofs";
   const spec = { lanes, verification, from: "start" } as SubscriptionSpec;
   const end = new AbortController();
-  const options = { signal: end.signal };
+  const listening = { signal: end.signal };
+  const replayed: Replayed = { links: [], floor: "" };
   try {
-    await new Promise<void>((resolve, reject) => {
-      let batches = 0n;
-      const settle = (): void => {
+    return await new Promise<Replayed>((resolve, reject) => {
+      const settle = (hasArrived: boolean): void => {
         const { subscriptions, connection } = remuda.status;
         const status = subscriptions.find(({ key }) => key === id);
         // A status can overtake batches whose authors are still being checked.
-        const hasEnded = status?.caughtUp === true && batches >= status.verifiedBatches;
-        if (hasEnded) onEnd?.(placeOf(status.boundary));
-        if (isDone()) resolve();
-        else if (hasEnded) reject(withheld());
-        else if (status?.state === "failed" && status.failure) reject(RemudaError.fromFailure(status.failure));
+        const hasEnded = status?.caughtUp === true && replayed.links.length >= status.verifiedBatches;
+        if (hasArrived || hasEnded || isDone?.()) {
+          end.abort();
+          resolve(replayed);
+        } else if (status?.state === "failed" && status.failure) reject(RemudaError.fromFailure(status.failure));
         else if (connection === "closed") reject(RemudaError.client("client/closed"));
       };
-      const take = ({ detail }: CustomEvent<FollowedEvent>): void => {
+      const takeBatch = ({ detail }: CustomEvent<FollowedEvent>): void => {
         if (detail.key !== id) return;
-        batches += 1n;
-        onBatch(detail);
-        settle();
+        replayed.links.push(detail.link);
+        onBatch?.(detail);
+        settle(detail.end.place >= through);
       };
-      remuda.addEventListener("followed", take as EventListener, options);
-      remuda.addEventListener("status", settle, options);
-      signal?.addEventListener("abort", () => reject(signal.reason), options);
+      const takeFloor = ({ detail }: CustomEvent<FloorEvent>): void => {
+        if (detail.key === id) replayed.floor = later(replayed.floor, detail.through);
+      };
+      remuda.addEventListener("followed", takeBatch as EventListener, listening);
+      remuda.addEventListener("floor", takeFloor as EventListener, listening);
+      remuda.addEventListener("status", () => settle(false), listening);
+      signal?.addEventListener("abort", () => reject(signal.reason), listening);
       remuda.worker.call("subscribe", [{ ...spec, id, after }]).catch(reject);
     });
   } finally {
@@ -57,14 +69,7 @@ export async function replay(remuda: Remuda, { lanes, after, signal, onBatch, on
   }
 }
 
-/** The last place that a verified position has passed. At the start of an epoch, that is every place of the one before. */
-function placeOf(boundary: Boundary | null): PlaceKey {
-  const { brokerEpoch = null, sequence = null } = boundary ?? {};
-  if (sequence !== null) return placeKey(brokerEpoch, sequence);
-  return brokerEpoch ? placeKey(brokerEpoch - 1n, 2n ** 64n - 1n) : "";
-}
-
-function withheld(): RemudaError {
+export function historyWithheld(): RemudaError {
   return new RemudaError({
     code: "client/history-withheld",
     remedy: "retry",

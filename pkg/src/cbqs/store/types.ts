@@ -24,6 +24,9 @@ export interface Checkpoint {
 /** Verified application records under one checkpoint. */
 export interface Batch {
   end: Checkpoint;
+  /** The digest of the checkpoint before it, which is zero for a stream's first batch. Null if that is unknown. */
+  previous: string | null;
+  firstSequence: bigint;
   committedAtMs: bigint;
   records: BatchRecord[];
 }
@@ -43,9 +46,49 @@ export interface FollowedEvent extends Batch {
   key: string;
   /** The end of the previous batch or of a passed floor; null for the first batch from the head or from genesis. */
   after: PlaceKey | null;
-  firstSequence: bigint;
-  /** The payloads of its `lane-created` records. */
-  laneEvents: Uint8Array[];
+  /** The batch's evidence for the lane reader. */
+  link: Uint8Array;
+}
+
+/** A replay has passed a signed floor. */
+export interface FloorEvent {
+  type: "floor";
+  key: string;
+  /** The last place that has expired. */
+  through: PlaceKey;
+}
+
+/** Batches of one lane, chosen by the provider. `expired` is its unsigned word for the last batch that is gone. */
+export interface HistoryPage {
+  expired: PlaceKey;
+  batches: Batch[];
+}
+
+/** A checkpoint's place followed by its digest. The empty string is the start of the stream. */
+export type Point = string;
+
+/** The evidence that a reader has of one lane before a replay. */
+export interface LaneCoverage {
+  /** The lane is judged through this checkpoint. */
+  goal: Point;
+  /** The reader's content ends here, and is proven through `proven`. */
+  end: Point;
+  proven: Point;
+  isUnprovable: boolean;
+  /** The checkpoints of content that the provider's index supplied. */
+  claimed: Point[];
+  /** The replayed batches with a record that the reader cannot use. */
+  unreadable: Point[];
+}
+
+/** `Verdict` of `crate/verify/src/coverage`. */
+export type LaneVerdict =
+  { kind: "proven" | "expired" | "forked" | "mixed" } | { kind: "pending"; after: Point; isUnprovable: boolean };
+
+export interface Judgement {
+  verdicts: LaneVerdict[];
+  /** The start of the replay that the pending lanes need. */
+  next: Point | null;
 }
 
 export interface Permissions {

@@ -1,0 +1,273 @@
+/** Documents and copies against a provider that withholds or has two histories, and writers with false snapshots. */
+import type { Remuda } from "remuda";
+import { errorsOf, fill } from "../support/author-and-reader.js";
+import { publishSnapshot } from "../support/false-snapshot.js";
+import type { Provider } from "../support/provider.js";
+import { type Page, put, refusal, startTeam, type Team } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const KIND = { encrypted: true, authors: true };
+const NO_SNAPSHOTS = { snapshots: { get: async () => null, put: async () => {} } };
+
+type Answer = (request: Request, forward: () => Promise<Response>) => Promise<Response>;
+
+/** Answers the requests of a route of the store in the provider's place. Returns the function that ends this. */
+function answer({ node, provider }: Team, route: RegExp, handle: Answer): () => void {
+  return node.link.network.wrap(provider.url, (server) => ({
+    fetch(request, from) {
+      const forward = () => server.fetch(request, from);
+      return route.test(request.url) ? handle(request, forward) : forward();
+    },
+  }));
+}
+
+function changeHeads(team: Team, change: (heads) => unknown): () => void {
+  const ends = [
+    answer(team, /\/open$/, async () => new Response(null, { status: 404 })),
+    answer(team, /\/heads$/, async (_, forward) => {
+      const heads = await (await forward()).json();
+      change(heads);
+      return Response.json(heads);
+    }),
+  ];
+  return () => {
+    for (const end of ends) end();
+  };
+}
+
+/** Writes a key and leaves without a snapshot. */
+async function write(team: Team, user: string, key: string, options = {}): Promise<void> {
+  const page = team.open(await team.join(user), "page", { presence: false, ...options });
+  await page.whenSynced;
+  page.doc.getMap("keys").set(key, true);
+  await page.whenDurable();
+  await page.remuda.close();
+}
+
+async function read(team: Team, user: string): Promise<Page> {
+  const page = team.open(await team.join(user), "page", { presence: false });
+  await page.whenSynced;
+  return page;
+}
+
+const keysOf = ({ doc }: Page): string[] => [...doc.getMap("keys").keys()].sort();
+const authorsOf = (page: Page) =>
+  keysOf(page).map((key) => page.authorOf(page.doc.getMap("keys")._map.get(key).id)?.user);
+const laneOf = async (team: Team, remuda: Remuda) => (await team.node.imports.yjs.lanesOf(remuda, "page")).document;
+
+/** Lets `diverge` write to a copy of the provider, and returns that copy. It has one more epoch than the original. */
+async function secondHistory(team: Team, diverge: () => Promise<unknown>): Promise<Provider> {
+  await team.provider.stop();
+  const backup = team.provider.folder.copy();
+  team.provider.start();
+  await diverge();
+  await team.provider.stop();
+  team.provider.start();
+  const erin = await team.join("erin");
+  await put(erin, "later");
+  await erin.close();
+  await team.provider.stop();
+  const second = team.provider.fork();
+  team.provider.restart(backup);
+  return second;
+}
+
+async function expireRecords(world: World, { admin }: Team): Promise<void> {
+  await admin.configure({ retentionMs: 1_000 });
+  await world.eventually(async () => expect(Number((await admin.usage()).recordBytes)).toBe(0));
+  await admin.configure({ retentionMs: 3_600_000 });
+}
+
+for (const route of [/\/snapshots\//, /\/(open|history)$/]) {
+  test(`a document is not proven while ${route} fails`, async (world) => {
+    const team = await startTeam(world);
+    const alice = await read(team, "alice");
+    await alice.type("in the snapshot").whenArchived();
+    await alice.remuda.close();
+    await write(team, "dave", "later");
+    await fill(await team.join("erin"));
+    const end = answer(team, route, async () => new Response(null, { status: 503 }));
+    const bob = team.open(await team.join("bob"), "page", { presence: false });
+    const seen = new Set([bob.completeness]);
+    bob.on("durable", () => seen.add(bob.completeness));
+    await world.eventually(() => expect(bob.historyError).not.toBeNull());
+    expect([...seen.add(bob.completeness)]).toEqual(["indexed"]);
+    end();
+    expect([await bob.whenProven(), keysOf(bob)]).toEqual(["proven", ["later"]]);
+  });
+}
+
+test("an index that denies every checkpoint proves nothing, and an empty stream can be proven", async (world) => {
+  const team = await startTeam(world);
+  const first = await read(team, "alice");
+  expect([first.completeness, await first.whenProven()]).toEqual(["indexed", "proven"]);
+  await first.remuda.close();
+  await write(team, "alice", "hidden");
+  changeHeads(team, (heads) => {
+    heads.checkpoint = null;
+    for (const head of heads.lanes) head.last = head.snapshot = "";
+  });
+  const bob = await read(team, "bob");
+  expect([bob.completeness, await bob.whenProven(), keysOf(bob)]).toEqual(["indexed", "proven", ["hidden"]]);
+});
+
+test("a replay of a second history proves nothing, and does not spoil the next proof", async (world) => {
+  const team = await startTeam(world, KIND);
+  const alice = await read(team, "alice");
+  await alice.type("price").whenArchived();
+  await alice.remuda.close();
+  const second = await secondHistory(team, async () => {});
+  await write(team, "dave", "objection");
+  await fill(await team.join("erin"));
+  changeHeads(team, ({ lanes }) => lanes.map((head) => (head.last = head.snapshot)));
+  const end = answer(team, /\/range/, (request) => second.fetch(request));
+  const bob = await read(team, "bob");
+  expect(await refusal(bob.whenProven())).toMatch(/^verify\/checkpoint-predecessor/);
+  expect(bob.completeness).toBe("indexed");
+  end();
+  expect([await bob.whenProven(), keysOf(bob)]).toEqual(["proven", ["objection"]]);
+});
+
+test("a document with an edit of a second history is proven only once its stream has that edit", async (world) => {
+  const team = await startTeam(world);
+  await write(team, "alice", "shared", NO_SNAPSHOTS);
+  const second = await secondHistory(team, () => write(team, "dave", "foreign", NO_SNAPSHOTS));
+  await write(team, "dave", "own", NO_SNAPSHOTS);
+  await fill(await team.join("erin"));
+  const ends = [changeHeads(team, () => {}), answer(team, /\/history$/, (request) => second.fetch(request))];
+  const bob = team.open(await team.join("bob"), "page", { presence: false, ...NO_SNAPSHOTS });
+  await bob.whenSynced;
+  for (const end of ends) end();
+  expect(await refusal(bob.whenProven())).toMatch(/^client\/stream-rolled-back/);
+  expect(await bob.whenProven()).toBe("proven");
+  const carol = await read(team, "carol");
+  expect([keysOf(bob), keysOf(carol)]).toEqual(Array(2).fill(["foreign", "own", "shared"]));
+});
+
+test("a mark that names no checkpoint of the stream does not prevent a proof", async (world) => {
+  const team = await startTeam(world);
+  await write(team, "alice", "kept");
+  const mallory = await team.join("mallory");
+  await put(mallory, "later");
+  await publishSnapshot(mallory, await laneOf(team, mallory), `${"0".repeat(32)}${"ab".repeat(32)}`);
+  const bob = await read(team, "bob");
+  expect([await bob.whenProven(), keysOf(bob)]).toEqual(["proven", ["kept"]]);
+});
+
+async function migrate(team: Team) {
+  const { createStream, migrateStream } = team.server.imports.admin;
+  const to = await createStream({ ...team.owner, ...KIND, name: "next" });
+  return migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
+}
+
+test("a migration copies every record in order and with its author, whatever its lane looks like", async (world) => {
+  const team = await startTeam(world, KIND);
+  const [alice, mallory] = [await team.join("alice"), await team.join("mallory")];
+  const { lane: unnamed } = await alice.createLane();
+  // The first byte 2 starts a cursor of a document.
+  const send = async (lane: string, byte: number) =>
+    (await alice.append({ lane, payload: Uint8Array.of(2, byte) })).durable;
+  for (const [byte, lane] of ["chat", unnamed, "chat"].entries()) await send(lane, byte);
+  await publishSnapshot(mallory, await mallory.lane("chat"));
+  for (const [byte, lane] of [unnamed, "chat"].entries()) await send(lane, 3 + byte);
+  expect(await migrate(team)).toMatchObject({ records: 5, proven: 5, hasGap: false, completeness: "proven" });
+  const found = [];
+  for await (const item of (await team.join("bob")).subscribe({ lanes: "all", from: "start" }))
+    if (item.record === "application" && found.push([item.payload[1], item.author]) === 5) break;
+  expect(found).toEqual([0, 1, 2, 3, 4].map((byte) => [byte, "alice"]));
+});
+
+/** Returns the call that moves the document to a new stream, and the owner's client of the old one. */
+async function prepareMove(team: Team) {
+  const { createStream, moveDocument } = team.server.imports.admin;
+  const next = await createStream({ ...team.owner, ...KIND, name: "next" });
+  const [from, to] = [await team.admin.connect(), await next.connect()];
+  const move = (redirect: () => unknown = () => (team.admin = next)) =>
+    moveDocument({ from, to, document: "page", redirect });
+  return { from, next, move };
+}
+
+const COPIES = { migration: migrate, move: async (team: Team) => (await prepareMove(team)).move() };
+
+for (const [name, copy] of Object.entries(COPIES)) {
+  for (const isExpired of [false, true]) {
+    test(`a ${name} keeps the ${isExpired ? "archived" : "retained"} edits that a snapshot lacks`, async (world) => {
+      const team = await startTeam(world, KIND);
+      await write(team, "alice", "first");
+      const mallory = await team.join("mallory");
+      await put(mallory, "later");
+      await publishSnapshot(mallory, await laneOf(team, mallory));
+      await write(team, "dave", "second");
+      if (isExpired) await expireRecords(world, team);
+      await copy(team);
+      const bob = await read(team, "bob");
+      expect([keysOf(bob), authorsOf(bob)]).toEqual([
+        ["first", "second"],
+        ["alice", "dave"],
+      ]);
+      expect(await bob.whenProven()).toBe(isExpired ? "expired" : "proven");
+    });
+  }
+
+  test(`a ${name} refuses a snapshot of a second history, and leaves the original open`, async (world) => {
+    const team = await startTeam(world, KIND);
+    await write(team, "alice", "first");
+    let file: Uint8Array;
+    await secondHistory(team, async () => {
+      const dave = await read(team, "dave");
+      await dave.type("foreign").whenArchived();
+      file = await dave.remuda.worker.call("getSnapshot", [await laneOf(team, dave.remuda)]);
+      await dave.remuda.close();
+    });
+    await write(team, "dave", "second");
+    const end = answer(team, new RegExp(`${team.admin.streamId}/.*/get`), async () => new Response(file));
+    expect(await refusal(copy(team))).toMatch(/^admin\/copy-incomplete/);
+    end();
+    await team.server.imports.admin.cancelMigration(team.admin);
+    await write(team, "dave", "still open");
+  });
+}
+
+test("a move refuses a replay of a second history, and leaves the original open", async (world) => {
+  const team = await startTeam(world, KIND);
+  await write(team, "alice", "first");
+  const second = await secondHistory(team, async () => {});
+  await write(team, "dave", "second");
+  // A query ends with its start, an empty `until` and `max_bytes`. The start 1 is `First`.
+  answer(team, new RegExp(`${team.admin.streamId}/range`), async (request, forward) =>
+    new Uint8Array(await request.clone().arrayBuffer()).at(-6) === 1 ? second.fetch(request) : forward(),
+  );
+  expect(await refusal(COPIES.move(team))).toMatch(/^admin\/copy-incomplete/);
+  await write(team, "dave", "still open");
+});
+
+test("a repeated move ends at a signed place, although the index shows an old head", async (world) => {
+  const team = await startTeam(world, KIND);
+  await write(team, "alice", "first");
+  const { from, next, move } = await prepareMove(team);
+  const lane = await laneOf(team, from);
+  const { checkpoint, lanes } = await from.worker.call("heads", [{ lanes: [lane] }]);
+  await write(team, "dave", "second");
+  await from.closeLane(lane);
+  changeHeads(team, (heads) => {
+    if (heads.lanes[0]?.lane === lane)
+      Object.assign(heads, { checkpoint: Buffer.from(checkpoint.receipt).toString("hex"), lanes });
+  });
+  await move();
+  expect([team.admin, keysOf(await read(team, "bob"))]).toEqual([next, ["first", "second"]]);
+});
+
+test("a move into an existing document keeps the authors of both, and its mark", async (world) => {
+  const team = await startTeam(world, KIND);
+  await write(team, "alice", "moved");
+  await expireRecords(world, team);
+  const { next, move } = await prepareMove(team);
+  team.admin = next;
+  await (await team.join("erin")).createLane();
+  await write(team, "dave", "present");
+  await move();
+  const bob = await read(team, "bob");
+  const errors = errorsOf(bob);
+  expect([authorsOf(bob), await bob.whenProven(), errors]).toEqual([["alice", "dave"], "expired", []]);
+});
