@@ -59,7 +59,8 @@ fn details_name_the_signer_and_the_verified_range() {
     let (_, details) = file.audit();
     assert_eq!(details.provider_key, file.head.chain[0].stream.as_ref().map(|stream| stream.provider_signing_key.0));
     assert_eq!(details.chain_reads, file.head.chain.iter().map(Canonical::to_bytes).collect::<Vec<_>>());
-    assert_eq!(details.covered.iter().collect::<Vec<_>>(), [(&(0, None), &[0, 3])]);
+    let covered = details.continuity.covered();
+    assert_eq!(covered.iter().map(|it| (it.first.next_sequence, it.last.next_sequence)).collect::<Vec<_>>(), [(0, 3)]);
     assert!(!details.has_unread_views && !details.has_lane_replay && details.late_start.is_none());
 }
 

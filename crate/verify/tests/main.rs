@@ -4,6 +4,8 @@ mod attacks;
 mod audit_details;
 mod authors;
 mod blame;
+mod claims;
+mod continuity;
 mod folding;
 mod lookahead;
 mod responses;

@@ -3,7 +3,6 @@ import { VERSION } from "../common/version.js";
 import type { AuditAssessment, AuditResult, CoveredRange, JointReport, MissingRange } from "./assessment-types.js";
 import type { FileDetails } from "./audit-glue.js";
 import type { AuditReport } from "./audit-types.js";
-import { mergeRanges, missingRanges } from "./coverage.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
 export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: VERSION };
@@ -70,14 +69,14 @@ export async function assess(
     report = { ...report, verdict: "violations", findings: [...trust.mismatches, ...findings] };
   }
   const hasViolations = findings.length + blame.contradictions.length + trust.mismatches.length > 0;
-  const missing = missingRanges([details]);
+  const { covered, missing } = details;
   return {
     ...report,
     result: hasViolations ? "violations" : withHoles(resultWithoutViolations(report, trust), missing),
     subject: name && { chain_id: chainIdOf(name.context), ...name, provider_key: providerKey ?? null },
     trust,
     blame,
-    covered: mergeRanges(details.covered),
+    covered,
     missing,
     cannot_detect: judged ? limits(judged, details) : [],
     readable,
@@ -130,10 +129,10 @@ const withHoles = (result: AuditResult, missing: readonly MissingRange[]): Audit
 
 export function comparisonNotes(files: JointReport["files"], forgot: boolean): string[] {
   const signers = new Set(files.flatMap(({ subject }) => (subject ? JSON.stringify(subject) : [])));
+  const overlap = (a: CoveredRange, b: CoveredRange): boolean =>
+    a !== b && a.epoch === b.epoch && BigInt(a.first) <= BigInt(b.last) && BigInt(b.first) <= BigInt(a.last);
   const ranges = files.flatMap(({ covered }) => covered);
-  const size = (all: CoveredRange[]): bigint =>
-    all.reduce((sum, { first, last }) => sum + BigInt(last) - BigInt(first) + 1n, 0n);
-  const areDisjoint = files.length > 1 && size(mergeRanges(ranges)) === size(ranges);
+  const areDisjoint = files.length > 1 && !ranges.some((a) => ranges.some((b) => overlap(a, b)));
   return [
     signers.size > 1 &&
       "These files name different chains, streams or keys. Only files that share all three were compared.",

@@ -7,7 +7,6 @@ import { type AuditSource, breather, sizeOf } from "./audit-core.js";
 import type { FileDetails, Verifier } from "./audit-glue.js";
 import type { AuditOptions, AuditReport } from "./audit-types.js";
 import { invalid } from "./bytes.js";
-import { missingRanges } from "./coverage.js";
 import { DecodedFile } from "./file-decoding.js";
 import { Trust } from "./trust.js";
 import { precompute } from "./worker-pool.js";
@@ -31,7 +30,7 @@ export async function auditFiles(
   const audit = new verifier.Audit(sources.length > 1, trust.canConfirm, hexToBytes(trust.providerKey ?? ""));
   const found: Pick<JointReport, "files" | "forks"> = { files: [], forks: [] };
   const breathe = breather();
-  const recorded: FileDetails[] = [];
+  let details: FileDetails | undefined;
   let hasTrapped = false;
   try {
     for (const [index, source] of sources.entries()) {
@@ -47,8 +46,7 @@ export async function auditFiles(
         signal?.throwIfAborted();
         if (!isWhole) break;
       }
-      const details = JSON.parse(audit.endFile(trust.nodes.length > 0)) as FileDetails;
-      recorded.push(details);
+      details = JSON.parse(audit.endFile(trust.nodes.length > 0, index === sources.length - 1)) as FileDetails;
       const sha256 = isWhole && !file.description.problem ? details.sha256 : null;
       found.files.push(await assess(details, index, { ...file.description, sha256 }, trust));
       for (const { code, file, items } of details.forks) {
@@ -61,9 +59,9 @@ export async function auditFiles(
   } finally {
     if (!hasTrapped) audit.free();
   }
-  const [report, details] = [found.files.at(-1), recorded.at(-1)];
+  const report = found.files.at(-1);
   if (!report || !details) throw invalid("give at least one file");
   const notes = found.forks.length > 0 ? [] : comparisonNotes(found.files, details.forgot);
-  const all = { ...found, missing: missingRanges(recorded) };
+  const all = { ...found, missing: details.missingInAll };
   return { joint: { ...summarize(all), ...all, notes }, report, recent: details.recent };
 }

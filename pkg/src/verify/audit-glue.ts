@@ -1,7 +1,7 @@
 /** The generated WebAssembly verifier and the JSON that it returns. */
 import type * as glue from "../../generated/verifier/remuda_verifier.js";
 import { CommonError } from "../common/common-error.js";
-import type { CoveredRange } from "./assessment-types.js";
+import type { CoveredRange, MissingRange } from "./assessment-types.js";
 import type { AuditEvidence, AuditFinding, AuditReport } from "./audit-types.js";
 import type { Threads } from "./worker-pool.js";
 
@@ -19,8 +19,9 @@ export interface FileDetails {
   reads: string[];
   recent: string[];
   covered: CoveredRange[];
-  /** The last durable checkpoint and sequence before each epoch. */
-  transitions: { epoch: string; checkpoint: string; sequence?: string }[];
+  missing: MissingRange[];
+  /** In the last file: the holes that no file covers. */
+  missingInAll: MissingRange[];
   signedFaults: number[];
   forks: (AuditEvidence & { file: number })[];
   forgot: boolean;

@@ -6,16 +6,20 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::verdict::Contradiction;
 use remuda_wire::Bytes32;
 
-use super::claims::ClaimPool;
-use crate::evidence::EvidencePool;
+use super::claims::{ClaimPool, Statement};
+use super::{Continuity, Evidence, Interval};
+use crate::evidence::{EvidencePool, Evident};
 
 /// Chain, stream and provider key. A file signed with another key must never accuse a provider.
-type Signer = (SigningContext, Bytes32, Bytes32);
+pub(super) type Signer = (SigningContext, Bytes32, Bytes32);
 
-type Pools = (EvidencePool, ClaimPool);
-
-/// Adds an item under a number, and returns the earlier numbers that it contradicts.
-pub(super) type Insert<'a> = &'a dyn Fn(&mut Pools, usize) -> Vec<(Contradiction, usize)>;
+/// Everything that the files have of one signer.
+#[derive(Debug, Default)]
+struct Signed {
+    objects: EvidencePool,
+    claims: ClaimPool,
+    continuity: Continuity,
+}
 
 /// An item of the current file that contradicts an earlier item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +36,7 @@ pub struct Fork {
 #[derive(Debug, Default)]
 pub struct Comparison {
     spans_files: bool,
-    pools: Vec<(Signer, Pools)>,
+    signers: Vec<(Signer, Signed)>,
     /// The total count of items at the end of each finished file.
     ends: Vec<usize>,
 }
@@ -45,7 +49,16 @@ impl Comparison {
 
     /// Whether old objects were dropped to bound memory.
     pub fn forgot(&self) -> bool {
-        self.pools.iter().any(|(_, (pool, _))| pool.forgot())
+        self.signers.iter().any(|(_, it)| it.objects.forgot() || it.claims.forgot())
+    }
+
+    /// The holes that no file so far covers, each with its stream. Only files of one signer continue each other.
+    pub fn missing(&self) -> Vec<(Bytes32, Interval)> {
+        let mut holes = Vec::new();
+        for ((_, stream_id, _), signed) in &self.signers {
+            holes.extend(signed.continuity.missing().into_iter().map(|hole| (*stream_id, hole)));
+        }
+        holes
     }
 
     pub(super) const fn spans_files(&self) -> bool {
@@ -53,24 +66,49 @@ impl Comparison {
     }
 
     pub(super) fn end_file(&mut self, items: usize) {
-        self.ends.push(self.start_of(self.ends.len()).saturating_add(items));
+        self.ends.push(self.number(items));
     }
 
     fn start_of(&self, file: usize) -> usize {
         file.checked_sub(1).and_then(|before| self.ends.get(before)).copied().unwrap_or(0)
     }
 
-    pub(super) fn insert(&mut self, signer: Signer, item: usize, insert: Insert<'_>) -> Vec<Fork> {
-        let number = self.start_of(self.ends.len()).saturating_add(item);
-        let at = self.pools.iter().position(|(known, _)| *known == signer).unwrap_or(self.pools.len());
-        if at == self.pools.len() {
-            self.pools.push((signer, Pools::default()));
+    /// Adds an object of the current file, and returns what it contradicts.
+    pub(super) fn insert(&mut self, signer: Signer, item: usize, object: &dyn Evident, digest: Bytes32) -> Vec<Fork> {
+        let number = self.number(item);
+        let found = self.of(signer).objects.insert_evident(number, object, digest);
+        found.into_iter().map(|(code, earlier)| self.locate(Evidence { code, items: [earlier, number] })).collect()
+    }
+
+    pub(super) fn state(&mut self, signer: Signer, item: usize, statement: Statement<'_>) {
+        let number = self.number(item);
+        self.of(signer).claims.add(number, statement);
+    }
+
+    /// Takes the verified parts of the current file, and returns the contradictions that its statements have added.
+    pub(super) fn conclude(&mut self, signer: Signer, continuity: &Continuity) -> Vec<Fork> {
+        let signed = self.of(signer);
+        signed.continuity.absorb(continuity);
+        signed.claims.convict().into_iter().map(|evidence| self.locate(evidence)).collect()
+    }
+
+    /// The number of an item of the current file among the items of all files.
+    fn number(&self, item: usize) -> usize {
+        self.start_of(self.ends.len()).saturating_add(item)
+    }
+
+    #[inline(never)]
+    fn of(&mut self, signer: Signer) -> &mut Signed {
+        let at = self.signers.iter().position(|(known, _)| *known == signer).unwrap_or(self.signers.len());
+        if at == self.signers.len() {
+            self.signers.push((signer, Signed::default()));
         }
-        let found = self.pools.get_mut(at).map(|(_, pools)| insert(pools, number));
-        let locate = |(code, earlier): (Contradiction, usize)| {
-            let file = self.ends.partition_point(|end| *end <= earlier);
-            Fork { code, file, items: [earlier - self.start_of(file), item] }
-        };
-        found.unwrap_or_default().into_iter().map(locate).collect()
+        &mut self.signers[at].1
+    }
+
+    #[inline(never)]
+    fn locate(&self, Evidence { code, items: [earlier, later] }: Evidence) -> Fork {
+        let file = self.ends.partition_point(|end| *end <= earlier);
+        Fork { code, file, items: [earlier - self.start_of(file), later.saturating_sub(self.number(0))] }
     }
 }

@@ -7,8 +7,7 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::Bytes32;
 
-use super::{AuditReport, Comparison, Finding, Fork};
-use crate::sorted::SortedMap;
+use super::{AuditReport, Comparison, Continuity, Finding, Fork};
 
 /// What the caller knows besides the file.
 #[derive(Debug, Default)]
@@ -31,10 +30,8 @@ pub struct AuditDetails {
     pub provider_key: Option<Bytes32>,
     /// The canonical chain reads that were used, by height.
     pub chain_reads: Vec<Vec<u8>>,
-    /// The first and last verified sequence, by subscription number and broker epoch.
-    pub covered: SortedMap<(usize, Option<u64>), [u64; 2]>,
-    /// The last durable checkpoint and sequence that each authentic transition names, by the epoch that it starts.
-    pub transitions: SortedMap<u64, (Bytes32, Option<u64>)>,
+    /// The parts that its subscriptions verified, and the holes between them.
+    pub continuity: Continuity,
     /// The last two checkpoints or append receipts that a subscription verified, the later one last.
     pub recent: [Option<HeldObject>; 2],
     /// Items whose finding follows from signed bytes alone.
@@ -57,8 +54,7 @@ pub struct AuditDetails {
 }
 
 impl AuditDetails {
-    pub(super) fn cover(&mut self, subscription: usize, epoch: Option<u64>, range: [u64; 2], receipt: HeldObject) {
-        self.covered.get_or_insert_with((subscription, epoch), || range)[1] = range[1];
+    pub(super) const fn verified(&mut self, receipt: HeldObject) {
         self.recent = [self.recent[1], Some(receipt)];
     }
 }

@@ -7,11 +7,13 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::Bytes32;
 
+use super::continuity::{Interval, Span};
 use super::groups::Followed;
 use super::judge::Judge;
 use super::provenance::Provenance;
@@ -149,9 +151,6 @@ impl Judge {
         }
         if let Some(refusal) = first_failure {
             self.find(item, refusal);
-        } else {
-            let end = (transition.last_durable_checkpoint, transition.last_durable_sequence);
-            provenance.details.transitions.get_or_insert_with(transition.replacement_broker_epoch, || end);
         }
         failed.into_iter().for_each(|at| self.end(at));
     }
@@ -207,7 +206,14 @@ fn replay_delivery(
     if let Some(error) = skipped {
         provenance.details.late_start.get_or_insert(Finding { item: Some(item), refusal: error.into() });
     }
-    provenance.details.cover(subscription, None, [sequence; 2], (*receipt).into());
+    let at = StreamPoint::before(receipt.record_id);
+    let (records, end) = (Interval { is_fast: false, first: at, last: at }, receipt.digest());
+    for (lane, previous) in
+        [(None, receipt.previous_global_receipt), (Some(receipt.lane_id), receipt.previous_lane_receipt)]
+    {
+        provenance.details.continuity.extend(subscription, lane, Span { records, previous, end });
+    }
+    provenance.details.verified((*receipt).into());
     Ok(())
 }
 
@@ -252,13 +258,13 @@ fn close_batch(
             provenance.details.signed_faults.push(item);
         }
     })?;
-    let range = [receipt.first_sequence, receipt.last_sequence];
-    provenance.details.cover(subscription, Some(receipt.broker_epoch), range, frame.receipt.into());
-    // A claim that misses a record of a lane also misses its last one in the batch.
-    let mut later = None;
-    for record in batch.records().iter().rev().filter(|(lane, _)| later.replace(*lane) != Some(*lane)) {
-        provenance.batch_record(item, &receipt, *record);
-    }
+    let first = StreamPoint::before_batch(&receipt);
+    let records =
+        Interval { is_fast: true, first, last: StreamPoint { next_sequence: receipt.last_sequence, ..first } };
+    let span = Span { records, previous: receipt.previous_checkpoint, end: receipt.digest() };
+    provenance.details.continuity.extend(subscription, None, span);
+    provenance.details.verified(frame.receipt.into());
+    provenance.batch_records(item, &receipt, batch.records());
     Ok(batch.records().len())
 }
 

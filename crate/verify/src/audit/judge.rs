@@ -7,12 +7,13 @@ use remuda_wire::chain::{BrokerState, Purpose};
 use remuda_wire::context::SigningContext;
 use remuda_wire::frame::ServerFrame;
 use remuda_wire::key::SigningPublicKey;
-use remuda_wire::request::OpenSubscriptionRequest;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
+use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{Bytes32, Canonical};
 
-use super::claims::Entries;
 use super::feed::Item;
 use super::groups::Groups;
 use super::provenance::Provenance;
@@ -55,8 +56,8 @@ pub(super) struct Judge {
     /// The latest subscription of each id.
     pub by_id: SortedMap<Bytes32, usize>,
     pub groups: Groups,
-    /// The heads that claims name for lanes with a retained record.
-    pub claimed: Entries,
+    /// The heads that claims name for lanes with a retained record, each with the last item that names it.
+    pub claimed: SortedMap<(Bytes32, StreamPoint), usize>,
     findings: Vec<Finding>,
     items: usize,
     pub records: usize,
@@ -84,6 +85,7 @@ impl Judge {
 
     pub fn take_details(&mut self) -> (AuditDetails, Comparison) {
         self.find_withheld();
+        self.provenance.conclude();
         let Provenance { context, stream_id, chain, details, comparison, .. } = &mut self.provenance;
         comparison.end_file(self.items);
         details.stream = Some((context.clone(), *stream_id));
@@ -94,6 +96,7 @@ impl Judge {
 
     pub fn report(self) -> AuditReport {
         let consistent = self.findings.is_empty() && self.provenance.evidence.is_empty();
+        let forgot = self.provenance.pool.forgot() || self.provenance.claims.forgot();
         let [_, of_every_audit @ ..] = &NOT_CHECKED;
         AuditReport {
             verdict: if consistent { AuditVerdict::Consistent } else { AuditVerdict::Violations },
@@ -103,7 +106,7 @@ impl Judge {
             findings: self.findings,
             evidence: self.provenance.evidence,
             assurance: self.subscriptions.iter().map(Subscription::assurance).collect(),
-            not_checked: if self.provenance.pool.forgot() { &NOT_CHECKED } else { of_every_audit },
+            not_checked: if forgot { &NOT_CHECKED } else { of_every_audit },
         }
     }
 
@@ -196,6 +199,11 @@ impl Judge {
                 None
             }
         };
+        self.provenance.details.continuity.subscribe(match &request.source {
+            SubscriptionSource::Fast(source) => source.scope.clone(),
+            SubscriptionSource::StandardReplay(source) => source.scope.clone(),
+            SubscriptionSource::StandardGroup(_) | SubscriptionSource::DeadLetters(_) => LaneScope::Any,
+        });
         self.subscriptions.push(Subscription::new(item, request, verifier));
     }
 

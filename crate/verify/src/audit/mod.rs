@@ -12,6 +12,7 @@
 mod answers;
 mod claims;
 mod comparison;
+mod continuity;
 mod details;
 mod feed;
 mod frames;
@@ -25,6 +26,7 @@ mod report;
 mod subscription;
 
 pub use comparison::{Comparison, Fork};
+pub use continuity::{Continuity, Interval};
 pub use details::{AuditDetails, AuditOptions};
 pub use lookahead::Lookahead;
 pub use report::{AuditReport, AuditVerdict, Evidence, Finding, SubscriptionAssurance};

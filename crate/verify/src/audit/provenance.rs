@@ -1,6 +1,7 @@
 //! Where an audit's objects come from: the trusted chain, and the pool that every authentic one enters.
 
 use alloc::vec::Vec;
+use core::mem::take;
 
 use remuda_wire::audit::HeldObject;
 use remuda_wire::checkpoint::CheckpointReceipt;
@@ -11,14 +12,15 @@ use remuda_wire::range::StreamPoint;
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
-use super::claims::{ClaimPool, Statement, STREAM};
-use super::comparison::Insert;
+use super::claims::{ClaimPool, Record, Statement};
+use super::comparison::Signer;
 use super::report::Evidence;
 use super::subscription::LaneRecord;
 use super::{AuditDetails, AuditOptions, Comparison};
 use crate::authentic::{Authority, KeySource, OneKey, Verified};
 use crate::evidence::{evident, AuthenticatedObject, EvidencePool, Evident};
 use crate::signature::PublicKey;
+use crate::sorted::SortedMap;
 use crate::trusted_chain::TrustedChain;
 
 /// Chain, keys, pool and what the pool found.
@@ -113,10 +115,25 @@ impl Provenance {
         Ok(claim)
     }
 
-    /// Notes a record that a checkpoint has proven.
-    pub fn batch_record(&mut self, item: usize, receipt: &CheckpointReceipt, (lane, next_sequence): LaneRecord) {
-        let at = StreamPoint { broker_epoch: receipt.broker_epoch, next_sequence };
-        self.state(item, Statement::Record { lane, at, time_ms: receipt.committed_at_ms });
+    /// Notes records that a checkpoint has proven, in ascending order within each lane.
+    #[inline(never)]
+    pub fn batch_records(&mut self, item: usize, receipt: &CheckpointReceipt, records: &[LaneRecord]) {
+        let mut lanes = SortedMap::new();
+        for &(lane, next_sequence) in records.iter().rev() {
+            let at = StreamPoint { broker_epoch: receipt.broker_epoch, next_sequence };
+            let (time_ms, is_inner) = (receipt.committed_at_ms, lanes.insert(lane, ()).is_some());
+            self.state(item, Statement::Record(Record { lane: Some(lane), at, time_ms, is_inner }));
+        }
+    }
+
+    /// Judges the claims once the file has ended.
+    pub fn conclude(&mut self) {
+        let all = take(&mut self.evidence).into_iter().chain(self.claims.convict());
+        let sorted: SortedMap<_, _> = all.enumerate().map(|(number, it)| ((it.items[1], number), it)).collect();
+        self.evidence = sorted.iter().map(|(_, evidence)| *evidence).collect();
+        if let Some(signer) = self.signer() {
+            self.details.forks.extend(self.comparison.conclude(signer, &self.details.continuity));
+        }
     }
 
     /// A stream has one provider key for all its life.
@@ -127,22 +144,20 @@ impl Provenance {
 
     #[inline(never)]
     fn state(&mut self, item: usize, statement: Statement<'_>) {
-        let found = self.claims.add(item, statement);
-        self.evidence.extend(found.map(|(code, earlier)| Evidence { code, items: [earlier, item] }));
-        if self.comparison.spans_files() {
-            self.compare_with(item, &|(_, claims), number| claims.add(number, statement).into_iter().collect());
+        self.claims.add(item, statement);
+        if let Some(signer) = self.signer().filter(|_| self.comparison.spans_files()) {
+            self.comparison.state(signer, item, statement);
         }
     }
 
     fn compare(&mut self, item: usize, object: &dyn Evident, digest: Bytes32) {
-        self.compare_with(item, &|(pool, _), number| pool.insert_evident(number, object, digest));
+        if let Some(signer) = self.signer() {
+            self.details.forks.extend(self.comparison.insert(signer, item, object, digest));
+        }
     }
 
-    fn compare_with(&mut self, item: usize, insert: Insert<'_>) {
-        if let Some(key) = self.chain.provider_key() {
-            let signer = (self.context.clone(), self.stream_id, key.bytes());
-            self.details.forks.extend(self.comparison.insert(signer, item, insert));
-        }
+    fn signer(&self) -> Option<Signer> {
+        Some((self.context.clone(), self.stream_id, self.chain.provider_key()?.bytes()))
     }
 
     /// Puts an object that is already authentic into the pool.
@@ -155,7 +170,10 @@ impl Provenance {
         self.signatures += 1;
         self.evidence.extend(found.into_iter().map(|(code, earlier)| Evidence { code, items: [earlier, item] }));
         if let Some((lane, at, time_ms)) = object.record() {
-            self.state(item, Statement::Record { lane: lane.unwrap_or(STREAM), at, time_ms });
+            self.state(item, Statement::Record(Record { lane, at, time_ms, is_inner: false }));
+        }
+        if let Some(checkpoint) = object.resumes() {
+            self.details.continuity.transition(digest, checkpoint);
         }
     }
 }

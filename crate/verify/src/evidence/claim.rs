@@ -138,6 +138,11 @@ pub(crate) trait Evident: ProviderSigned {
     fn record(&self) -> Option<(Option<Bytes32>, StreamPoint, u64)> {
         None
     }
+
+    /// For a transition, the last durable checkpoint before it.
+    fn resumes(&self) -> Option<Bytes32> {
+        None
+    }
 }
 
 impl Evident for AppendReceipt {
@@ -172,6 +177,10 @@ impl Evident for CheckpointReceipt {
 }
 
 impl Evident for BrokerEpochTransition {
+    fn resumes(&self) -> Option<Bytes32> {
+        Some(self.last_durable_checkpoint)
+    }
+
     fn body(&self) -> Body {
         Body::Transition(Transition {
             predecessor: self.previous_lineage.map(|lineage| lineage.broker_epoch),

@@ -4,12 +4,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::take;
 
-use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison, Finding};
+use remuda_verify::audit::{AuditDetails, AuditOptions, Auditor, Comparison, Finding, Interval};
 use remuda_verify::json::Json;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::{Bytes32, Canonical};
 use sha2::{Digest, Sha256};
 use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::describe::{write_epoch, write_range};
 
 /// An audit in progress (`RESOLUTIONS.md` §8).
 #[wasm_bindgen]
@@ -58,9 +60,9 @@ impl Audit {
         self.auditor.progress().declared_items
     }
 
-    /// Ends a file and returns its report and details as JSON. The next file may follow.
+    /// Ends a file and returns its report and details as JSON. The last file's also have the holes that no file covers.
     #[wasm_bindgen(js_name = endFile)]
-    pub fn end_file(&mut self, lists_reads: bool) -> String {
+    pub fn end_file(&mut self, lists_reads: bool, is_last: bool) -> String {
         let (report, details, comparison) = take(&mut self.auditor).finish_with_details();
         let mut json = Json::default();
         json.raw("{\"report\":");
@@ -70,6 +72,7 @@ impl Audit {
         json.next("reads");
         json.list(details.chain_reads.iter().filter(|_| lists_reads), |json, read| json.hexadecimal(read));
         write_details(&mut json, &details);
+        write_holes(&mut json, "missingInAll", if is_last { comparison.missing() } else { Vec::new() });
         json.raw("}");
         let Self { confirms_key, provider_key, .. } = *self;
         self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
@@ -94,6 +97,22 @@ impl Lookahead {
     pub fn push(&mut self, chunk: &[u8], is_assigned: bool) -> Vec<u8> {
         self.0.push(chunk, is_assigned)
     }
+}
+
+fn write_holes(json: &mut Json, name: &str, holes: Vec<(Bytes32, Interval)>) {
+    json.next(name);
+    json.list(holes, |json, (stream_id, Interval { is_fast, first, last })| {
+        json.raw("{");
+        json.hex_field("stream", &stream_id.0);
+        for (name, point) in [("after", first), ("before", last)] {
+            json.next(name);
+            json.raw("{");
+            write_epoch(json, is_fast.then_some(point.broker_epoch));
+            json.u64_field("sequence", point.next_sequence);
+            json.raw("}");
+        }
+        json.raw("}");
+    });
 }
 
 fn write_details(json: &mut Json, details: &AuditDetails) {
@@ -123,21 +142,13 @@ fn write_details(json: &mut Json, details: &AuditDetails) {
     json.next("recent");
     json.list(details.recent.iter().flatten(), |json, receipt| json.hexadecimal(&receipt.to_bytes()));
     json.next("covered");
-    json.list(details.covered.iter(), |json, ((_, epoch), range)| {
+    json.list(details.continuity.covered(), |json, Interval { is_fast, first, last }| {
         json.raw("{");
-        crate::describe::write_range(json, *epoch, *range);
+        write_range(json, is_fast.then_some(first.broker_epoch), [first.next_sequence, last.next_sequence]);
         json.raw("}");
     });
-    json.next("transitions");
-    json.list(details.transitions.iter(), |json, (epoch, (checkpoint, sequence))| {
-        json.raw("{");
-        json.u64_field("epoch", *epoch);
-        json.hex_field("checkpoint", &checkpoint.0);
-        if let Some(sequence) = sequence {
-            json.u64_field("sequence", *sequence);
-        }
-        json.raw("}");
-    });
+    let stream_id = details.stream.as_ref().map_or(Bytes32::ZERO, |(_, id)| *id);
+    write_holes(json, "missing", details.continuity.missing().into_iter().map(|hole| (stream_id, hole)).collect());
     json.next("forks");
     json.list(&details.forks, |json, fork| {
         json.raw("{\"code\":");

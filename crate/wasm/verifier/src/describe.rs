@@ -26,7 +26,7 @@ pub(crate) fn object(write: &dyn Fn(&mut Json) -> Result<(), Refusal>) -> String
     json.finish()
 }
 
-pub(crate) fn write_range(json: &mut Json, epoch: Option<u64>, [first, last]: [u64; 2]) {
+pub(crate) fn write_epoch(json: &mut Json, epoch: Option<u64>) {
     match epoch {
         Some(epoch) => json.u64_field("epoch", epoch),
         None => {
@@ -34,6 +34,10 @@ pub(crate) fn write_range(json: &mut Json, epoch: Option<u64>, [first, last]: [u
             json.raw("null");
         }
     }
+}
+
+pub(crate) fn write_range(json: &mut Json, epoch: Option<u64>, [first, last]: [u64; 2]) {
+    write_epoch(json, epoch);
     json.u64_field("first", first);
     json.u64_field("last", last);
 }
