@@ -311,6 +311,8 @@ export class FakeClient {
     this.restored += 1;
   }
   online(): void {}
+
+  noteExpiry(): void {}
   close(): void {
     if (this.isRunning) this.#ended.resolve();
   }

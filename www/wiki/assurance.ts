@@ -1,12 +1,12 @@
 /** The badge, and the panel that explains what is saved and verified. */
 import type { Editor } from "@tiptap/core";
-import type { FailureEvent, Remuda } from "remuda";
+import type { Failure, Remuda } from "remuda";
 import { checkpointExchange } from "remuda/monitor";
 import type { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
 import { plain } from "../audit/words.js";
 import { byTestId, digest, element, facts, say } from "../shared/dom.js";
-import { recordEvidence, showAlarm } from "./alarm.js";
+import { isDismissed, showAlarm } from "./alarm.js";
 import { auditWiki } from "./audit.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
@@ -19,7 +19,7 @@ import { type SaveState, saveState } from "./save-state.js";
 import { openSignIn } from "./sign-in.js";
 import type { Workspace } from "./workspace.js";
 
-const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\//;
+const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\/|^client\/unexplained-gap$/;
 const MARK_MS = 150;
 /** With more unsent edits than this, the badge is drawn only every `BUSY_DRAW_MS`. */
 const MANY_EDITS = 10;
@@ -42,6 +42,7 @@ export class Assurance {
   #shown: Shown | null = null;
   #remuda: Remuda | null = null;
   #isCaught = false;
+  #hasEvidence = false;
   #isMarking = false;
   #isDue = false;
   #verified = 0;
@@ -77,7 +78,14 @@ export class Assurance {
   follow(remuda: Remuda): void {
     this.#remuda = remuda;
     remuda.addEventListener("status", this.#update);
-    remuda.addEventListener("failure", ({ detail }) => this.#failed(remuda, detail));
+    remuda.addEventListener("failure", ({ detail }) => this.#failed(detail.failure));
+    remuda.evidence().then(
+      (kept) => {
+        const earlier = kept.find(({ atMs }) => !isDismissed(atMs));
+        if (earlier && !this.#isCaught) showAlarm(earlier.code, plain(earlier.code, earlier.meaning), earlier.evidence);
+      },
+      (thrown) => console.warn("The stored evidence was not read.", thrown),
+    );
     const exchange = checkpointExchange(remuda, {
       state: { get: (key) => localStorage.getItem(key), set: (key, value) => localStorage.setItem(key, value) },
     });
@@ -85,7 +93,7 @@ export class Assurance {
       console.warn("A checkpoint was not kept for comparison.", detail),
     );
     const compared = ({ evidence, code, message }: Comparison): void => {
-      if (evidence && code) this.#caught(code, message, async () => evidence);
+      if (evidence && code) this.#caught(code, message, evidence);
     };
     exchange.addEventListener("comparison", ({ detail }) => compared(detail));
     const compare = (): Promise<void> => openCompare(exchange, compared);
@@ -104,17 +112,15 @@ export class Assurance {
     this.#update();
   }
 
-  #failed(remuda: Remuda, { failure }: FailureEvent): void {
-    if (!PROVIDER_FAULTS.test(failure.code) || this.#isCaught) return;
-    this.#caught(failure.code, plain(failure.code, failure.meaning), async () =>
-      recordEvidence(remuda, await this.workspace.cursorLane()),
-    );
+  #failed({ code, meaning, evidence }: Failure): void {
+    const isNews = evidence ? !this.#hasEvidence : !this.#isCaught;
+    if (PROVIDER_FAULTS.test(code) && isNews) this.#caught(code, plain(code, meaning), evidence);
   }
 
   /** The badge stays red until the tab is reloaded. */
-  #caught(...alarm: Parameters<typeof showAlarm>): void {
-    this.#isCaught = true;
-    showAlarm(...alarm);
+  #caught(code: string, explanation: string, evidence?: Uint8Array): void {
+    [this.#isCaught, this.#hasEvidence] = [true, Boolean(evidence)];
+    showAlarm(code, explanation, evidence);
     this.#update();
   }
 

@@ -81,10 +81,6 @@ export class Workspace {
     return lane;
   }
 
-  async cursorLane(): Promise<string> {
-    return this.membership.info.lanes[1] ?? (await lanesOf(await this.remuda, TREE)).awareness;
-  }
-
   /** Shows and resends the records of release c33c22d that the provider may have deleted. Safe to repeat. */
   async importLegacyRecords(): Promise<void> {
     const { remembered, info } = this.membership;

@@ -49,7 +49,13 @@ pub(crate) fn is_misdated(append: &AppendRequest, stream: &StreamRecord, now_ms:
 }
 
 fn refusal(code: &str, rule: &str, meaning: &str) -> Failure {
-    Failure { code: code.into(), remedy: Remedy::FixRequest, rule: rule.into(), meaning: meaning.into() }
+    Failure {
+        code: code.into(),
+        remedy: Remedy::FixRequest,
+        rule: rule.into(),
+        meaning: meaning.into(),
+        evidence: None,
+    }
 }
 
 #[cfg(test)]

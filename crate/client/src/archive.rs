@@ -39,6 +39,8 @@ object! {
         encrypted: bool,
         generation: u64,
         retention_ms: u64,
+        /// By the owner's last answer, no record can have expired yet.
+        keeps_all: bool,
     }
 }
 

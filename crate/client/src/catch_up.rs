@@ -4,6 +4,7 @@ use remuda_position::StreamPoint;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::MAX_PAGE_BYTES;
+use remuda_wire::Bytes32;
 
 /// The first page is small, so that a slow link stores progress early.
 const FIRST_PAGE_BYTES: u32 = 256 << 10;
@@ -76,6 +77,8 @@ pub(crate) struct CatchUp {
     pub asked_from: Option<StreamPoint>,
     /// The session and the head at which the last range ended.
     pub joined: Option<(u64, StreamPoint)>,
+    /// The digest that the last range of a fast stream ended with. Transitions alone do not begin a position.
+    pub joined_tail: Option<Bytes32>,
     /// Whether it opened at the live head because no cursor names its position. A batch may have slipped in between.
     pub lacks_cursor: bool,
     pub target: Target,

@@ -24,6 +24,10 @@ impl DurableReceipts {
         self.0.push_back((last_item, receipt));
     }
 
+    pub(crate) fn last(&self) -> Option<&HeldObject> {
+        self.0.back().map(|(_, receipt)| receipt)
+    }
+
     /// The receipt that covers exactly the items through `last_item`.
     pub(crate) fn at(&self, last_item: u64) -> Option<&HeldObject> {
         self.0.iter().rev().find(|(item, _)| *item == last_item).map(|(_, receipt)| receipt)

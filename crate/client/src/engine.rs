@@ -6,6 +6,7 @@ mod clock;
 mod commands;
 mod confirmation;
 mod dead_letters;
+mod floor;
 mod follow;
 mod grant;
 mod group;
@@ -25,6 +26,7 @@ mod tail;
 
 pub(crate) use beginning::Beginning;
 pub use clock::TimeReading;
+pub(crate) use floor::Doubt;
 pub use snapshot_draft::{SnapshotDraft, SnapshotPart};
 pub use tail::TailKey;
 

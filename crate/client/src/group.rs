@@ -14,6 +14,7 @@ use remuda_position::{Boundary, Deaths, FollowedGroup};
 use remuda_session::{CreditPolicy, CreditTarget};
 use remuda_verify::group::{DeadLetterSubscription, GroupChain, GroupName, GroupSubscription, GroupSubscriptionConfig};
 use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{
     DeliveryLeaseRef, DeliveryResultState, DeliveryStateAction, DeliveryStateReceipt, DeliveryStateUpdate, GroupConfig,
     GroupStateUpdate,
@@ -144,7 +145,7 @@ pub enum GroupNews {
 }
 
 /// A frame of a group's chain that is no delivery.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "as large as the frame that it is, for as long as it is judged")]
 pub(crate) enum GroupUpdate {
     Group(GroupStateUpdate),
@@ -193,6 +194,14 @@ pub(crate) struct Consumer {
 }
 
 impl GroupUpdate {
+    /// The frame that it came in.
+    pub(crate) fn message(&self) -> ServerMessage {
+        match self {
+            Self::Group(update) => ServerMessage::GroupState(update.clone()),
+            Self::Record(update) => ServerMessage::DeliveryState(update.clone()),
+        }
+    }
+
     pub(crate) const fn receipt(&self) -> &DeliveryStateReceipt {
         match self {
             Self::Group(update) => &update.receipt,

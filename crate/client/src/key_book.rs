@@ -3,6 +3,7 @@
 //! A receipt's key is that of the stream record at its own `served_at` (§14). A view that was not read yet is asked for,
 //! never guessed: until then its receipt waits.
 
+use alloc::boxed::Box;
 use alloc::string::ToString;
 
 use remuda_position::RotationKeyAt;
@@ -31,6 +32,8 @@ struct KeysAt {
     /// `None` as well where the view is gone: unlike the provider's this key can have been another one then.
     rotation: Option<SigningPublicKey>,
     admin: Option<SigningPublicKey>,
+    /// The whole read, for the head of an audit file.
+    read: Option<Box<BrokerState>>,
 }
 
 /// The keys of one stream by view, and the first read that later ones must agree with.
@@ -91,6 +94,11 @@ impl KeyBook {
         self.latest.as_ref().map(ChainView::state)
     }
 
+    /// The read at a view, or the latest one.
+    pub(crate) fn read_at(&self, view: Option<&FinalizedView>) -> Option<&BrokerState> {
+        view.map_or(self.latest(), |view| self.keys.get(&name(view))?.read.as_deref())
+    }
+
     /// True when the key at `view` is settled, even if it is settled that there is none.
     pub fn knows(&self, view: &FinalizedView) -> bool {
         // A view of another chain instance needs no read: authentication refuses it before it asks for a key.
@@ -123,6 +131,7 @@ impl KeyBook {
             provider: self.key(&stream.provider_signing_key),
             rotation: stream.rotation_key,
             admin: Some(stream.admin_key),
+            read: Some(Box::new(view.state().clone())),
         });
         if self.first_key.is_none() {
             self.first_key.clone_from(&keys.provider);
@@ -144,7 +153,7 @@ impl KeyBook {
     /// (`RESOLUTIONS.md` §9). Without an earlier read nothing is settled.
     pub fn handle_gone(&mut self, view: &FinalizedView) {
         if let Some(key) = self.first_key.clone() {
-            self.remember(view, KeysAt { provider: Some(key), rotation: None, admin: None });
+            self.remember(view, KeysAt { provider: Some(key), ..KeysAt::default() });
         }
     }
 
@@ -214,6 +223,7 @@ mod tests {
             delivery_class: stream.delivery_class,
             rotation_key: stream.rotation_key.map(|key| key.0),
             admin_keys: Some(alloc::vec![stream.admin_key.0]),
+            expired_before_ms: None,
         });
         book.activated_generation = 3;
         book

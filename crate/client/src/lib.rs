@@ -42,6 +42,7 @@ mod seen;
 mod start;
 mod subscription;
 pub mod topic_engine;
+mod trail;
 mod verifier;
 mod watermarks;
 mod work;

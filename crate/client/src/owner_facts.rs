@@ -9,7 +9,7 @@ use remuda_wire::{Bytes32, Remedy};
 
 use crate::failure::Failure;
 
-/// The part of an access answer that never changes while a client is open.
+/// The owner's part of an access answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnerFacts {
     /// The key that signs the stream's receipts.
@@ -20,6 +20,9 @@ pub struct OwnerFacts {
     pub rotation_key: Option<Bytes32>,
     /// Every admin key that the stream has had. `None` if the owner does not know the earlier ones.
     pub admin_keys: Option<Vec<Bytes32>>,
+    /// Only records from before this time can have expired. Zero if none can have, and `None` if the owner does not know.
+    /// Each answer of the owner replaces it.
+    pub expired_before_ms: Option<u64>,
 }
 
 impl OwnerFacts {
@@ -52,6 +55,15 @@ pub(crate) fn registry_mismatch(field: &str, owners: &str, claimed: &str) -> Fai
 }
 
 impl Failure {
+    /// The provider lacks records that cannot have expired.
+    pub(crate) fn unexplained_gap() -> Self {
+        Self::new(
+            "client/unexplained-gap",
+            Remedy::Surface,
+            "The provider withholds records that the stream's retention still covers. Tell its operator, and subscribe again later. `acceptGap()` continues without them.",
+        )
+    }
+
     pub(crate) fn is_registry_mismatch(&self) -> bool {
         self.code == MISMATCH
     }

@@ -104,9 +104,10 @@ impl Recorder {
         }
     }
 
-    /// A refused cursor. An audit checks whether the anchor in `details` justifies the refusal.
-    pub(crate) fn cursor_too_old(&mut self, subscription_id: Bytes32, details: &[u8]) {
-        let (Ok(message), Ok(details)) = (Text::new(String::new()), Bytes::new(details.to_vec())) else {
+    /// A refused cursor. An audit checks whether the anchor justifies the refusal.
+    pub(crate) fn cursor_too_old(&mut self, subscription_id: Bytes32, anchor: &HeldObject) {
+        // The details of a refusal are the anchor without its tag.
+        let (Ok(message), Ok(details)) = (Text::new(String::new()), Bytes::new(anchor.to_bytes().split_off(1))) else {
             self.is_complete = false;
             return;
         };

@@ -16,10 +16,12 @@ use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
 use remuda_wire::{bound, Bytes32, Signed};
 
 use crate::catch_up::{CatchUp, Target};
+use crate::engine::Doubt;
 use crate::failure::Failure;
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
 use crate::start::Start;
+use crate::trail::Trail;
 use crate::verifier::{StreamFacts, Verifier};
 use crate::work::Told;
 
@@ -188,6 +190,8 @@ pub struct Subscription {
     held: Vec<Rc<BrokerEpochTransition>>,
     /// The signed floor that it is behind: it failed for that.
     pub(crate) floor: Option<JustifiedRefusal>,
+    pub(crate) doubt: Option<Doubt>,
+    pub(crate) trail: Trail,
     /// The last failure and when it was, until there is progress again.
     pub(crate) failure: Option<(Failure, u64)>,
     pub(crate) verified_records: u64,
@@ -235,6 +239,8 @@ impl Subscription {
             named: None,
             held: Vec::new(),
             floor: None,
+            doubt: None,
+            trail: Trail::default(),
             failure: None,
             verified_records: 0,
             verified_batches: 0,
@@ -272,7 +278,7 @@ impl Subscription {
         self.verifier = Some(verifier);
         self.subscription_id = Some(subscription_id);
         self.state = SubscriptionState::Opening;
-        self.floor = None;
+        (self.floor, self.doubt) = (None, None);
         self.request(stream.stream_id, subscription_id)
     }
 

@@ -11,6 +11,7 @@ use remuda_verify::hpke;
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::dial::{Endpoint, Transport};
+use remuda_web::driver::Command;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::{Bytes32, Canonical, Refusal, Remedy, Signature};
@@ -147,6 +148,7 @@ impl Source {
         let answer =
             self.fetch_patiently(&[]).await.ok().filter(|it| it["user"].as_str().unwrap_or("default") == user)?;
         self.add_data_keys(&answer).ok()?;
+        self.client.borrow().upgrade()?.commands.send(Command::Expiry(answer["facts"]["expiredBeforeMs"].as_u64()));
         if answer["authors"].is_object() {
             self.authors.replace(answer["authors"].clone());
         }
@@ -204,6 +206,7 @@ fn owner_facts(answer: &Value) -> Result<Option<OwnerFacts>, Failure> {
         delivery_class: class(facts),
         rotation_key: facts["rotationKey"].as_str().map(|_| decode(facts, "rotationKey")).transpose()?,
         admin_keys: facts["adminKeys"].as_array().map(|keys| keys.iter().map(key).collect()).transpose()?,
+        expired_before_ms: facts["expiredBeforeMs"].as_u64(),
     }))
 }
 

@@ -165,6 +165,8 @@ pub enum Command {
     Hydrate(CommandId, SubscriptionSpec, Box<SnapshotGeneration>),
     /// Compose manifests of a replica at this item of a position.
     DraftSnapshots(CommandId, PositionKey, u64, Vec<StoredSnapshotPart>),
+    /// The owner's latest [`OwnerFacts::expired_before_ms`].
+    Expiry(Option<u64>),
     /// Go on from the signed floor of a subscription.
     AcceptGap(PositionKey),
     /// Begin a recording of a subscription, of at most so many bytes.
@@ -452,6 +454,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Demand(key, count, last)) => engine.demand(key, count, last, now),
             Input::Command(Command::CreateOnDemand(nonce)) => engine.create_on_demand(nonce),
             Input::Command(Command::Enqueued) => engine.handle_enqueued(),
+            Input::Command(Command::Expiry(before_ms)) => engine.handle_expiry(before_ms),
             Input::Command(Command::Activate(generation)) => engine.activate_generation(generation),
             Input::Command(Command::Reseal) => engine.tell_stale(),
             Input::Command(Command::Resealed(number, sealed)) => engine.handle_resealed(number, *sealed, now),
@@ -557,6 +560,7 @@ impl From<StartError> for Failure {
                 remedy: Remedy::Surface,
                 rule: String::new(),
                 meaning: "`crypto.getRandomValues` is unavailable. Use a current browser.".into(),
+                evidence: None,
             },
         }
     }

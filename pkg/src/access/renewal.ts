@@ -76,6 +76,7 @@ export class Renewal {
     const known = new Set(dataKeysOf(this.answer).map(({ generation }) => generation));
     for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
+    remuda.setup.options.facts = answer.facts;
     remuda.setup.undo = remuda.worker.gate = undefined;
     remuda.setup.confirmedAtMs = Date.now();
     await this.cache?.put("current", answer).catch((thrown: unknown) => remuda.report(thrown));

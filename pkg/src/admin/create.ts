@@ -55,6 +55,7 @@ export async function create(
       if (state.config && !state.creations) return;
       state.creations = (state.creations ?? 0) + 1;
       state.config = toNumbers(config);
+      state.expiry ??= { createdAtMs: Date.now(), removedBeforeMs: 0 };
       state.declared = {
         config: settingsOf({ deliveryClass }, options.config),
         atMs: background.startedAtMs ?? Date.now(),
@@ -95,6 +96,7 @@ export async function create(
 function withdraw(owner: Owner): Promise<void> {
   return owner.state.change((state) => {
     if (!state.creations || --state.creations > 0) return;
-    for (const field of ["creations", "config", "declared", "authors", "awaits"] as const) delete state[field];
+    for (const field of ["creations", "config", "expiry", "declared", "authors", "awaits"] as const)
+      delete state[field];
   });
 }

@@ -6,6 +6,7 @@ import { invalid, toHex } from "../common/arguments.js";
 import { keepsHistory } from "./config.js";
 import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
 import { adminError } from "./error.js";
+import { allowExpiry } from "./facts.js";
 import { isClosed } from "./generation.js";
 import { deleteLanes } from "./operator.js";
 import type { Owner } from "./owner.js";
@@ -73,6 +74,8 @@ export async function deleteDocument(
     requireInCharge(state);
     const wasSettled = !state.deletedLanes?.length || state.appliedDeletions !== undefined;
     markDeleted(state, lanes, typeof document === "string" ? [document] : []);
+    // `now` prunes the stream through the document's last record.
+    if (now) allowExpiry(state, 0);
     return { count: state.deletedLanes?.length ?? 0, wasSettled };
   });
   const goneAtMs = await deleteLanes(owner, lanes, now);

@@ -62,6 +62,26 @@ export function retentionOf({ config }: StreamState, stream: { config: { retenti
   return config?.retentionMs ?? Number(stream.config.retentionMs);
 }
 
+/** Only records from before this time can have expired. It is zero if none can have, and undefined if the state does not know. */
+export function expiredBeforeMs({ config, expiry }: StreamState): number | undefined {
+  if (config?.retentionMs === undefined || !expiry) return undefined;
+  const beforeMs = Math.max(expiry.removedBeforeMs, Date.now() - config.retentionMs);
+  return beforeMs < expiry.createdAtMs ? 0 : beforeMs;
+}
+
+/** Stores that the provider may remove the records that are older than `ageMs` now, whatever the retention is later. */
+export function allowExpiry({ expiry }: StreamState, ageMs: number): void {
+  if (expiry) expiry.removedBeforeMs = Math.max(expiry.removedBeforeMs, Date.now() - ageMs);
+}
+
+/** Stores the configuration that the provider has now. Records that the earlier retention has removed stay explained. */
+export function storeConfig(state: StreamState, config: Record<string, number>): void {
+  // The earlier retentions of a stream that this state did not see created are unknown.
+  state.expiry ??= { createdAtMs: 0, removedBeforeMs: Date.now() };
+  if (state.config?.retentionMs !== config.retentionMs) allowExpiry(state, state.config?.retentionMs ?? 0);
+  state.config = config;
+}
+
 /** Throws `admin/registry-mismatch` if the provider names another retention than the owner has set. */
 export function requireRetention(state: StreamState, stream: StreamRecord): void {
   const [owners, claimed] = [retentionOf(state, stream), Number(stream.config.retentionMs)];

@@ -10,7 +10,7 @@ import { CertificateCopies } from "./certificate-copies.js";
 import type { Chain } from "./chain.js";
 import { Directory } from "./directory.js";
 import { adminError } from "./error.js";
-import { type PinnedFacts, pin, requireFacts } from "./facts.js";
+import { expiredBeforeMs, type PinnedFacts, pin, requireFacts } from "./facts.js";
 import { isClosed } from "./generation.js";
 import { memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
@@ -157,7 +157,8 @@ export class Owner {
   }
 
   /** The facts that a client compares its chain reads with. */
-  async clientFacts({ facts }: StreamState): Promise<OwnerFacts | undefined> {
+  async clientFacts(state: StreamState): Promise<OwnerFacts | undefined> {
+    const [{ facts }, beforeMs] = [state, expiredBeforeMs(state)];
     if (!facts) return undefined;
     this.#rotationKey ??= facts.encrypted ? (await this.publicKeys()).rotationKey : null;
     return {
@@ -165,6 +166,7 @@ export class Owner {
       providerKey: facts.providerKey,
       rotationKey: this.#rotationKey,
       adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
+      ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
     };
   }
 
@@ -268,6 +270,7 @@ export class Owner {
       grant: await grantFor(state.stream),
       renewGrant: async () => {
         const { stream } = await this.read();
+        (await connecting).setup.options.facts = await this.clientFacts(await this.state.load());
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
         return grantFor(stream);
       },

@@ -1,7 +1,7 @@
 /** Changing a stream's configuration, by `configure` or by the `config` in the application's code. */
 import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "./config.js";
 import { adminError } from "./error.js";
-import { requireRetention } from "./facts.js";
+import { allowExpiry, requireRetention, storeConfig } from "./facts.js";
 import type { Owner } from "./owner.js";
 import type { StreamState } from "./state.js";
 import type { Loose, StreamConfig, StreamRecord } from "./types.js";
@@ -16,9 +16,12 @@ export async function configure(owner: Owner, changes: ConfigChanges = {}): Prom
   const config = changeConfig(stream.config, changes);
   if (changes.retentionMs === undefined && !owner.chain.isIndependent)
     requireRetention(await owner.state.load(), stream);
+  // The provider may prune by a shorter retention before the state has it.
+  if (changes.retentionMs !== undefined)
+    await owner.state.change((state) => allowExpiry(state, Number(config.retentionMs)));
   await submitConfig(owner, config);
   await owner.state.change((state) => {
-    state.config = { ...toNumbers(config), ...state.config, ...settingsOf(stream, changes) };
+    storeConfig(state, { ...toNumbers(config), ...state.config, ...settingsOf(stream, changes) });
   });
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const actual = (await owner.read()).stream.config;
@@ -72,7 +75,7 @@ export async function applyDeclared(
   const isConfirmed = wanted.retentionMs !== undefined && wanted.retentionMs === actual.retentionMs;
   if (Object.keys(applied).length > 0) await configure(owner, applied);
   await owner.state.change((state) => {
-    if (isConfirmed) state.config ??= actual;
+    if (state.config || isConfirmed) storeConfig(state, state.config ?? actual);
     state.declared = { config: { ...state.declared?.config, ...wanted }, atMs: startedAtMs };
   });
 }

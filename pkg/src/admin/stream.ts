@@ -17,6 +17,7 @@ import { deleteSelected } from "./delete-stream.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
+import { allowExpiry, storeConfig } from "./facts.js";
 import { account, isClosed, requireCurrent } from "./generation.js";
 import type { GrantRequest } from "./grants.js";
 import { publishKeys } from "./key-batches.js";
@@ -236,14 +237,13 @@ export class StreamAdmin {
   async submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
     const { voidsGrants, activatesKey } = effectsOf(instruction);
     await this.owner.requireKnown();
+    const config = instruction.type === "UpdateStream" && instruction.streamId === this.streamId && instruction.config;
+    // The provider may prune by a shorter retention before the state has it.
+    if (config) await this.state.change((state) => allowExpiry(state, Number(config.retentionMs)));
     await (voidsGrants || activatesKey
       ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
       : abortable(options, () => this.owner.submit(instruction)));
-    const config = instruction.type === "UpdateStream" && instruction.streamId === this.streamId && instruction.config;
-    if (config)
-      await this.state.change((state) => {
-        state.config = toNumbers(config);
-      });
+    if (config) await this.state.change((state) => storeConfig(state, toNumbers(config)));
   }
 
   /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */

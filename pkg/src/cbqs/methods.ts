@@ -7,6 +7,7 @@ import type { Enqueued } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
+import { askOwner } from "./owner-answer.js";
 import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
@@ -79,7 +80,15 @@ export function streamMethods(service: StreamService) {
       deleteGroup: (group: GroupName): Promise<GroupMutation> => client.deleteGroup(names.resolve(group)),
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
-      loadEarlier: (spec: AnySpec, count: number): Promise<boolean> => client.loadEarlier(names.resolve(spec), count),
+      async loadEarlier(spec: AnySpec, count: number): Promise<boolean> {
+        const load = (): Promise<boolean> => client.loadEarlier(names.resolve(spec), count);
+        return load().catch(async (thrown: unknown) => {
+          if (WorkerError.from(thrown).code !== "client/unexplained-gap") throw thrown;
+          // The first records may have expired since the owner's last answer.
+          service.useGrant(await askOwner(client, context));
+          return load();
+        });
+      },
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
         subscriptions.hydrate(names.resolve(spec), generation),
       send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),

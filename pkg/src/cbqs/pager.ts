@@ -17,7 +17,10 @@ export interface HistoryOptions {
    * Each of the three has its own position and item numbers. A value other than the default needs a provider with range reads.
    */
   from?: "start" | "now" | { last: number };
-  /** What happens when unread records have expired. `"fail"`, the default, throws `provider/cursor-too-old`. `"accept"` gives a `gap` item and continues. */
+  /**
+   * What happens when unread records have expired. `"fail"`, the default, throws `provider/cursor-too-old`. `"accept"` gives a `gap` item and continues.
+   * Both throw `client/unexplained-gap` if the stream's retention still covers the records.
+   */
   onGap?: "fail" | "accept";
 }
 
@@ -66,9 +69,9 @@ export class Pager implements ItemSource {
   }
 
   failure(key: string): Failure | null {
-    const { state, floor = null } = this.#status(key) ?? {};
-    if (this.onGap === "fail" || state !== "failed" || floor === null || this.client.status.halted)
-      return this.items.failure(key);
+    const { state, floor = null, failure } = this.#status(key) ?? {};
+    const hasExpired = state === "failed" && floor !== null && failure?.code === "provider/cursor-too-old";
+    if (this.onGap === "fail" || !hasExpired || this.client.status.halted) return this.items.failure(key);
     this.client.worker.call("acceptGap", [key]).catch((thrown) => this.isClosed() || this.client.report(thrown));
     return null;
   }
@@ -156,6 +159,7 @@ export class Pager implements ItemSource {
         if (this.#status(key)?.caughtUp && !this.#status(key)?.boundary) return;
         if (!(await client.worker.call("loadEarlier", [this.spec, missing], signal))) return;
       } catch (thrown) {
+        if ((thrown as RemudaError).evidence) client.report(thrown);
         if (found.length > 0 && (thrown as RemudaError).remedy === "retry") return;
         throw thrown;
       }

@@ -5,6 +5,7 @@ import { abortable } from "../common/abort.js";
 import { notLoaded, RemudaError } from "../common/error.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
+import { EvidenceStore } from "./evidence.js";
 import { Holdings } from "./holdings.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource, Numbered } from "../runtime/items.js";
@@ -40,6 +41,7 @@ import type {
   AppendEvent,
   AppendRecord,
   BatchEvent,
+  Failure,
   FailureEvent,
   KeyEvent,
   PaintedRecord,
@@ -108,6 +110,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal */
   readonly worker: Supervisor<StreamMethods>;
   readonly #holdings: Holdings;
+  readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
   readonly #listeners = new Map<string, Set<PushListener<PaintedRecord>>>();
   readonly #groups = new Groups((key, wanted) => {
@@ -127,6 +130,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     super();
     const { onVoid = null } = options;
     this.setup = new Setup(options, wasm);
+    this.#evidence = new EvidenceStore(this.setup);
     const { database, user, context, storage } = this.setup.options;
     this.identity = storage === "memory" ? lockName(user, context) : lockName(database, user, context);
     this.worker = new Supervisor(spawn, {
@@ -168,6 +172,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** The user and their current rights, in an object that emits `change`. Its code loads at the first call. Throws `client/no-worker` if that fails, or the reason of `signal`. */
   access(options: { signal?: AbortSignal } = {}): Promise<Access> {
     return abortable(options, async () => (await import("./access.js").catch(notLoaded)).openAccess(this));
+  }
+
+  /**
+   * The failures of this user and stream that carry `evidence`, oldest first. They survive a reload, and signing out deletes them.
+   * Throws `client/key-store`, or the reason of `signal`.
+   */
+  evidence(options: { signal?: AbortSignal } = {}): Promise<Required<Failure>[]> {
+    return abortable(options, () => this.#evidence.list());
   }
 
   /** @internal Whether the user was signed out, or turned out to be another. Views must then show nothing. */
@@ -474,6 +486,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "append":
         this.#settle(event.entry, (ticket) => ticket.take(event));
         break;
+      case "failure":
+        this.#keepEvidence(event.failure);
+        break;
     }
     this.#emit(event.type, event);
   }
@@ -519,7 +534,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   }
 
   #fail(key: string | null, thrown: unknown): void {
-    this.#emit("failure", { type: "failure", key, failure: RemudaError.from(thrown).toFailure() });
+    this.#happened({ type: "failure", key, failure: RemudaError.from(thrown).toFailure() });
+  }
+
+  #keepEvidence({ evidence, ...failure }: Failure): void {
+    if (evidence) this.#evidence.add({ ...failure, evidence }, () => this.hasLostUser).catch((thrown) => this.#fail(null, thrown));
   }
 
   #emit<Name extends keyof RemudaEvents>(type: Name, detail: RemudaEvents[Name]["detail"]): void {

@@ -11,6 +11,7 @@ import { Names } from "./names.js";
 import type { WorkerOptions } from "./options.js";
 import { UNKNOWN } from "./options.js";
 import { OwnAppends } from "./own-appends.js";
+import { askOwner } from "./owner-answer.js";
 import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
@@ -30,14 +31,14 @@ export function streamService(environment: Environment): OpenService {
     let service: StreamService | undefined;
     const sign = (digest: Uint8Array): Promise<Uint8Array> =>
       key ? environment.sign(key, digest) : context.callPage("sign", digest);
-    const client = await (await environment.load(context)).open({
+    const client: Client = await (await environment.load(context)).open({
       ...options,
       sign: async (digest: Uint8Array) => {
         // The outbox is shared, so the session would also send the appends of an unconfirmed tab.
         if (options.usesCookie && service?.isReconnecting) await context.callPage("confirmUser");
         return sign(digest);
       },
-      renewGrant: renewal(options.renewsGrant, "renewGrant"),
+      renewGrant: options.renewsGrant ? () => askOwner(client, context) : null,
       readChain: options.readsChain ? pageReader(context, "readChain") : null,
       members: keyStream && {
         publicKey: keyStream.memberKey.publicKey,

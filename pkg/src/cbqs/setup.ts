@@ -79,6 +79,7 @@ export class Setup {
     options.user += given.partition ?? "";
     this.methods = {
       wasm,
+      facts: () => options.facts,
       ...(confirmUser && { confirmUser }),
       transferKey: () => transferKey(this.profile),
       keyStore: (method: "get" | "put" | "names", name: string, value: unknown) =>

@@ -538,4 +538,6 @@ export interface OwnerFacts {
   rotationKey: string | null;
   /** Every admin key that the stream has had. Null if the owner does not know the earlier ones. */
   adminKeys: string[] | null;
+  /** By the stream's retention, only records from before this time can have expired. Zero if none can have, and absent if the owner does not know. */
+  expiredBeforeMs?: number;
 }

@@ -325,6 +325,7 @@ export type FailureCode =
   | "client/suspended"
   | "client/trap"
   | "client/unexpected"
+  | "client/unexplained-gap"
   | "client/user-changed"
   | "client/wasm-forbidden"
   | "client/wasm-invalid"

@@ -44,6 +44,7 @@ export interface ErrorData {
   meaning: string;
   rule?: string;
   details?: string;
+  evidence?: Uint8Array<ArrayBuffer>;
 }
 
 /** The fields of every error. A worker's errors extend it, so that a worker does not carry the messages of {@link COMMON}. */
@@ -59,6 +60,8 @@ export class BaseError extends Error {
   readonly rule?: string;
   /** What is known of this one, for a person: an address, a status, an argument. */
   readonly details?: string;
+  /** An audit file with the answer that failed verification. */
+  declare readonly evidence?: Uint8Array<ArrayBuffer>;
 
   constructor(data: ErrorData, options?: ErrorOptions) {
     super(`${data.code}: ${data.meaning}${data.details ? ` (${data.details})` : ""}`, options);
@@ -68,6 +71,7 @@ export class BaseError extends Error {
     this.meaning = data.meaning;
     if (data.rule !== undefined) this.rule = data.rule;
     if (data.details) this.details = data.details;
+    if (data.evidence) this.evidence = data.evidence;
   }
 
   /** Whether something that was thrown is an error of this package: then its `code` tells which. */
@@ -96,6 +100,7 @@ export class BaseError extends Error {
       rule: this.rule ?? "",
       meaning: this.details ? `${this.meaning} (${this.details})` : this.meaning,
       atMs: Date.now(),
+      ...(this.evidence && { evidence: this.evidence }),
     };
   }
 }

@@ -10,4 +10,6 @@ export interface Failure {
   rule: string;
   meaning: string;
   atMs: number;
+  /** An audit file with the answer that failed verification. It is absent if those bytes alone show nothing. */
+  evidence?: Uint8Array<ArrayBuffer>;
 }

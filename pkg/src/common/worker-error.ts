@@ -27,17 +27,29 @@ export class WorkerError extends BaseError {
 
   /** Converts any thrown value to an error with a code. A value that has a code keeps it. */
   static override from(thrown: unknown): CommonError {
-    const { code, remedy, meaning, rule } = (thrown ?? {}) as Record<string, unknown>;
+    const { code, remedy, meaning, rule, evidence } = (thrown ?? {}) as Record<string, unknown>;
     if (BaseError.is(thrown) || typeof code !== "string") return BaseError.from(thrown);
-    const data = { code, remedy: asRemedy(remedy), meaning: typeof meaning === "string" ? meaning : describe(thrown) };
+    const data: ErrorData = {
+      code,
+      remedy: asRemedy(remedy),
+      meaning: typeof meaning === "string" ? meaning : describe(thrown),
+    };
+    if (ArrayBuffer.isView(evidence)) data.evidence = evidence as Uint8Array<ArrayBuffer>;
     return new WorkerError(typeof rule === "string" ? { ...data, rule } : data, { cause: thrown });
   }
 }
 
 /** Converts any thrown value to a structured clone. The constructor makes an error of it again. */
 export function errorData(thrown: unknown): ErrorData {
-  const { code, remedy, meaning, rule, details } = WorkerError.from(thrown);
-  return { code, remedy, meaning, ...(rule !== undefined && { rule }), ...(details !== undefined && { details }) };
+  const { code, remedy, meaning, rule, details, evidence } = WorkerError.from(thrown);
+  return {
+    code,
+    remedy,
+    meaning,
+    ...(rule !== undefined && { rule }),
+    ...(details !== undefined && { details }),
+    ...(evidence && { evidence }),
+  };
 }
 
 export function asRemedy(remedy: unknown): Remedy {

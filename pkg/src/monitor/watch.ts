@@ -150,7 +150,7 @@ class Watch {
         code,
         message: `The provider dropped history that it had signed as durable: ${meaning}`,
       };
-    else if (isLie)
+    else if (isLie || code === "client/unexplained-gap")
       this.#fault ??= { type: "violation", code, message: `The provider's answer failed a check: ${meaning}` };
     else if (code === "provider/cursor-too-old") this.#isBehindFloor = true;
     else this.#warnings.set(code, meaning);

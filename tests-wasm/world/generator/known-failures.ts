@@ -26,21 +26,6 @@ export const KNOWN_FAILURES: KnownFailure[] = [
     after: [],
   },
   {
-    title: "a floor on a stream that keeps everything passes as a gap",
-    symptom: "delivery/false-gap",
-    seed: 1,
-    setup: "standard kept",
-    steps: [
-      "sendMany a1 +1500",
-      "fork pruned +5000",
-      "split b reads always +1500",
-      "open b1 acme start +1500",
-      "send a1 +1500",
-    ],
-    shows: /^(convergence\/lacks-message:gap|delivery\/hole)/,
-    after: [/^fork pruned/, /^split/],
-  },
-  {
     title: "a tab that comes back after a key rotation has the old keys",
     symptom: "delivery/sealed",
     seed: 200,

@@ -80,4 +80,17 @@ export const REGRESSIONS: Failure[] = [
     setup: "fast",
     steps: ["sendMany b1 +1628", "snapshot m chat +0", "migrate copyFirst +1484"],
   },
+  {
+    title: "a floor on a stream that keeps everything passes as a gap",
+    symptom: "delivery/false-gap",
+    seed: 1,
+    setup: "standard kept",
+    steps: [
+      "sendMany a1 +1500",
+      "fork pruned +5000",
+      "split b reads always +1500",
+      "open b1 acme start +1500",
+      "send a1 +1500",
+    ],
+  },
 ];

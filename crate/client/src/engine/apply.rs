@@ -10,8 +10,8 @@ use remuda_verify::authentic::KeySource;
 use remuda_verify::response::ResponseVerifier;
 use remuda_verify::signature::PublicKey;
 use remuda_wire::audit::HeldObject;
-use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::grant::Verb;
 use remuda_wire::response::ResponseBody;
 use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, Remedy};
@@ -25,6 +25,7 @@ use crate::failure::Failure;
 use crate::group::GroupNews;
 use crate::outbox::Writer;
 use crate::subscription::{Load, Place, Subscription, SubscriptionSpec, SubscriptionState};
+use crate::trail::{Frame, Trail};
 use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
 use crate::work::{Begun, Told, Waiting, Work};
@@ -72,7 +73,10 @@ impl Engine {
                 (Some(work), Some((id, key))) => {
                     self.record_work(&key, &work);
                     self.ask_for_claims(&key, now_ms);
+                    let is_frame =
+                        work.is_evidence() || matches!(work, Work::Delivery(_) | Work::Group(..) | Work::TooOld(..));
                     let Err(failure) = self.apply(key, work, now_ms) else { continue };
+                    let failure = if is_frame && failure.is_verdict() { self.prove(&key, failure) } else { failure };
                     // The good batches before a bad one are stored first.
                     match self.subscriptions.get_mut(&key).and_then(|it| it.passed.take_if(|it| it.passage.has_rows()))
                     {
@@ -101,7 +105,9 @@ impl Engine {
             (work, Verifier::Group(_)) => self.apply_group(key, work, now_ms),
             (work, Verifier::DeadLetters(_)) => self.apply_dead_letters(key, work),
             (Work::Delivery(delivery), verifier) => {
+                subscription.trail.push(Frame::Delivery(Rc::clone(&delivery)));
                 verifier.handle_delivery(&delivery, &self.keys)?;
+                subscription.trail.accept();
                 if matches!(verifier, Verifier::Fast(_)) && verifier.waiting() > 0 {
                     subscription.unproven_since_ms.get_or_insert(now_ms);
                 }
@@ -135,7 +141,16 @@ impl Engine {
             }
             (Work::Checkpoint(frame), Verifier::Fast(verifier)) => {
                 let before = *verifier.state();
+                subscription.trail.push(Frame::Checkpoint((*frame).clone()));
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
+                subscription.trail.accept();
+                // A session without a cursor starts anywhere. Only range reads can fill the hole, and they were refused.
+                let (boundary, passed) = (&subscription.boundary, &subscription.passed);
+                let skips = boundary.is_unanchored() && boundary.tail() != Some(batch.receipt().previous_checkpoint);
+                let may_read = self.keys.owner.is_some() && self.config.grant.verbs.contains(Verb::Replay);
+                if skips && may_read && passed.is_none() && subscription.expires_at_ms.is_none() {
+                    return Err(Failure::unexplained_gap());
+                }
                 (subscription.unproven_since_ms, subscription.is_stalled) =
                     ((verifier.waiting() > 0).then_some(now_ms), false);
                 let receipt = batch.receipt();
@@ -182,24 +197,19 @@ impl Engine {
             }
             (Work::Ended(_, failure), _) => Err(failure),
             (Work::TooOld(subscription_id, too_old), _) => {
-                let is_main = self.keys.stream().is_some_and(|stream| stream.purpose == Purpose::Main);
-                let is_newcomer = subscription.is_newcomer && is_main;
                 let failure = self.judge_floor(key, subscription_id, *too_old);
-                if !is_newcomer || self.subscriptions.get(&key).is_none_or(|it| it.floor.is_none()) {
-                    return Err(failure);
-                }
-                self.leave(key, now_ms);
-                self.accept_gap(key, now_ms);
-                Ok(())
+                self.meet_floor(key, failure, now_ms)
             }
             // Of no subscription: taken before this.
             (Work::Answer(..) | Work::Begin(..), _) => Ok(()),
             (Work::Adopt(_, transition), Verifier::Fast(verifier)) => {
                 let starts_at_head = verifier.state().broker_epoch.is_none() && !subscription.catch_up.is_reading;
+                subscription.trail.push(Frame::Transition(*transition));
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
                 if starts_at_head {
                     // The frame may have been sent for another subscription, and the head may lie far after it.
                     verifier.forget();
+                    subscription.trail = Trail::default();
                 }
                 (subscription.unproven_since_ms, subscription.is_stalled) = (None, false);
                 let transition = adopted.transition();

@@ -26,6 +26,7 @@ use crate::command::CommandId;
 use crate::event::Event;
 use crate::failure::Failure;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
+use crate::trail::Frame;
 use crate::work::{Begun, Told, TooOld, Work};
 
 /// What a position begins anew with.
@@ -70,6 +71,7 @@ impl Engine {
     pub fn accept_gap(&mut self, key: PositionKey, now_ms: u64) -> bool {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return false };
         let Some(refusal) = subscription.floor.take() else { return false };
+        subscription.doubt = None;
         let gap = AcceptedGap::new(refusal, subscription.spec.scope());
         subscription.state = SubscriptionState::Opening;
         self.work.push_back(Work::Begin(key, Box::new(Beginning::Gap(gap))));
@@ -192,7 +194,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         // What waited is either superseded or comes again.
         subscription.discarded = 0;
-        subscription.floor = None;
+        (subscription.floor, subscription.doubt) = (None, None);
         subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
         self.tell(Event::StatusChanged);
     }
@@ -219,6 +221,7 @@ impl Engine {
     pub(super) fn judge_floor(&mut self, key: PositionKey, subscription_id: Bytes32, too_old: TooOld) -> Failure {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return too_old.failure };
         let request = subscription.request(self.config.stream_id, subscription_id);
+        subscription.trail.push(Frame::Floor(too_old.anchor));
         let authority =
             Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
         match judge_cursor_too_old(&request, &too_old.details, &authority) {
@@ -243,7 +246,7 @@ impl Engine {
 }
 
 /// Whether a session refused the cursor for its epoch (§12.2.2), whatever is still retained.
-fn is_behind_restarts(subscription: &Subscription, anchor: &HeldObject) -> bool {
+pub(super) fn is_behind_restarts(subscription: &Subscription, anchor: &HeldObject) -> bool {
     let (HeldObject::FastRetentionAnchor(anchor), Some(cursor)) = (anchor, subscription.boundary.cursor()) else {
         return false;
     };

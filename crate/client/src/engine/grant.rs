@@ -55,6 +55,10 @@ impl GrantRenewal {
         self.needed
     }
 
+    pub(super) const fn is_asked(&self) -> bool {
+        self.asked
+    }
+
     pub(super) fn wake_at(&self) -> Option<u64> {
         self.due_at_ms.filter(|_| !self.asked)
     }
@@ -211,6 +215,7 @@ impl Engine {
         if !grant.is_some_and(|grant| self.adopt_grant(grant, now_ms)) {
             self.not_renewed(now_ms);
         }
+        self.settle_doubts(now_ms);
         self.deliver_denials(now_ms);
         self.handle_channel(now_ms);
     }

@@ -15,6 +15,7 @@ use crate::event::{Connection, Event};
 use crate::failure::Failure;
 use crate::group::{Decision, GroupNews, GroupUpdate};
 use crate::subscription::SubscriptionState;
+use crate::trail::Frame;
 use crate::verifier::Verifier;
 use crate::work::{Told, Work};
 
@@ -138,8 +139,12 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let Some(Verifier::Group(verifier)) = &mut subscription.verifier else { return Ok(()) };
         let consumer = &mut subscription.consumer;
+        if let Work::Group(_, update) = &work {
+            subscription.trail.push_of_group(Frame::Group((**update).clone()));
+        }
         match work {
             Work::Delivery(delivery) => {
+                subscription.trail.push_of_group(Frame::Delivery(Rc::clone(&delivery)));
                 if verifier.handle_delivery(&delivery, &self.keys)? == Applied::Advanced {
                     consumer.leased(Rc::clone(&delivery));
                 }

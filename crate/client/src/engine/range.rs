@@ -27,6 +27,7 @@ use crate::catch_up::{Early, RangeStep, Reason, Target};
 use crate::event::Connection;
 use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
+use crate::trail::Trail;
 use crate::verifier::Verifier;
 use crate::work::{Told, TooOld, Work};
 use crate::{CommandId, Event, Failure, Start};
@@ -221,6 +222,12 @@ impl Engine {
             catch_up.may_skip &= matches!(page.entries.first(), Some(RangeEntry::Skip(_)));
         }
         let may_skip = catch_up.may_skip;
+        // A fast stream always has a signed object to start after. Without one, the session could start anywhere.
+        let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
+        let has_checkpoint = page.entries.iter().any(|entry| matches!(entry, RangeEntry::Checkpoint(_)));
+        if is_fast && is_last && page.end == RangeEnd::Done && !has_checkpoint {
+            return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into());
+        }
         if catch_up.expects_genesis {
             match page.entries.first() {
                 Some(RangeEntry::Transition(first)) if first.previous_lineage.is_none() => {
@@ -279,7 +286,10 @@ impl Engine {
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
             RangeStep::Skip(claim) => match &mut subscription.verifier {
-                Some(Verifier::Fast(verifier)) => verifier.handle_skip(claim, &self.keys)?,
+                Some(Verifier::Fast(verifier)) => {
+                    verifier.handle_skip(claim, &self.keys)?;
+                    subscription.trail = Trail::default();
+                }
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
             },
             RangeStep::Head(latest) => {
@@ -304,6 +314,14 @@ impl Engine {
                     self.work.push_front(Work::Range(id, Box::new(RangeStep::Join(head))));
                     self.write(key, passed.passage.into_admission(), passed.told);
                     return Ok(());
+                }
+                subscription.catch_up.joined_tail = match &subscription.verifier {
+                    Some(Verifier::Fast(verifier)) => verifier.state().tail,
+                    _ => None,
+                };
+                if subscription.boundary.revision().is_none() && !subscription.spec.is_fast() {
+                    // The lanes have no record, so every later opening must begin with their first ones.
+                    subscription.start = Start::First;
                 }
                 (subscription.catch_up.joined, subscription.catch_up.reason) = (Some((session, head)), Reason::None);
                 self.switch_source(key, now_ms);
@@ -423,16 +441,25 @@ impl Engine {
     }
 }
 
-/// Adjusts the verifier and the request of a subscription that opens at the start of an epoch, which no cursor names.
+/// Adjusts the verifier and the request of a subscription that opens where no cursor names: at the start of an epoch or
+/// of a standard stream. `is_hosted` says that the provider is known to be Remuda's.
 pub(super) fn prepare(
     subscription: &mut Subscription,
     request: &mut OpenSubscriptionRequest,
     range: Option<&RangeStart>,
     session: u64,
+    is_hosted: bool,
 ) {
     let Subscription { boundary, catch_up, verifier, .. } = subscription;
     let joined = catch_up.joined.take().filter(|(joined_in, _)| *joined_in == session).map(|(_, head)| head);
     catch_up.target = joined.map_or(Target::Pending, Target::At);
+    // Remuda's provider signs a floor instead of skipping expired records. CIP-39 does not require that of others.
+    let is_from_start = range.map_or(is_hosted || joined.is_some(), |start| !matches!(start, RangeStart::Last(_)));
+    if let Some(Verifier::Standard(verifier)) = verifier {
+        if is_from_start && boundary.revision().is_none() {
+            verifier.start_at_genesis();
+        }
+    }
     let (Some(Verifier::Fast(verifier)), SubscriptionSource::Fast(source)) = (verifier, &mut request.source) else {
         return;
     };
@@ -451,7 +478,7 @@ pub(super) fn prepare(
         }
         _ => return,
     };
-    let tail = boundary.tail();
+    let tail = boundary.tail().or(catch_up.joined_tail.filter(|_| range.is_none()));
     verifier.restart(FastState {
         broker_epoch: Some(broker_epoch),
         next_sequence: Some(0),

@@ -11,16 +11,15 @@ use remuda_wire::frame::ServerMessage;
 use remuda_wire::range::{RangeQuery, RangeStart};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::VersionOne;
+use remuda_wire::{Bytes32, VersionOne};
 
 use super::Engine;
 use crate::event::Event;
-use crate::group::GroupUpdate;
 use crate::recorder::Recorder;
 use crate::subscription::{Load, SubscriptionState};
 use crate::verifier::Verifier;
 use crate::work::Work;
-use crate::{CommandId, RangeAsker};
+use crate::{CommandId, Failure, RangeAsker};
 
 impl Engine {
     /// Begins a recording of at most `max_bytes` of what a subscription is sent. The one that is under way ends, told by
@@ -53,6 +52,13 @@ impl Engine {
         self.tell(Event::Recorded(recording));
     }
 
+    /// Attaches the evidence for a failure of the subscription's last frame.
+    pub(super) fn prove(&self, key: &PositionKey, failure: Failure) -> Failure {
+        let Some(subscription) = self.subscriptions.get(key) else { return failure };
+        let request = subscription.request(self.config.stream_id, Bytes32::ZERO);
+        subscription.trail.prove(failure, &self.config.context, request, &|view| self.keys.read_at(view).cloned())
+    }
+
     /// The recording of this subscription.
     pub(super) fn recorder_of(&mut self, key: &PositionKey) -> Option<&mut Recorder> {
         self.recorder.as_mut().filter(|(recorded, _)| recorded == key).map(|(_, recorder)| recorder)
@@ -68,16 +74,13 @@ impl Engine {
             return recorder.held((**transition).into());
         }
         if let Work::TooOld(subscription_id, too_old) = work {
-            recorder.cursor_too_old(*subscription_id, &too_old.details);
+            recorder.cursor_too_old(*subscription_id, &too_old.anchor);
         }
         recorder.frame(match work {
             Work::Delivery(delivery) => ServerMessage::Delivery((**delivery).clone()),
             Work::Checkpoint(checkpoint) => ServerMessage::Checkpoint((**checkpoint).clone()),
             Work::Adopt(_, transition) => ServerMessage::BrokerEpochTransition((**transition).clone()),
-            Work::Group(_, update) => match &**update {
-                GroupUpdate::Group(update) => ServerMessage::GroupState(update.clone()),
-                GroupUpdate::Record(update) => ServerMessage::DeliveryState(update.clone()),
-            },
+            Work::Group(_, update) => update.message(),
             // Not reached yet, or no frame.
             Work::Transition(..)
             | Work::Ended(..)

@@ -59,6 +59,10 @@ fn caught(lie: Lie, transports: Transports) {
         }
         let failures = world.failures(app.client);
         assert!(!failures.is_empty() && failures.iter().all(|code| code == lie.verdict()), "{lie:?}: {failures:?}");
+        if lie != Lie::ForeignHolder {
+            let (failure, _) = world.clients[app.client].engine.subscriptions()[&app.key].failure().expect("a failure");
+            super::lies::assert_evidence(failure);
+        }
         assert!(app.given.len() >= 3, "the honest deliveries were told: {:?}", app.given);
         let (given, position) = (app.given.len(), world.position(app.key).expect("honest receipts came first"));
         // Whoever comes back is lied to again, and the position does not move past the lie. Attempts and places in the queue are

@@ -1,11 +1,12 @@
 //! Every lie is caught with its code; what was honest before it is kept; F does not move by it.
 
 use clap::ValueEnum;
-use remuda_client::{Connection, Event, SubscriptionSpec, SubscriptionState};
+use remuda_client::{Connection, Event, Failure, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_position::outbox::OutboxState;
 use remuda_position::Boundary;
 use remuda_session::{Transport, Transports};
+use remuda_verify::audit::audit;
 use remuda_wire::frame::{ServerFrameBatch, ServerMessage};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::Bytes32;
@@ -13,6 +14,12 @@ use remuda_wire::Bytes32;
 use super::honest::three_lanes;
 use super::provider::settings;
 use super::world::{simulate, World};
+
+/// An audit of the failure's evidence finds the same fault, and no other.
+pub(super) fn assert_evidence(failure: &Failure) {
+    let report = audit(failure.evidence.as_ref().unwrap_or_else(|| panic!("{failure} has no evidence")));
+    assert_eq!(report.findings.iter().map(|it| it.refusal.code()).collect::<Vec<_>>(), [&failure.code]);
+}
 
 fn caught(lie: Lie) {
     [Transports::LongPoll, Transports::WebSocket].into_iter().for_each(|transports| caught_over(transports, lie));
@@ -39,6 +46,7 @@ fn caught_over(transports: Transports, lie: Lie) {
         assert!(!failures.is_empty() && failures.iter().all(|code| code == lie.verdict()), "{failures:?}");
         let (failure, _) = world.clients[client].engine.subscriptions()[&key].failure().expect("it is still there");
         assert_eq!((failure.code.as_str(), failure.rule.is_empty()), (lie.verdict(), false));
+        assert_evidence(failure);
         assert_eq!(world.clients[client].engine.subscriptions()[&key].waiting(), 0, "what waited is let go");
         // The honest batches were kept and told, nothing after them.
         let told = |world: &World| {

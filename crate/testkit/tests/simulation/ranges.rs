@@ -410,6 +410,9 @@ fn lies_in_pages_are_caught_in_both_directions() {
                 world.until_failed(client, key).await,
                 world.load_earlier(client, live, &spec, 12).expect_err("a lie"),
             ];
+            if failures[0].evidence.is_some() {
+                super::lies::assert_evidence(&failures[0]);
+            }
             for failure in failures {
                 let is_chain = ["verify/global-chain", "verify/lane-chain"].contains(&failure.code.as_str());
                 assert!(failure.code == lie.verdict() || !spec.is_fast() && is_chain, "{lie:?}: {failure}");

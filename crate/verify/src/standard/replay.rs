@@ -123,6 +123,10 @@ impl StandardReplay {
         Ok(receipt)
     }
 
+    pub(super) fn start_at_genesis(&mut self) {
+        self.state = StandardState::genesis(&self.config.context, &self.config.stream_id, &self.config.scope);
+    }
+
     /// The first record of the stream was seen: every lane that comes later begins at its genesis.
     pub(super) const fn begins_at_genesis(&mut self) {
         self.state.new_lanes = NewLanes::Genesis;

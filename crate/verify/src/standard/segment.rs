@@ -24,6 +24,12 @@ impl<R> StandardSubscription<R> {
         Self { start: replay.state().clone(), replay, records: Vec::new() }
     }
 
+    /// Requires the first receipt of each chain to name that chain's genesis. Call it before the first record.
+    pub fn start_at_genesis(&mut self) {
+        self.replay.start_at_genesis();
+        self.start = self.replay.state().clone();
+    }
+
     /// Takes one record with its receipt, and keeps `kept` of it.
     ///
     /// # Errors

@@ -124,6 +124,12 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
 }
 
+/// A time of JavaScript. A negative one is zero.
+#[allow(clippy::as_conversions, reason = "the cast saturates")]
+pub(crate) fn whole_ms(time_ms: f64) -> u64 {
+    time_ms as u64
+}
+
 fn owner_facts(facts: &JsValue) -> Result<OwnerFacts, JsValue> {
     let admin_keys = || texts(facts, "adminKeys")?.iter().map(|key| digest(key, "adminKeys")).collect();
     Ok(OwnerFacts {
@@ -131,6 +137,7 @@ fn owner_facts(facts: &JsValue) -> Result<OwnerFacts, JsValue> {
         delivery_class: if text(facts, "class")? == "fast" { DeliveryClass::Fast } else { DeliveryClass::Standard },
         rotation_key: optional_text(facts, "rotationKey")?.map(|key| digest(&key, "rotationKey")).transpose()?,
         admin_keys: optional(facts, "adminKeys").map(|_| admin_keys()).transpose()?,
+        expired_before_ms: optional(facts, "expiredBeforeMs").and_then(|time| time.as_f64()).map(whole_ms),
     })
 }
 

@@ -20,7 +20,7 @@ pub fn thrown(failure: &Failure) -> JsValue {
         // Setting a member of an error of our own cannot fail.
         drop(Reflect::set(&error, &name.to_js(), &value.to_js()));
     }
-    error.into()
+    with_evidence(error.into(), failure)
 }
 
 /// The `Error` of a store failure.
@@ -35,11 +35,20 @@ pub fn bad_argument(meaning: &str) -> JsValue {
 
 /// A failure as an event or a status carries it.
 pub fn failure_object(failure: &Failure, at_ms: u64) -> JsValue {
-    Builder::new()
+    let object = Builder::new()
         .with("code", &failure.code)
         .with("remedy", failure.remedy.name())
         .with("rule", &failure.rule)
         .with("meaning", &failure.meaning)
         .with_value("atMs", &time_ms(at_ms))
-        .build()
+        .build();
+    with_evidence(object, failure)
+}
+
+fn with_evidence(object: JsValue, failure: &Failure) -> JsValue {
+    if let Some(file) = &failure.evidence {
+        // Setting a member of an object of our own cannot fail.
+        drop(Reflect::set(&object, &"evidence".to_js(), &file[..].to_js()));
+    }
+    object
 }

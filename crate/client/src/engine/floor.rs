@@ -1,0 +1,108 @@
+//! A signed floor is only the provider's claim that records have expired. The owner's retention must explain it.
+//!
+//! ```text
+//! explained ──────────────────────────▶ provider/cursor-too-old, or a newcomer's gap
+//! else ──▶ ask the owner again ──▶ explained: the same; else client/unexplained-gap
+//! ```
+
+use remuda_position::{PositionKey, StreamPoint};
+use remuda_wire::audit::HeldObject;
+use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
+use remuda_wire::chain::Purpose;
+use remuda_wire::grant::Verb;
+
+use super::beginning::is_behind_restarts;
+use super::Engine;
+use crate::subscription::SubscriptionState;
+use crate::Failure;
+
+/// A floor that waits for the owner, who may have shortened the retention or deleted records since its last answer.
+#[derive(Debug)]
+pub(crate) struct Doubt {
+    /// The failure if the owner explains the floor.
+    failure: Failure,
+    /// The grant renewals to wait for.
+    renewals: u8,
+}
+
+impl Engine {
+    /// Takes [`crate::OwnerFacts::expired_before_ms`] from a later answer of the owner.
+    pub fn handle_expiry(&mut self, expired_before_ms: Option<u64>) {
+        if let Some(owner) = &mut self.keys.owner {
+            owner.expired_before_ms = expired_before_ms;
+        }
+    }
+
+    /// Continues after the provider refused a subscription's cursor with `failure`.
+    pub(super) fn meet_floor(&mut self, key: PositionKey, failure: Failure, now_ms: u64) -> Result<(), Failure> {
+        if !self.config.renews_grant || !self.is_unexplained(&key) {
+            return self.settle_floor(key, failure, now_ms);
+        }
+        // An answer that is already on its way may be older than the floor.
+        let renewals = if self.renewal.is_asked() { 2 } else { 1 };
+        let left = self.detach(key);
+        if let Some(subscription) = self.subscriptions.get_mut(&key) {
+            (subscription.state, subscription.doubt) = (SubscriptionState::Opening, Some(Doubt { failure, renewals }));
+        }
+        self.close_at_provider([left], now_ms);
+        self.renew_at(now_ms, now_ms);
+        Ok(())
+    }
+
+    /// The owner has answered a renewal.
+    pub(super) fn settle_doubts(&mut self, now_ms: u64) {
+        for doubt in self.subscriptions.values_mut().filter_map(|it| it.doubt.as_mut()) {
+            doubt.renewals = doubt.renewals.saturating_sub(1);
+        }
+        while let Some((key, Doubt { failure, .. })) =
+            self.subscriptions.iter_mut().find_map(|(key, it)| Some((*key, it.doubt.take_if(|it| it.renewals == 0)?)))
+        {
+            if let Err(failure) = self.settle_floor(key, failure, now_ms) {
+                self.subscription_failed(key, failure, now_ms);
+            }
+        }
+        if self.subscriptions.values().any(|it| it.doubt.is_some()) {
+            self.renew_at(now_ms, now_ms);
+        }
+    }
+
+    fn settle_floor(&mut self, key: PositionKey, failure: Failure, now_ms: u64) -> Result<(), Failure> {
+        if self.is_unexplained(&key) {
+            return Err(self.prove(&key, Failure::unexplained_gap()));
+        }
+        if !self.is_main() || !self.subscriptions.get(&key).is_some_and(|it| it.is_newcomer && it.floor.is_some()) {
+            return Err(failure);
+        }
+        self.leave(key, now_ms);
+        self.accept_gap(key, now_ms);
+        Ok(())
+    }
+
+    fn is_main(&self) -> bool {
+        self.keys.stream().is_some_and(|stream| stream.purpose == Purpose::Main)
+    }
+
+    /// Whether the subscription's floor covers a record that is too young to have expired.
+    fn is_unexplained(&self, key: &PositionKey) -> bool {
+        let Some(limit_ms) = self.keys.owner.as_ref().and_then(|owner| owner.expired_before_ms) else { return false };
+        // An internal subscription reports its gaps through its appends.
+        let Some(it) = self.subscriptions.get(key).filter(|it| self.is_main() && !it.is_internal()) else {
+            return false;
+        };
+        let Some(anchor) = it.floor.as_ref().map(|floor| &**floor.anchor()) else { return false };
+        let floor = match anchor {
+            // Without REPLAY there are no range reads, and a session serves no cursor from before two restarts.
+            _ if is_behind_restarts(it, anchor) && !self.config.grant.verbs.contains(Verb::Replay) => return false,
+            HeldObject::FastRetentionAnchor(it) => (it.broker_epoch, it.first_retained_sequence),
+            HeldObject::StandardRetentionAnchor(it) => (0, it.first_retained_sequence),
+            _ => return false,
+        };
+        let (at, committed_ms) = match self.receipts.get(key).and_then(|receipts| receipts.last()) {
+            Some(HeldObject::CheckpointReceipt(it)) => (StreamPoint::before_batch(it), it.committed_at_ms),
+            Some(HeldObject::AppendReceipt(it)) => (StreamPoint::before(it.record_id), it.committed_at_ms),
+            _ => (StreamPoint::START, 0),
+        };
+        let committed_ms = committed_ms.min(self.clock.our_ms(committed_ms)).saturating_sub(MAX_CLOCK_SKEW_MS);
+        limit_ms == 0 || (at.broker_epoch, at.next_sequence) < floor && committed_ms >= limit_ms
+    }
+}

@@ -1,0 +1,196 @@
+//! The last frames of a subscription, so that a failure can carry an audit file that shows it.
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use remuda_wire::audit::HeldObject;
+use remuda_wire::chain::BrokerState;
+use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
+use remuda_wire::context::{FinalizedView, SigningContext};
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::frame::ServerMessage;
+use remuda_wire::record::{FastRecordId, StandardRecordId};
+use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
+use remuda_wire::scope::LaneScope;
+use remuda_wire::transition::BrokerEpochTransition;
+use remuda_wire::{Bytes32, ProviderEpoch, Signed};
+
+use crate::group::GroupUpdate;
+use crate::recorder::Recorder;
+use crate::Failure;
+
+/// A larger file is not kept. It travels with every status of its subscription.
+const MAX_FILE_BYTES: usize = 4 << 20;
+/// The lanes of a standard stream whose last record is remembered.
+const MAX_LANES: usize = 16;
+/// The last frames of a group that are remembered.
+const MAX_GROUP_FRAMES: usize = 32;
+
+/// Something that the provider sent to a subscription.
+#[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "a batch has one checkpoint")]
+pub(crate) enum Frame {
+    Delivery(Rc<RecordDelivery>),
+    Checkpoint(CheckpointFrame),
+    Transition(BrokerEpochTransition),
+    Group(GroupUpdate),
+    /// The anchor of a refused cursor.
+    Floor(HeldObject),
+}
+
+/// Finds the chain read at a view. `None` asks for the latest.
+pub(crate) type Reads<'a> = &'a dyn Fn(Option<&FinalizedView>) -> Option<BrokerState>;
+
+/// The verified objects that the next frames must link to, and the frames since.
+#[derive(Debug, Default)]
+pub(crate) struct Trail {
+    checkpoint: Option<CheckpointReceipt>,
+    /// The last record of each recent lane of a standard stream, oldest first.
+    records: Vec<Rc<RecordDelivery>>,
+    /// The receipt of a group that precedes `frames`.
+    group_receipt: Option<Bytes32>,
+    frames: Vec<Frame>,
+}
+
+impl Trail {
+    /// The subscription opens with this request. `durable` is the last receipt that it stored.
+    pub(crate) fn open(&mut self, request: &OpenSubscriptionRequest, durable: Option<&HeldObject>) {
+        self.frames.clear();
+        match &request.source {
+            SubscriptionSource::Fast(source) => {
+                let durable = if let Some(HeldObject::CheckpointReceipt(it)) = durable { Some(*it) } else { None };
+                let is_at_cursor = |it: &CheckpointReceipt| source.after == Some(end_of(it));
+                self.checkpoint = self.checkpoint.filter(is_at_cursor).or(durable.filter(is_at_cursor));
+            }
+            SubscriptionSource::StandardReplay(source) => {
+                self.records.retain(|it| source.after.is_some_and(|after| it.record_id.sequence() <= after.sequence));
+            }
+            SubscriptionSource::StandardGroup(_) | SubscriptionSource::DeadLetters(_) => {
+                self.group_receipt = request.after_group_receipt;
+            }
+        }
+    }
+
+    /// Call it before the frame is verified.
+    pub(crate) fn push(&mut self, frame: Frame) {
+        self.frames.push(frame);
+    }
+
+    /// As [`Self::push`], for a group. Its rules span many frames, so verified ones stay.
+    pub(crate) fn push_of_group(&mut self, frame: Frame) {
+        if self.frames.len() >= MAX_GROUP_FRAMES {
+            self.group_receipt = match self.frames.remove(0) {
+                Frame::Delivery(record) => record.delivery_state_receipt.as_ref().map(Signed::digest),
+                Frame::Group(update) => Some(update.receipt().digest()),
+                _ => None,
+            };
+        }
+        self.push(frame);
+    }
+
+    /// The last frame was verified. A checkpoint or a record with a receipt makes the frames before it needless.
+    pub(crate) fn accept(&mut self) {
+        match self.frames.last() {
+            Some(Frame::Checkpoint(frame)) => self.checkpoint = Some(frame.receipt),
+            Some(Frame::Delivery(record)) if record.append_receipt.is_some() => {
+                self.records.retain(|it| it.header.lane_id != record.header.lane_id);
+                self.records.drain(..self.records.len().saturating_sub(MAX_LANES - 1));
+                self.records.push(Rc::clone(record));
+            }
+            _ => return,
+        }
+        self.frames.clear();
+    }
+
+    /// Attaches an audit file to a failure of the last frame, if the frames are enough to show it.
+    pub(crate) fn prove(
+        &self,
+        failure: Failure,
+        context: &SigningContext,
+        request: OpenSubscriptionRequest,
+        reads: Reads<'_>,
+    ) -> Failure {
+        let file = self.file(&failure.code, context, request, reads);
+        Failure { evidence: file.map(Into::into), ..failure }
+    }
+
+    fn file(
+        &self,
+        code: &str,
+        context: &SigningContext,
+        mut request: OpenSubscriptionRequest,
+        reads: Reads<'_>,
+    ) -> Option<Vec<u8>> {
+        let (mut checkpoint, mut record) = (None, None);
+        match (&mut request.source, self.frames.last()?) {
+            // The anchor is judged by the request's own cursor.
+            (_, Frame::Floor(_)) => {}
+            (SubscriptionSource::Fast(source), _) => {
+                checkpoint = if needs_predecessor(code) { Some(self.checkpoint?) } else { None };
+                source.after = checkpoint.as_ref().map(end_of);
+            }
+            (SubscriptionSource::StandardReplay(source), Frame::Delivery(failed)) if needs_predecessor(code) => {
+                let lane = Some(failed.header.lane_id).filter(|_| code == "verify/lane-chain");
+                source.scope = lane.map_or_else(|| source.scope.clone(), LaneScope::Exact);
+                record = self.records.iter().rfind(|it| source.scope.contains(&it.header.lane_id));
+                // Only the start of the stream is a predecessor that an audit knows by itself.
+                if record.is_none() && source.after.is_some() {
+                    return None;
+                }
+                let before = record.and_then(|it| it.record_id.sequence().checked_sub(1));
+                source.after = before.map(|sequence| StandardRecordId { provider_epoch: ProviderEpoch, sequence });
+            }
+            // An audit does not know who asked for a lease.
+            (SubscriptionSource::StandardGroup(_), _) if code == "verify/holder" => return None,
+            (SubscriptionSource::StandardGroup(_), _) => request.after_group_receipt = self.group_receipt,
+            _ => {}
+        }
+        let mut recorder = Recorder::new(MAX_FILE_BYTES);
+        let read = |recorder: &mut Recorder, view| reads(view).into_iter().for_each(|it| recorder.chain_read(it));
+        read(&mut recorder, None);
+        if let Some(receipt) = &checkpoint {
+            read(&mut recorder, Some(&receipt.served_at));
+            recorder.held((*receipt).into());
+        }
+        recorder.subscription(&request);
+        let record = record.map(|it| Frame::Delivery(Rc::clone(it)));
+        for frame in record.iter().chain(&self.frames) {
+            for view in frame.served_at().into_iter().flatten() {
+                read(&mut recorder, Some(view));
+            }
+            match frame {
+                Frame::Delivery(it) => recorder.frame(ServerMessage::Delivery((**it).clone())),
+                Frame::Checkpoint(it) => recorder.frame(ServerMessage::Checkpoint(it.clone())),
+                Frame::Transition(it) => recorder.frame(ServerMessage::BrokerEpochTransition(*it)),
+                Frame::Group(update) => recorder.frame(update.message()),
+                Frame::Floor(anchor) => recorder.cursor_too_old(request.subscription_id, anchor),
+            }
+        }
+        Some(recorder.finish(context, request.stream_id)).filter(|it| it.is_complete).map(|it| it.file)
+    }
+}
+
+impl Frame {
+    fn served_at(&self) -> [Option<&FinalizedView>; 2] {
+        match self {
+            Self::Delivery(record) => [
+                record.append_receipt.as_ref().map(|receipt| &receipt.served_at),
+                record.delivery_state_receipt.as_ref().map(|receipt| &receipt.served_at),
+            ],
+            Self::Checkpoint(frame) => [Some(&frame.receipt.served_at), None],
+            Self::Transition(transition) => [Some(&transition.served_at), None],
+            Self::Group(update) => [Some(&update.receipt().served_at), None],
+            Self::Floor(anchor) => [Some(anchor.signed().served_at()), None],
+        }
+    }
+}
+
+const fn end_of(receipt: &CheckpointReceipt) -> FastRecordId {
+    FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: receipt.broker_epoch, sequence: receipt.last_sequence }
+}
+
+/// Whether a frame with this fault is false only after the object that preceded it.
+fn needs_predecessor(code: &str) -> bool {
+    let parts = ["-chain", "/checkpoint-", "/transition-", "/epoch-", "/stale-", "/record-order"];
+    parts.iter().any(|part| code.contains(part))
+}

@@ -1,0 +1,215 @@
+/** A provider that leaves records out: in a backward page, at the start of a lane, or behind a floor. */
+import { fieldsOf, integer } from "../lies/layout.js";
+import { put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const DAY_MS = 86_400_000;
+const UNEXPLAINED = "client/unexplained-gap";
+
+/** `page` changes the entries of each range page, and `frame` says whether a record's frame passes. */
+function startLying(world, { provider }) {
+  const lies = { page: null, frame: null };
+  world.network.wrap(provider.url, (server) => ({
+    async fetch(request, from) {
+      const response = await server.fetch(request, from);
+      if (!lies.page || !request.url.includes("/range") || !response.ok) return response;
+      const body = Buffer.from(await response.arrayBuffer());
+      const { start, elements } = fieldsOf("RangePage", body).find(({ path }) => path === "RangePage.entries");
+      const entries = lies.page(elements.map((from, index) => body.subarray(from, elements[index + 1])));
+      return new Response(Buffer.concat([body.subarray(0, start), integer(entries.length, 4), ...entries]));
+    },
+    socket(request, client, from) {
+      const isRecord = (frame: Buffer) =>
+        frame[0] === 1 &&
+        fieldsOf("ServerMessage", frame.subarray(1)).some(({ path }) => path === "RecordDelivery.payload");
+      const send = (bytes: Uint8Array) => {
+        const frame = Buffer.from(bytes);
+        if (!lies.frame || !isRecord(frame) || lies.frame(frame)) client.send(bytes);
+      };
+      return server.socket(request, { send, close: (code) => client.close(code) }, from);
+    },
+  }));
+  return lies;
+}
+
+async function read(client, options = {}) {
+  const view = { shown: [], skipped: [], failures: [], error: null, chat: null };
+  client.addEventListener("failure", ({ detail }) => view.failures.push(detail.failure.code));
+  view.chat = await client.messages("chat", { onSkip: ({ reason }) => view.skipped.push(reason), ...options });
+  const run = async () => {
+    for await (const { data } of view.chat) view.shown.push(data);
+  };
+  run().catch((error) => Object.assign(view, { error }));
+  return view;
+}
+
+async function write(client, ...numbers: number[]) {
+  for (const number of numbers) await put(client, `${number}`);
+}
+
+/** Makes the provider prune everything. An owner with another state stands for its dishonest operator. */
+async function prune(world, team, admin?) {
+  const { deliveryClass } = (await team.admin.read()).stream;
+  const by =
+    admin ?? (await team.server.imports.admin.createStream({ ...team.owner, class: deliveryClass, state: undefined }));
+  await by.configure({ retentionMs: 60_000, idempotencyHorizonMs: 60_000 });
+  await world.sleep(180_000);
+  await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
+}
+
+/** Every ordered choice of distinct entries. */
+const arrangements = (all: number[]): number[][] => [
+  [],
+  ...all.flatMap((first) => arrangements(all.filter((it) => it !== first)).map((rest) => [first, ...rest])),
+];
+
+for (const kind of ["fast", "standard"] as const) {
+  test(`no arrangement of a backward page leaves a hole in a ${kind} chat`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const lies = startLying(world, team);
+    await write(await team.join("writer"), 0, 1, 2, 3, 4);
+    const reader = await team.join("reader");
+    const count = kind === "fast" ? 2 : 3;
+    const outcomes = new Set();
+    for (const order of arrangements([0, 1, 2, 3])) {
+      const chat = await reader.messages<number>("chat", { from: { last: 1 } });
+      for await (const _ of chat) break;
+      lies.page = (entries) => {
+        expect(entries).toHaveLength(4);
+        lies.page = null;
+        return order.map((index) => entries[index]);
+      };
+      const earlier = await chat.loadEarlier(count).then(
+        (messages) => messages.map(({ data }) => data),
+        ({ code }) => void expect(code).toMatch(/^(verify|protocol)\/|unexplained-gap/),
+      );
+      if (earlier) expect(earlier, `${order}`).toEqual([0, 1, 2, 3].slice(4 - earlier.length));
+      outcomes.add(earlier?.length);
+      await world.sleep(100);
+      await chat.subscription.remove();
+    }
+    expect(outcomes).toContain(count).toContain(undefined);
+    // Only a standard stream's receipts show that an empty page is false.
+    if (kind === "standard") expect(outcomes).not.toContain(0);
+  });
+
+  for (const retentionMs of [Infinity, DAY_MS])
+    test(`a floor fails a ${kind} chat that keeps records for ${retentionMs} ms`, async (world) => {
+      const team = await startTeam(world, { class: kind, config: { retentionMs } });
+      const writer = await team.join("writer");
+      await write(writer, 0, 1);
+      await prune(world, team);
+      await write(writer, 2);
+      const view = await read(await team.join("reader"));
+      await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
+      expect(view).toMatchObject({ shown: [], skipped: [], failures: [UNEXPLAINED] });
+      expect(view.error.evidence.length).toBeGreaterThan(0);
+
+      await view.chat.subscription.acceptGap();
+      for await (const { data } of view.chat) if (data === 2) break;
+      expect(view.skipped).toEqual(["gap"]);
+    });
+
+  test(`a floor over a young record fails a ${kind} chat that is older than its retention`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retentionMs: DAY_MS } });
+    await world.skip(2 * DAY_MS);
+    const [writer, reader] = await Promise.all([team.join("writer"), team.join("reader")]);
+    await write(writer, 0);
+    for await (const _ of await reader.messages("chat")) break;
+    await world.sleep(1_000);
+    await write(writer, 1);
+    await prune(world, team);
+    const view = await read(reader);
+    await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
+  });
+
+  test(`an open ${kind} client learns that the owner has shortened the retention meanwhile`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retentionMs: Infinity } });
+    const [writer, reader, pager] = await Promise.all(["writer", "reader", "pager"].map((user) => team.join(user)));
+    await write(writer, 0);
+    await prune(world, team, team.admin);
+    await team.admin.configure({ retentionMs: Infinity });
+    await write(writer, 1);
+    const [view, latest] = [await read(reader), await read(pager, { from: { last: 1 } })];
+    await world.eventually(() => expect([view.shown, latest.shown]).toEqual([[1], [1]]));
+    expect(view).toMatchObject({ skipped: ["gap"], failures: [], error: null });
+    expect(await latest.chat.loadEarlier()).toEqual([]);
+  });
+
+  test(`the evidence of a record that is withheld from a ${kind} chat survives a reload`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const lies = startLying(world, team);
+    const [writer, device] = [await team.join("writer"), team.device("reader")];
+    await write(writer, 0);
+    let tab = device.open();
+    const view = await read(await tab.imports.remuda.connect(team.url));
+    await world.eventually(() => expect(view.shown).toEqual([0]));
+    await view.chat.subscription.caughtUp();
+    lies.frame = (frame) => !frame.includes("12345");
+    await Promise.all([12345, 2].map((number) => writer.append({ lane: "chat", payload: `${number}` })));
+    const code = kind === "fast" ? "verify/lane-count" : "verify/lane-chain";
+    await world.eventually(() => expect(view.error).toMatchObject({ code }));
+    await world.sleep(100);
+
+    lies.frame = null;
+    tab = await tab.reload();
+    const kept = await (await tab.imports.remuda.connect(team.url)).evidence();
+    expect(kept.map((failure) => failure.code)).toEqual([code]);
+    expect([...kept[0].evidence]).toEqual([...view.error.evidence]);
+    const report = await team.node.imports.verify.audit(Uint8Array.from(kept[0].evidence));
+    expect(report.findings.map((finding) => finding.code)).toEqual([code]);
+    expect(report.signatures).toBeGreaterThan(0);
+
+    await tab.imports.remuda.signOut();
+    expect(await (await tab.imports.remuda.connect(team.url)).evidence()).toEqual([]);
+  });
+}
+
+test("deleting a document at once explains the gap in a chat", async (world) => {
+  const team = await startTeam(world);
+  const [writer, reader] = await Promise.all([team.join("writer"), team.join("reader")]);
+  await write(writer, 0);
+  await team.open(writer, "plan").type("A plan").whenArchived();
+  await team.admin.deleteDocument("plan", { now: true });
+  await write(writer, 1);
+  const view = await read(reader);
+  await world.eventually(() => expect(view).toMatchObject({ shown: [1], skipped: ["gap"], failures: [] }));
+});
+
+for (const from of ["start", "now", { last: 5 }])
+  test(`the first record of an empty lane must be its first, from ${JSON.stringify(from)}`, async (world) => {
+    const team = await startTeam(world, { class: "standard" });
+    const lies = startLying(world, team);
+    const writer = await team.join("writer");
+    await put(writer, "elsewhere", "other");
+    const view = await read(await team.join("reader"), { from });
+    await view.chat.subscription.caughtUp();
+    lies.frame = (frame) => frame.includes("54321");
+    await write(writer, 0, 54321);
+    await world.eventually(() => expect(view.error).toMatchObject({ code: "verify/lane-chain" }));
+    expect(view.shown).toEqual([]);
+  });
+
+test("a page cannot drop the start of a lane, alone or among others", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const lies = startLying(world, team);
+  const writer = await team.join("writer");
+  for (const lane of ["other", "first", "chat"]) await put(writer, "0", lane);
+  await write(writer, 1);
+  lies.page = (entries) => entries.toSpliced(-2, 1);
+  for (const lanes of [["chat"], ["first", "chat"]]) {
+    const subscription = (await team.join("reader")).subscribe({ lanes });
+    expect(await refusal(subscription.caughtUp())).toMatch(/^verify\/lane-chain/);
+  }
+});
+
+test("a reader of an empty lane gets the records that were written while it was disconnected", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const { imports, link } = world.process("reader");
+  const view = await read(await imports.remuda.connect(team.url, { token: "reader" }), { from: "now" });
+  await view.chat.subscription.caughtUp();
+  link.cut();
+  await write(await team.join("writer"), 0, 1);
+  link.restore();
+  await world.eventually(() => expect(view.shown).toEqual([0, 1]));
+});
