@@ -396,9 +396,10 @@ function describeUsage(usage: StreamUsage & { name: string | undefined }): strin
   if (problem) return `The stream ${label(usage)} is ${status}: ${quoted(problem)}`;
   const size = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   return [
-    `The stream ${label(usage)} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
+    `The stream ${usage.streamId} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
     `  Of ${size(usage.limitBytes)} each, records use ${size(usage.recordBytes)}, snapshots ${size(usage.snapshotBytes)},`,
     `  the archive ${size(usage.archiveBytes)}, files ${size(usage.fileBytes)} and bookkeeping ${size(usage.bookkeepingBytes)}.`,
+    ...(usage.name === undefined ? [] : [`  It belongs to ${quoted(usage.name)}.`]),
   ].join("\n");
 }
 
