@@ -5,7 +5,7 @@
 //! ```
 //! The open batch stays locked while it commits: no provisional answer is given past a threshold that was reached.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -29,6 +29,7 @@ use crate::lane_index::{self, Place};
 use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
+use crate::retries::{self, RetryKey};
 
 /// Batches kept in memory: a live subscriber never reads the store.
 const CACHED_BATCHES: usize = 64;
@@ -43,6 +44,8 @@ struct Provisional {
     first_sequence: u64,
     records: Vec<StoredRecord>,
     authors: Vec<Member>,
+    /// The sequences of those that may be retried.
+    retries: BTreeMap<RetryKey, u64>,
     /// Their charge to the records budget.
     bytes: u64,
 }
@@ -128,10 +131,45 @@ impl Broker {
         record: StoredRecord,
         author: Member,
     ) -> Result<(FastRecordId, DurableWatermark), Refusal> {
+        let (mut open, head) = self.room().await?;
+        Ok(self.accept(&mut open, &head, record, author))
+    }
+
+    /// As [`Self::append`], but a record whose key is known gets the id of its first copy. `admit` judges only a new record.
+    pub(crate) async fn append_once(
+        &self,
+        record: StoredRecord,
+        author: Member,
+        key: Option<RetryKey>,
+        admit: impl FnOnce(&StoredRecord) -> anyhow::Result<Result<(), Refusal>>,
+    ) -> anyhow::Result<Result<(FastRecordId, DurableWatermark), Refusal>> {
+        let (mut open, head) = match self.room().await {
+            Ok(room) => room,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        if let Some(id) = key.map(|key| self.first_copy(&head, key)).transpose()?.flatten() {
+            return Ok(Ok((id, self.watermark_of(id.broker_epoch)?)));
+        }
+        Ok(admit(&record)?.map(|()| {
+            let (id, watermark) = self.accept(&mut open, &head, record, author);
+            self.provisional().retries.extend(key.map(|key| (key, id.sequence)));
+            (id, watermark)
+        }))
+    }
+
+    fn first_copy(&self, head: &Head, key: RetryKey) -> anyhow::Result<Option<FastRecordId>> {
+        let Some(sequence) = self.provisional().retries.get(&key).copied() else {
+            return retries::find(&*self.env.store, key);
+        };
+        Ok(Some(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: head.epoch, sequence }))
+    }
+
+    /// Locks the open batch once it has room for a record.
+    async fn room(&self) -> Result<(tokio::sync::MutexGuard<'_, OpenBatch>, Head), Refusal> {
         let closing = || Refusal::new(Code::Backpressure, "the provider is closing");
         let mut head = self.head.subscribe();
         loop {
-            let mut open = self.open.lock().await;
+            let open = self.open.lock().await;
             if open.closed {
                 return Err(closing());
             }
@@ -140,20 +178,29 @@ impl Broker {
             }
             let current = head.borrow_and_update().clone();
             if self.provisional().records.len() < self.batch_limit() {
-                let sequence = self.push(&current, record, author);
-                open.opened_at_ms.get_or_insert_with(|| self.env.now_ms());
-                self.changed.notify_one();
-                if Arc::strong_count(&self.tails) > 1 {
-                    self.env.signal.raise();
-                }
-                let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: current.epoch, sequence };
-                return Ok((id, self.watermark(&current)));
+                return Ok((open, current));
             }
             drop(open);
             if head.changed().await.is_err() {
                 return Err(closing());
             }
         }
+    }
+
+    fn accept(
+        &self,
+        open: &mut OpenBatch,
+        head: &Head,
+        record: StoredRecord,
+        author: Member,
+    ) -> (FastRecordId, DurableWatermark) {
+        let sequence = self.push(head, record, author);
+        open.opened_at_ms.get_or_insert_with(|| self.env.now_ms());
+        self.changed.notify_one();
+        if Arc::strong_count(&self.tails) > 1 {
+            self.env.signal.raise();
+        }
+        (FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: head.epoch, sequence }, self.watermark(head))
     }
 
     /// Takes a record into the open batch, under the next sequence.
@@ -241,9 +288,9 @@ impl Broker {
         event: Option<StoredRecord>,
         with: impl FnOnce(&Transaction<'_>, FastRecordId) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
-        let (mut records, authors) = {
+        let (mut records, authors, keys) = {
             let provisional = self.provisional();
-            (provisional.records.clone(), provisional.authors.clone())
+            (provisional.records.clone(), provisional.authors.clone(), provisional.retries.clone())
         };
         records.extend(event);
         let head = self.head.borrow().clone();
@@ -253,6 +300,9 @@ impl Broker {
             let Place { epoch, sequence } = Place::of(&batch.receipt);
             let done = self.env.store.write(|transaction| {
                 batches::put(transaction, &batch.receipt, &batch.records);
+                for (key, sequence) in keys {
+                    retries::add(transaction, key, (epoch, sequence), batch.receipt.committed_at_ms);
+                }
                 let authors = authors.into_iter().chain([Member::NOBODY]);
                 lane_index::add(transaction, Place { epoch, sequence }, batch.records.iter().zip(authors))?;
                 with(transaction, FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: epoch, sequence })

@@ -9,7 +9,7 @@ use remuda_wire::frame::ServerMessage;
 use remuda_wire::request::{AuthenticatedRequest, RequestBody};
 use remuda_wire::response::{Response, ResponseBody, SubscriptionState};
 use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionOpened};
-use remuda_wire::{pipelining, Bytes32, ProviderEpoch};
+use remuda_wire::{pipelining, retries, Bytes32, ProviderEpoch};
 use tokio::sync::watch;
 
 use crate::broker::Broker;
@@ -55,7 +55,7 @@ pub struct Options {
     pub slow_consumer: Duration,
     /// How long replaced snapshots, and the records that a snapshot covers, are kept. In milliseconds.
     pub history_ms: u64,
-    /// Whether WebSocket sessions offer pipelined appends.
+    /// Whether sessions offer the extensions of appends: retries on a fast stream, and pipelining on a WebSocket.
     pub pipelining: bool,
 }
 
@@ -161,8 +161,11 @@ impl Exchange {
     pub(crate) fn challenge(&self, open: OpenSession, transport: Transport) -> anyhow::Result<ServerMessage> {
         let request_id = open.request_id;
         let mut session_id = random32()?;
-        if self.options.pipelining && transport == Transport::WebSocket {
-            session_id = pipelining::offer(session_id);
+        if self.options.pipelining {
+            session_id = retries::offer(session_id);
+            if transport == Transport::WebSocket {
+                session_id = pipelining::offer(session_id);
+            }
         }
         Ok(match self.open_session(open, (session_id, random32()?)) {
             Ok(challenge) => ServerMessage::SessionChallenge(challenge),
@@ -281,7 +284,7 @@ impl Exchange {
     /// Performs an admitted request. Over a persistent connection credit is granted here and waits for nothing.
     async fn perform(&self, body: RequestBody, session: &Session, state: &mut SessionState) -> anyhow::Result<Staged> {
         let answer = match body {
-            RequestBody::Append(body) => return self.append(body, false, session, state).await,
+            RequestBody::Append(body) => return self.append(body, session, state).await,
             RequestBody::OpenSubscription(body) => {
                 self.open_subscription(&body, session, state)?.map(ResponseBody::OpenSubscription)
             }

@@ -38,6 +38,7 @@ pub mod quota;
 pub mod range;
 pub mod record;
 pub mod refusal;
+mod retries;
 pub mod session;
 pub mod signal;
 pub mod signer;

@@ -107,7 +107,20 @@ impl Keyring {
     /// `encryption/payload-too-large` when the sealed payload is above the protocol's limit.
     pub fn seal(&self, request: AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
         let newest = || self.keys.keys().next_back().copied();
-        let generation = self.active.or_else(newest).ok_or_else(no_key)?;
+        self.seal_under(self.active.or_else(newest).ok_or_else(no_key)?, request, nonce)
+    }
+
+    /// As [`Keyring::seal`], but under the newest key while that of the active generation is still to come.
+    /// Use it only for an outbox that seals its entries anew before it sends them.
+    ///
+    /// # Errors
+    /// Those of [`Keyring::seal`].
+    pub fn seal_to_store(&self, request: AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
+        let newest = *self.keys.keys().next_back().ok_or_else(no_key)?;
+        self.seal_under(self.active.map_or(newest, |active| active.min(newest)), request, nonce)
+    }
+
+    fn seal_under(&self, generation: u64, request: AppendRequest, nonce: Bytes24) -> Result<AppendRequest, Failure> {
         let key = self.sealing_key(generation)?;
         let mut request = AppendRequest { encryption_generation: generation, nonce, ..request };
         let sealed = seal_payload(key, &request.header(), &request.payload).map_err(|_| too_large())?;

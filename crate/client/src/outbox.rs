@@ -127,6 +127,8 @@ pub(crate) struct Outbox {
     /// The latest verified checkpoint: it precedes whatever is sent from now on.
     checkpoint: Option<CheckpointEnd>,
     pub(crate) sharing: Sharing,
+    /// How long the provider remembers a fast append, if the latest session offers retries (`spec/RETRIES.md`).
+    pub(crate) remembered_ms: Option<u64>,
     /// The rules that the queued entries were last checked against.
     rules: Option<Rules>,
     /// The provider's clock at that check.
@@ -158,6 +160,7 @@ impl Outbox {
             last_batch_ms: 0,
             checkpoint: None,
             sharing: Sharing::default(),
+            remembered_ms: None,
             rules: None,
             provider_ms: 0,
             held_lanes: Vec::new(),

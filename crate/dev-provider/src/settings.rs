@@ -118,7 +118,7 @@ pub struct Settings {
     /// Serve no range reads, as a provider that implements only CIP-39.
     #[arg(long)]
     pub no_ranges: bool,
-    /// Offer no pipelined appends, as a provider that implements only CIP-39.
+    /// Offer no pipelined appends and no retries on a fast stream, as a provider that implements only CIP-39.
     #[arg(long)]
     pub no_pipelining: bool,
     /// Bytes of blobs that the application's service keeps, all together.

@@ -200,7 +200,11 @@ impl Client {
     /// # Errors
     /// An `encryption/…` or a `store/…`.
     pub async fn enqueue(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {
-        Ok(self.appends.enqueue(&self.store, self.outbox_key(), (self.seal(append)?, order)).await?)
+        let request = match self.keyring().filter(|_| self.stale_appends == StalePolicy::Reseal) {
+            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), Bytes24(random()?))?,
+            None => self.seal(append)?,
+        };
+        Ok(self.appends.enqueue(&self.store, self.outbox_key(), (request, order)).await?)
     }
 
     /// The key of this stream's outbox in the store.

@@ -59,6 +59,7 @@ pub mod remedy;
 pub mod request;
 pub mod response;
 pub mod retention;
+pub mod retries;
 pub mod scope;
 pub mod session;
 pub mod signed;

@@ -17,6 +17,7 @@ use crate::log::check_generation;
 use crate::quota::{Budget, Member};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
+use crate::retries;
 use crate::session::{Session, SessionState};
 
 impl Exchange {
@@ -31,7 +32,7 @@ impl Exchange {
         if let Err(refusal) = state.pipeline.check(position) {
             return Ok((Err(refusal), None));
         }
-        let staged = self.append(body, true, session, state).await?;
+        let staged = self.append(body, session, state).await?;
         if staged.0.is_ok() {
             state.pipeline.accepted(position);
         }
@@ -41,14 +42,12 @@ impl Exchange {
     pub(super) async fn append(
         &self,
         body: AppendRequest,
-        is_pipelined: bool,
         session: &Session,
         state: &mut SessionState,
     ) -> anyhow::Result<Staged> {
         let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
-        let admitted = self
-            .check_append(&body, is_pipelined, session)
-            .and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
+        let admitted =
+            self.check_append(&body, session).and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
         match admitted {
             Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
             Ok(DeliveryClass::Standard) => {
@@ -63,26 +62,33 @@ impl Exchange {
     }
 
     async fn append_fast(&self, body: AppendRequest, member: Member) -> anyhow::Result<Result<AppendResult, Refusal>> {
-        let (store, limit) = (&*self.env.store, self.env.limit());
-        let pending = self.broker.provisional_bytes();
-        // The last message may be larger than the room that is left.
-        let room = limit.saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
-        let bytes = u64::try_from(body.payload.len())?.min(room).max(1);
-        let mut admitted = lane_book::check_open(store, &body.lane_id)?
-            .and(Budget::Records.admit_after(store, limit, member, pending, bytes)?);
-        if let Err(refusal) = Budget::Archive.admit(store, limit, member, 0)? {
-            if LaneState::read(store, body.lane_id)?.is_document {
-                admitted = admitted.and(Err(refusal));
-            }
-        }
-        if let Err(refusal) = admitted {
-            return Ok(Err(refusal));
-        }
-        Ok(self.broker.append(body.into(), member).await.map(|(id, watermark)| AppendResult {
+        let record = StoredRecord::from(body);
+        let key = self.options.pipelining.then(|| retries::key(member, &record));
+        let appended = self.broker.append_once(record, member, key, |record| self.admit_fast(record, member)).await?;
+        Ok(appended.map(|(id, watermark)| AppendResult {
             record_id: RecordId::Fast(id),
             append_receipt: None,
             durable_watermark: Some(watermark),
         }))
+    }
+
+    /// The checks of a new record. A retry skips them, so that neither a rotation nor a full stream hides its outcome.
+    fn admit_fast(&self, record: &StoredRecord, member: Member) -> anyhow::Result<Result<(), Refusal>> {
+        let (store, limit, header) = (&*self.env.store, self.env.limit(), &record.header);
+        let pending = self.broker.provisional_bytes();
+        // The last message may be larger than the room that is left.
+        let room = limit.saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
+        let bytes = u64::try_from(record.payload.len())?.min(room).max(1);
+        let active = self.env.chain.records().stream.encryption_generation;
+        let mut admitted = check_generation(header.encryption_generation, active)
+            .and(lane_book::check_open(store, &header.lane_id)?)
+            .and(Budget::Records.admit_after(store, limit, member, pending, bytes)?);
+        if let Err(refusal) = Budget::Archive.admit(store, limit, member, 0)? {
+            if LaneState::read(store, header.lane_id)?.is_document {
+                admitted = admitted.and(Err(refusal));
+            }
+        }
+        Ok(admitted)
     }
 
     /// Takes a record from inside the process, without a grant or a quota.
@@ -105,12 +111,7 @@ impl Exchange {
         }
     }
 
-    fn check_append(
-        &self,
-        body: &AppendRequest,
-        is_pipelined: bool,
-        session: &Session,
-    ) -> Result<DeliveryClass, Refusal> {
+    fn check_append(&self, body: &AppendRequest, session: &Session) -> Result<DeliveryClass, Refusal> {
         let (grant, records) = (&session.admitted.grant, self.env.chain.records());
         let stream = &records.stream;
         if records.of(&body.stream_id).is_some_and(|stream| stream.purpose == Purpose::Key) {
@@ -127,10 +128,6 @@ impl Exchange {
                 Code::UnsupportedVersion,
                 "visible_after_ms and an unencrypted stream's nonce are zero",
             ));
-        }
-        // The log checks it after it has looked for a retry, so that a rotation does not hide the outcomes of a whole window.
-        if !(is_pipelined && stream.delivery_class == DeliveryClass::Standard) {
-            check_generation(body, stream.encryption_generation)?;
         }
         let limit = stream.config.max_message_bytes.min(grant.max_message_bytes);
         if u32::try_from(body.payload.len()).map_or(true, |length| length > limit) {

@@ -131,6 +131,7 @@ impl Exchange {
         if has_pruned {
             self.env.signal.raise();
         }
+        crate::retries::prune(&self.env.store, cutoff(retention_ms.min(remuda_wire::retries::REMEMBERED_MS)))?;
         retention::prune(&self.env, cutoff(self.options.history_ms))?;
         files::expire_uploads(&self.env, cutoff(files::UPLOAD_MS))?;
         self.erase_deleted()?;

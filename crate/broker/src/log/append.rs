@@ -95,10 +95,11 @@ impl Log {
                 Err(refusal) => return Ok(Err(refusal)),
             };
         // Live records are never evicted for room (§11.2).
-        let admitted = check_generation(&body, self.env.chain.records().stream.encryption_generation)
-            .and(lane_book::check_open(transaction, &body.lane_id)?)
-            .and(Budget::Records.admit(transaction, self.env.limit(), member, size(body.payload.len()))?)
-            .and(Budget::Bookkeeping.admit(transaction, self.env.limit(), Member::NOBODY, 0)?);
+        let admitted =
+            check_generation(body.encryption_generation, self.env.chain.records().stream.encryption_generation)
+                .and(lane_book::check_open(transaction, &body.lane_id)?)
+                .and(Budget::Records.admit(transaction, self.env.limit(), member, size(body.payload.len()))?)
+                .and(Budget::Bookkeeping.admit(transaction, self.env.limit(), Member::NOBODY, 0)?);
         if let Err(refusal) = admitted {
             return Ok(Err(refusal));
         }
@@ -128,8 +129,8 @@ impl Log {
     }
 }
 
-pub(crate) fn check_generation(body: &AppendRequest, active: u64) -> Result<(), Refusal> {
-    if body.encryption_generation == active {
+pub(crate) fn check_generation(generation: u64, active: u64) -> Result<(), Refusal> {
+    if generation == active {
         return Ok(());
     }
     Err(Refusal::new(Code::EncryptionGenerationStale, "another encryption generation is active"))

@@ -163,6 +163,12 @@ impl Engine {
 
     pub(super) fn send_request(&mut self, request: PendingRequest, now_ms: u64) {
         let Err(request) = self.keep_for_grant(request) else { return };
+        if matches!((request.asker, &request.request), (Asker::Command(_), RequestBody::Append(_))) {
+            self.check_grant_life(now_ms);
+            if self.renewal.has_run_out {
+                return self.settle_refused(request.asker, Failure::no_session(), now_ms);
+            }
+        }
         let after = if let Asker::Outbox(number) = request.asker { self.outbox.predecessor(number) } else { Some(0) };
         let Some(after) = after else { return };
         match self.channel.submit_after(request.request.clone(), after, now_ms) {

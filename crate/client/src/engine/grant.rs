@@ -48,6 +48,10 @@ pub(super) struct GrantRenewal {
     is_clock_suspect: bool,
     /// The attempts for such refusals. They have no limit.
     clock_attempts: u32,
+    /// When the grant runs out by this device's own time. The provider's clock has no part in it.
+    runs_out_at_ms: Option<u64>,
+    /// That time has come, so nothing is appended.
+    pub(super) has_run_out: bool,
 }
 
 impl GrantRenewal {
@@ -67,10 +71,32 @@ impl GrantRenewal {
 impl Engine {
     /// Plans the replacement of the grant in force; none of one that ended by our clock, which may be wrong.
     pub(super) fn plan_renewal(&mut self, now_ms: u64) {
-        let StreamGrant { not_before_ms, expires_at_ms, .. } = self.config.grant;
-        let life_ms = expires_at_ms.saturating_sub(not_before_ms);
+        if self.renewal.has_run_out {
+            return;
+        }
+        let (expires_at_ms, life_ms) = (self.config.grant.expires_at_ms, self.grant_life_ms());
         let due_at_ms = self.clock.our_ms(expires_at_ms.saturating_sub(RENEW_BEFORE_MS.min(life_ms / 2)));
         self.renewal.due_at_ms = Some(due_at_ms).filter(|due_at_ms| self.config.renews_grant && *due_at_ms > now_ms);
+    }
+
+    const fn grant_life_ms(&self) -> u64 {
+        self.config.grant.expires_at_ms.saturating_sub(self.config.grant.not_before_ms)
+    }
+
+    /// Stops appends once the owner's grant has run out, and asks for another. A provider that hides a key rotation can
+    /// otherwise make this client use an old key for ever.
+    ///
+    /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the device's clock.
+    pub(super) fn check_grant_life(&mut self, now_ms: u64) {
+        if !self.in_session || !self.config.renews_grant || self.keys.owner.is_none() {
+            return;
+        }
+        let left_ms = self.config.grant.expires_at_ms.saturating_sub(self.clock.device_ms(now_ms));
+        let latest_ms = now_ms.saturating_add(left_ms.min(self.grant_life_ms()));
+        if *self.renewal.runs_out_at_ms.get_or_insert(latest_ms) <= now_ms && !self.renewal.has_run_out {
+            self.renewal.has_run_out = true;
+            self.renew_at(now_ms, now_ms);
+        }
     }
 
     /// What tells the provider's clock: sessions and the grant end by it.
@@ -203,7 +229,8 @@ impl Engine {
         } else {
             let again_at_ms = now_ms.saturating_add(ASK_AGAIN_MS);
             let expires_at_ms = self.clock.our_ms(self.config.grant.expires_at_ms);
-            self.renewal.due_at_ms = Some(again_at_ms).filter(|at_ms| *at_ms < expires_at_ms);
+            self.renewal.due_at_ms =
+                Some(again_at_ms).filter(|at_ms| *at_ms < expires_at_ms || self.renewal.has_run_out);
         }
     }
 
@@ -212,7 +239,7 @@ impl Engine {
         if !core::mem::take(&mut self.renewal.asked) {
             return;
         }
-        if !grant.is_some_and(|grant| self.adopt_grant(grant, now_ms)) {
+        if !grant.is_some_and(|grant| self.adopt_grant(grant, true, now_ms)) {
             self.not_renewed(now_ms);
         }
         self.settle_doubts(now_ms);
@@ -222,11 +249,11 @@ impl Engine {
 
     /// Takes a grant that the application fetched without being asked.
     pub fn offer_grant(&mut self, grant: StreamGrant, now_ms: u64) {
-        self.adopt_grant(grant, now_ms);
+        self.adopt_grant(grant, false, now_ms);
     }
 
     /// Returns false for the current grant, and for one that cannot be used.
-    fn adopt_grant(&mut self, grant: StreamGrant, now_ms: u64) -> bool {
+    fn adopt_grant(&mut self, grant: StreamGrant, is_fetched: bool, now_ms: u64) -> bool {
         if grant.digest() == self.config.grant.digest() {
             return false;
         }
@@ -242,6 +269,8 @@ impl Engine {
                 }
                 let changes_rights = !has_same_rights(&grant, &self.config.grant);
                 self.config.grant = grant;
+                self.renewal.runs_out_at_ms = is_fetched.then(|| now_ms.saturating_add(self.grant_life_ms()));
+                self.renewal.has_run_out = false;
                 if changes_rights {
                     self.retry_denials(now_ms);
                     self.reopen(now_ms);

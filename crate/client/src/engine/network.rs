@@ -12,7 +12,7 @@ use remuda_wire::context::FinalizedView;
 use remuda_wire::record::RecordId;
 use remuda_wire::response::ResponseBody;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical, Remedy, Signature};
+use remuda_wire::{retries, Bytes32, Canonical, Remedy, Signature};
 
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, PendingRequest};
@@ -371,6 +371,9 @@ impl Engine {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
                 self.in_session = true;
                 self.outbox.sharing = self.sharing(slot, &session_id);
+                let retention_ms = self.stream().map_or(0, |stream| stream.config.retention_ms);
+                self.outbox.remembered_ms =
+                    retries::is_offered(&session_id).then(|| retention_ms.min(retries::REMEMBERED_MS));
                 self.sessions = self.sessions.saturating_add(1);
                 self.outbox.session_opened();
                 self.set_connection(Connection::Open { transport: slot.transport() });

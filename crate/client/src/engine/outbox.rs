@@ -163,7 +163,7 @@ impl Engine {
     }
 
     fn can_send_appends(&self) -> bool {
-        self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced
+        self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced && !self.renewal.has_run_out
     }
 
     /// Whether everything that has come was judged, and is kept, and nothing is stuck on its way.
@@ -201,6 +201,7 @@ impl Engine {
         if self.fenced {
             return false;
         }
+        self.check_grant_life(now_ms);
         self.confirm_appends(now_ms);
         if self.probe_silence(now_ms) {
             return true;

@@ -50,7 +50,8 @@ impl Outbox {
         let Some(entry) = self.entries.get(number) else { return };
         let sent_in = entry.sent_in.map_or(0, |(session, _)| session);
         if let (OutboxState::Provisional(id), true) = (&state, sent_in == current) {
-            self.session_epoch = Some(id.broker_epoch);
+            // The answer to a retry can name an earlier epoch.
+            self.session_epoch = self.session_epoch.max(Some(id.broker_epoch));
         }
         let Some(mut entry) = self.landed(number) else { return };
         // An answer can be judged after its WebSocket has ended. A long-poll request can wait for the next session.

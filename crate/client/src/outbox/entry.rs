@@ -46,6 +46,8 @@ pub(super) struct Entry {
     pub(super) sent_in: Option<(u64, Option<u64>)>,
     /// That epoch has ended without it. A long-poll request may still wait for its answer then.
     pub(super) is_lost: bool,
+    /// That session offered to recognise a retry.
+    pub(super) is_remembered: bool,
     pub(super) false_answers: u32,
     pub(super) postponements: u32,
     /// Its encryption generation is over, and it waits for another seal.
@@ -92,6 +94,7 @@ impl Entry {
             session: 0,
             sent_in: None,
             is_lost: false,
+            is_remembered: false,
             false_answers: 0,
             postponements: 0,
             is_stale: false,

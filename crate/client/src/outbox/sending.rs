@@ -47,11 +47,17 @@ impl Outbox {
         let mut window = Window::new(&self.entries, lane, sharing, reconciliation.is_some());
         lane.set(InLane::Waiting).iter().map_while(move |&number| {
             let entry = self.entries.get(number).filter(|it| !is_held && number < end && window.admits(number, it))?;
-            let waits_for = entry.waits_since_ms.zip(reconciliation);
+            let waits_for = entry.waits_since_ms.zip(reconciliation).filter(|_| !self.is_retry_safe(entry));
             let reconciled_ms = waits_for.map(|(since_ms, it)| it.over_at(since_ms, self.last_batch_ms));
             let at_ms = if entry.is_stale { u64::MAX } else { reconciled_ms.unwrap_or(0).max(self.not_before_ms) };
             Some(Candidate { number, entry, at_ms, reconciled_ms })
         })
+    }
+
+    /// Whether the provider would recognise the entry. It then need not wait for evidence before it is sent again.
+    fn is_retry_safe(&self, entry: &Entry) -> bool {
+        let age_ms = self.provider_ms.saturating_sub(entry.request.client_created_at_ms);
+        entry.is_remembered && self.remembered_ms.is_some_and(|remembered_ms| age_ms < remembered_ms / 2)
     }
 
     /// Visits the candidates that wait only for their time. The others move when an answer arrives or a write ends.
@@ -225,7 +231,7 @@ impl Outbox {
         let (oldest, sent_in) = (self.entries.lane_mut(lane_id).oldest(), (self.entries.session(), self.session_epoch));
         let Some(mut entry) = self.entries.edit(number) else { return };
         (entry.is_in_flight, entry.sent_in, entry.serial, entry.sent_at_ms) = (true, Some(sent_in), serial, now_ms);
-        (entry.is_lost, entry.is_doomed) = (false, false);
+        (entry.is_lost, entry.is_doomed, entry.is_remembered) = (false, false, self.remembered_ms.is_some());
         entry.follows = entry.order == AppendOrder::Ordered && oldest < number;
         entry.oldest_peer = entry.oldest_peer.min(oldest);
     }

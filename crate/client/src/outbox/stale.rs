@@ -8,11 +8,11 @@ use remuda_wire::request::AppendRequest;
 
 use super::entry::{expired, Entry};
 use super::index::Among;
-use super::{Outbox, Sharing};
+use super::Outbox;
 use crate::append_check::{CLOCK_WINDOW, GENERATION_STALE};
 use crate::failure::Failure;
 
-/// How often one entry is sealed anew before it is given up: the chain that is read here may be behind that of the provider.
+/// How often one entry is sealed anew without a newer key before it is given up. The chain that is read here may be behind the provider's.
 const MAX_SEALS: u32 = 8;
 
 /// What becomes of an own append whose encryption generation is over before it was taken (§9.4).
@@ -22,7 +22,7 @@ pub enum StalePolicy {
     #[default]
     Fail,
     /// It is sealed under the generation that is active now ([`crate::Event::Stale`]), in its place and under its id. One that may have
-    /// been taken is not: it would be another message under that id.
+    /// been taken is first sent again as it is, and is sealed anew if the provider refuses that.
     Reseal,
 }
 
@@ -61,10 +61,9 @@ impl Entry {
 impl Outbox {
     /// It was refused for its generation or its date. False when it is not to be sealed anew.
     pub(crate) fn refused_stale(&mut self, number: u64, is_for_generation: bool) -> bool {
-        // With pipelining, a standard stream answers a retry before it checks the generation. The refusal says that it is new.
-        let is_new = is_for_generation && self.sharing == Sharing::All;
         let Some(mut entry) = self.rejected(number) else { return false };
-        entry.waits_since_ms.take_if(|_| is_new);
+        // A provider that recognises retries has just said that the append is new. With another, a repeat is better than a loss.
+        entry.waits_since_ms.take_if(|_| is_for_generation);
         entry.hold_stale()
     }
 
@@ -115,7 +114,12 @@ impl Outbox {
         let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_stale) else { return };
         (entry.is_stale, entry.is_checked) = (false, false);
         match sealed {
-            Ok(request) if is_same_message(&entry.request, &request) => entry.request = request,
+            Ok(request) if is_same_message(&entry.request, &request) => {
+                if request.encryption_generation > entry.request.encryption_generation {
+                    entry.seals = 0;
+                }
+                entry.request = request;
+            }
             Ok(_) => {}
             Err(failure) => entry.fail(&failure),
         }
