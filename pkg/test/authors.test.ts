@@ -43,8 +43,8 @@ function reader(certificates = file.certificates) {
     });
   };
   const remuda = {
-    setup: { options: { streamId } },
-    worker: { send },
+    session: { streamId },
+    port: { call: send },
     status: { connection: "waiting" },
     report: ({ code }) => reported.push(code),
   };

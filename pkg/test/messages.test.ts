@@ -20,9 +20,9 @@ const record = (item: bigint, more: object = {}) => ({
 const SEALED = { payload: null, sealed: "encryption/no-key" };
 
 /** Messages over a subscription whose answers the test chooses. */
-function scripted(subscription: object, options: object = {}) {
+function scripted(subscription: object, session: object = {}) {
   const skipped: string[] = [];
-  const remuda = { setup: { lane: String, options }, subscribe: () => subscription, wait: async () => {} };
+  const remuda = { checkLane: String, session, subscribe: () => subscription, wait: async () => {} };
   const messages = openMessages(remuda as never, RemudaError, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
   return { messages, skipped };
 }
@@ -49,7 +49,7 @@ test("a record waits for its key from the key stream", async () => {
     },
     read: async () => [reads.shift()],
   };
-  expect(dataOf(await take(scripted(subscription, { keyStream: {} }).messages, 2))).toEqual([1, 2]);
+  expect(dataOf(await take(scripted(subscription, { followsKeyStream: true }).messages, 2))).toEqual([1, 2]);
 });
 
 test("a failed page loses no earlier message", async () => {

@@ -8,7 +8,7 @@ function client() {
   const records = [];
   const remuda = {
     refusal: null,
-    setup: { lane: (lane) => lane },
+    checkLane: (lane) => lane,
     async append({ payload }) {
       if (remuda.refusal) throw remuda.refusal;
       const record = { payload };

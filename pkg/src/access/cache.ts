@@ -1,45 +1,48 @@
-/** The last answer of an access endpoint, for an offline start. It is stored wrapped, because it can hold data keys. */
+/** The last answer of an access endpoint. All tabs read it. It is stored wrapped, because it can hold data keys. */
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import type { Profile } from "../common/profile.js";
-import { transferKey, userPrefix, withVaultStore } from "../keys/member-vault.js";
+import { transferKey } from "../keys/member-vault.js";
+import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
 import type { AccessAnswer } from "./types.js";
 
-/** `previous` is the last answer that named another stream. `disputed` holds changes whose author is unknown. */
+/** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */
 type Slot = "current" | "previous" | "disputed";
 
-/** The user whom an endpoint last named for the keys called `keyName`. */
-export async function lastUser(database: string, keyName: string, profile?: Profile): Promise<string> {
-  const row = await withVaultStore((store) => store.get(`${userPrefix(database, keyName)}user`), profile);
-  return (row as { user: string } | undefined)?.user ?? keyName;
+/** The user whom an endpoint last named for the keys that `store` is named after. */
+export async function lastUser(store: UserStore): Promise<string | undefined> {
+  return (await store.table().get<{ user: string }>("user"))?.user;
 }
 
-export function setLastUser(database: string, keyName: string, user: string, profile?: Profile): Promise<void> {
-  return withVaultStore((store) => store.put(`${userPrefix(database, keyName)}user`, { version: 1, user }), profile);
+export function setLastUser(store: UserStore, user: string): Promise<void> {
+  return store.table().put("user", { version: 1, user });
 }
 
-/** The start of the rows that name a user's partitions. A partition stores the records of one access URL apart. */
-export function partitionPrefix(database: string, user: string): string {
-  return `${userPrefix(database, user)}partition:`;
+/** The rows that name a user's partitions. A partition stores the records of one access URL apart. */
+export function partitionsOf(store: UserStore): Table {
+  return store.table("partition:");
 }
 
 /** The answers of one endpoint to one user. Signing out deletes them. */
 export class AccessCache {
-  readonly #prefix: string;
-  readonly #profile: Profile | undefined;
+  /** The pages that have held changes (`held-rows.ts`), by their ids. */
+  readonly pages: Table;
+  readonly #answers: Table;
 
-  constructor(database: string, user: string, url: URL, profile?: Profile) {
-    this.#profile = profile;
-    this.#prefix = `${userPrefix(database, user)}access:${url.href}:`;
+  constructor(
+    private readonly store: UserStore,
+    url: URL,
+  ) {
+    this.#answers = store.table(`access:${url.href}:`);
+    this.pages = store.table(`held:${url.href}\n`);
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {
-    const entry = this.#prefix + slot;
-    const row = (await withVaultStore((store) => store.get(entry), this.#profile)) as Wrapped | undefined;
+    const row = await this.#answers.get<Wrapped>(slot);
     if (!row) return null;
-    const bytes = await unwrap(await transferKey(this.#profile), row, entry).catch(async (thrown: unknown) => {
+    const key = await transferKey(this.store.profile);
+    const bytes = await unwrap(key, row, this.#answers.entry(slot)).catch(async (thrown: unknown) => {
       await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
@@ -47,16 +50,12 @@ export class AccessCache {
   }
 
   delete(slot: Slot): Promise<void> {
-    return withVaultStore((store) => store.delete(this.#prefix + slot), this.#profile);
+    return this.#answers.delete(slot);
   }
 
   async put(slot: Slot, answer: AccessAnswer): Promise<void> {
-    const entry = this.#prefix + slot;
-    const wrapped = await wrap(
-      await transferKey(this.#profile),
-      new TextEncoder().encode(JSON.stringify(answer)),
-      entry,
-    );
-    await withVaultStore((store) => store.put(entry, { version: 1, ...wrapped }), this.#profile);
+    const bytes = new TextEncoder().encode(JSON.stringify(answer));
+    const wrapped = await wrap(await transferKey(this.store.profile), bytes, this.#answers.entry(slot));
+    await this.#answers.put(slot, { version: 1, ...wrapped });
   }
 }

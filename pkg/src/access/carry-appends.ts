@@ -1,9 +1,10 @@
 /** Moves the unsent appends of an earlier stream into the outbox of its successor, and the ids of those that were sent. */
+
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
-import { userPrefix, withVaultStore } from "../keys/member-vault.js";
 import type { Moves } from "./place-map.js";
 import { placeOf } from "./stored-items.js";
 import type { Sent, SentMethods } from "./types.js";
@@ -11,17 +12,16 @@ import type { Sent, SentMethods } from "./types.js";
 export const DEFAULT_LANE = "0".repeat(64);
 /** How far back, and for how long, a lane is searched for an append whose outcome is unknown. */
 const SEARCH = { pages: 40, records: 250, timeoutMs: 15_000 };
+/** Failures that the old stream has caused, not the append. */
+const OF_STREAM = ["provider/stream-*", "provider/authorization-*", "provider/encryption-*"];
 
 /** The name, or else the new id, of a lane of the earlier stream. */
 export type LaneOf = (lane: string) => string | undefined;
 
 /** `successorOf` gives the new id of a lane without a name, if that is known. */
 export async function appendedLanes(old: Remuda, successorOf: LaneOf): Promise<LaneOf> {
-  const { database, user, streamId } = old.setup.options;
   const names = new Map([[DEFAULT_LANE, DEFAULT_LANE]]);
-  const prefix = `${userPrefix(database, user)}lane:${streamId}:`;
-  for (const name of await withVaultStore((store) => store.names(prefix), old.setup.profile))
-    names.set(await old.lane(name), name);
+  for (const name of await old.session.table("lane").names()) names.set(await old.lane(name), name);
   return (lane) => names.get(lane) ?? successorOf(lane);
 }
 
@@ -51,7 +51,7 @@ export async function carryAppends(old: Remuda, remuda: Remuda, laneOf: LaneOf, 
       continue;
     }
     if (!queued.has(messageId) && !copied.has(oldLane + messageId))
-      await remuda.append({ lane, payload, messageId, expiresAtMs });
+      await remuda.append({ lane, payload, messageId, expiresAtMs, isConfirmed: true });
     await old.dismiss(entry);
   }
   return left;
@@ -79,7 +79,8 @@ async function findCopies(remuda: Remuda, lane: string, ids: Set<string>, signal
     }
   } catch (thrown) {
     // The lane does not exist, or this user may not read it.
-    if (!/^provider\/(lane-|verb-)|^client\/no-range-reads$/.test(RemudaError.from(thrown).code)) throw thrown;
+    if (!hasCode(RemudaError.from(thrown), ["provider/lane-*", "provider/verb-*", "client/no-range-reads"]))
+      throw thrown;
   } finally {
     if (isNew) await subscription.remove();
   }
@@ -115,11 +116,11 @@ export async function carrySent(old: Remuda, remuda: Remuda, laneOf: LaneOf, mov
 }
 
 /** Null in a browser, which remembers no message ids. */
-function sentMethods({ setup, worker }: Remuda): SentMethods | null {
-  if (setup.profile === globalThis) return null;
+function sentMethods({ session, port }: Remuda): SentMethods | null {
+  if (session.store.profile === globalThis) return null;
   return {
-    listSent: (before) => worker.call("listSent" as never, [before] as never),
-    rememberSent: (sent) => worker.call("rememberSent" as never, [sent] as never),
+    listSent: (before) => port.call("listSent" as never, [before] as never),
+    rememberSent: (sent) => port.call("rememberSent" as never, [sent] as never),
   };
 }
 
@@ -127,7 +128,7 @@ function sentMethods({ setup, worker }: Remuda): SentMethods | null {
 export async function unsentAppends(remuda: Remuda): Promise<OutboxEntry[]> {
   const entries: OutboxEntry[] = [];
   for await (const entry of remuda.outbox()) {
-    const isRefused = entry.failure && !/^provider\/(stream-|authorization-|encryption-)/.test(entry.failure.code);
+    const isRefused = entry.failure && !hasCode(entry.failure, OF_STREAM);
     if (entry.state !== "durable" && !isRefused) entries.push(entry);
   }
   return entries;

@@ -1,12 +1,11 @@
 /** Moves a browser's stored documents to a successor stream, as edits. A document sends those that the stream lacks. */
 
+import { rightsOf } from "../cbqs/access.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { unpack } from "../documents/content.js";
-import { ownerKey } from "../documents/database.js";
 import { Joiner } from "../documents/message.js";
 import { rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
-import { documentTableOf } from "../documents/table.js";
 import { DERIVED, laneId } from "./lineage.js";
 import type { AccessAnswer } from "./types.js";
 
@@ -17,14 +16,14 @@ export class StoredDocuments {
     private readonly remuda: Remuda,
     { context, streamId, dataKeys, keyGrant }: AccessAnswer,
   ) {
-    const { options, user } = remuda.setup;
-    const owner = ownerKey(options.database, user, `${context}:${streamId}`);
-    this.#old = new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyGrant), remuda);
+    this.#old = RowStore.confirmed(remuda, `${context}:${streamId}`, Boolean(dataKeys ?? keyGrant));
   }
 
   async lanes(): Promise<string[]> {
     const keys = await this.#old.table.keys([this.#old.owner]);
-    return [...new Set(keys.filter(([, kind]) => kind !== "name").map(([, , lane]) => lane as string))];
+    return [
+      ...new Set(keys.filter(([, kind]) => kind === "edit" || kind === "state").map(([, , lane]) => lane as string)),
+    ];
   }
 
   /** The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm. */
@@ -33,7 +32,8 @@ export class StoredDocuments {
     const states = await this.#old.read(lane, "state");
     const unloaded = rescued(this.#old.owner + lane);
     if (edits.length + states.length + unloaded.length === 0) return;
-    const { canAppend } = await this.remuda.worker.call("permissions", []);
+    const { user, grant } = this.remuda.session;
+    const canAppend = rightsOf(user, grant).verbs.includes("APPEND");
     const edit = (bytes: Uint8Array, isPainted = false): Row => ({
       id: rowId(),
       kind: "edit",
@@ -49,7 +49,7 @@ export class StoredDocuments {
       ...edits.map((row) => ({ ...edit(row.bytes, row.isPainted), isCarried: Boolean(row.isLost || row.isCarried) })),
       ...unloaded.map(({ bytes }) => edit(bytes)),
     ];
-    await RowStore.of(this.remuda).write(laneId(this.remuda.setup.options.streamId, nonce), rows);
+    await RowStore.confirmed(this.remuda).write(laneId(this.remuda.session.streamId, nonce), rows);
     await this.#old.write(lane, [], [...edits, ...states]);
     for (const { remove } of unloaded) remove();
   }

@@ -7,7 +7,6 @@ import type { PlaceKey } from "../common/place.js";
 import { countEarlier, type Position, readPosition, Search, type Start } from "./carry-position.js";
 import type { Moves } from "./place-map.js";
 import { type Spec, StoredItems } from "./stored-items.js";
-import { streamRows } from "./stream-rows.js";
 
 /** An earlier stream of this device, whose redirection the owner has signed. */
 export interface Former {
@@ -85,13 +84,13 @@ export class CarriedSubscription {
 
   async #load(): Promise<Row> {
     // Another tab may have stored more.
-    if (!this.#row?.start) this.#row = (await streamRows(this.remuda).get<Row>(this.items.key)) ?? {};
+    if (!this.#row?.start) this.#row = (await this.remuda.session.table("items").get<Row>(this.items.key)) ?? {};
     return this.#row;
   }
 
   async #save(change: Row): Promise<void> {
     const row = { ...(await this.#load()), ...change };
-    await streamRows(this.remuda).put(this.items.key, row);
+    await this.remuda.session.table("items").put(this.items.key, { version: 1, ...row });
     this.#row = row;
   }
 
@@ -176,13 +175,13 @@ export class CarriedSubscription {
     const lanes = spec.lanes === "all" ? "all" : await Promise.all(spec.lanes.map((it) => former.laneOf(old, it)));
     if (lanes !== "all" && lanes.includes(undefined)) return null;
     const oldSpec = { ...spec, lanes } as Spec;
-    const key = await old.worker.call("key", [oldSpec]);
-    const boundary = await old.worker.call("boundary", [key]);
-    const { earlier, start } = (await streamRows(old).get<Row>(key)) ?? {};
+    const key = await old.port.call("key", [oldSpec]);
+    const boundary = await old.port.call("boundary", [key]);
+    const { earlier, start } = (await old.session.table("items").get<Row>(key)) ?? {};
     const first = -(earlier?.count ?? 0n);
     const through = after === null ? (start?.after ?? first) : after - former.base;
     if (!boundary || through > boundary.lastItem) return null;
-    const items = new StoredItems(old.worker.call.bind(old.worker), key, oldSpec, false);
+    const items = new StoredItems(old.port.call.bind(old.port), key, oldSpec, false);
     const position = await readPosition(items, boundary, former.moves, { first, through });
     for (const record of [...position.handled, ...position.lost]) record.item += former.base;
     position.hasGap ||= after === null && Boolean(start?.gap);

@@ -1,7 +1,8 @@
 /** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
 
 import type { Remuda } from "../cbqs/remuda.js";
-import type { ConnectOptions, KeyEvent } from "../cbqs/types.js";
+import type { Hold } from "../cbqs/session.js";
+import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { notLoaded, RemudaError } from "../common/error.js";
@@ -10,18 +11,17 @@ import { isLoopback, secureUrl } from "../common/http.js";
 import type { KeyOptions } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey, holderKey } from "../keys/holder-key.js";
-import { withVaultStore } from "../keys/member-vault.js";
+import { isDurable, UserStore } from "../keys/user-store.js";
 import type { Endpoint } from "./authors.js";
-import { AccessCache, lastUser, partitionPrefix, setLastUser } from "./cache.js";
+import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
 import { credentialOf, digest } from "./credential.js";
 import { requestAccess } from "./endpoint.js";
-import { dataKeysOf, Renewal, requireNoRollback } from "./renewal.js";
+import { dataKeysOf, Renewal, requireNoRollback, storeAnswer } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
 
 const TIMEOUT_MS = 30_000;
 /** How long a start waits for the endpoint before it uses the cached answer. */
 const CACHED_TIMEOUT_MS = 3_000;
-const OUTAGE_MS = 20_000;
 /** The hexadecimal digits of a grant that hold its stream, generation and nonce. */
 const RENEWS = [82, 226];
 /** Those that hold its keys, verbs and scopes. */
@@ -35,62 +35,65 @@ interface Client {
 }
 
 export async function connectThrough(api: Client, given: string | URL, options: AccessOptions): Promise<Remuda> {
-  const startedAtMs = Date.now();
   const url = secureUrl(given, "url");
   if (url.pathname === "/") url.pathname = "/access";
-  const { database = "remuda", user: keyName = "default", profile } = options;
-  const isDurable = options.storage !== "memory";
-  const cacheOf = (user: string): AccessCache => new AccessCache(database, user, url, profile);
+  const { database = "remuda", user: keyName = "default", storage, profile } = options;
+  const storeOf = (user: string): UserStore => new UserStore({ database, user, storage }, profile);
+  const cacheOf = (user: string): AccessCache => new AccessCache(storeOf(user), url);
   const [holder, memberKey, cached] = await Promise.all(
-    isDurable
+    isDurable(options)
       ? [
           holderKey(keyName, { profile }),
           api.memberKey(keyName, { profile }),
-          lastUser(database, keyName, profile).then((user) =>
+          lastUser(storeOf(keyName)).then((user = keyName) =>
             cacheOf(user).get(options.offline === "previous" ? "previous" : "current"),
           ),
         ]
       : [generateHolderKey(), api.generateMemberKey(), null],
   );
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
+  const userOf = (answer: AccessAnswer): string => options.user ?? answer.user ?? keyName;
   const urlId = await digest(url.href);
   const partition = `\n${urlId}`;
   const open = async (answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> => {
     const authors = answer.authors && (await import("./authors.js").catch(notLoaded));
+    const holding = more.hold && (await import("./follow.js").catch(notLoaded));
     const base = { ...streamOptions(url, answer, options), signer: holder.privateKey, keyName, ...more };
-    const row = partitionPrefix(database, base.user as string) + partition;
+    const partitions = partitionsOf(storeOf(userOf(answer)));
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
     const openShared = async (): Promise<Remuda> =>
       api
         .connect({ ...base, route: [answer.streamId, urlId, await digest(answer.grant.slice(...RIGHTS))] })
         .catch(async (thrown) => {
           if (thrown?.code !== "client/route-conflict") throw thrown;
-          await withVaultStore((store) => store.put(row, { version: 1 }), profile);
+          await partitions.put(partition, { version: 1 });
           return openApart();
         });
-    const isApart = isDurable && (await withVaultStore((store) => store.get(row), profile));
-    const remuda = await (isApart ? openApart() : isDurable && endpoint ? openShared() : api.connect(base));
-    // Every lock name includes the empty part, so a later worker of this client finds no conflict.
-    remuda.setup.options.route?.push("");
-    remuda.setup.options.isRestart = true;
+    const isApart = await partitions.get(partition);
+    const remuda = await (isApart ? openApart() : isDurable(options) && endpoint ? openShared() : api.connect(base));
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
+    if (more.hold) {
+      const settling = { remuda, answer, cache: cacheOf(userOf(answer)), openOffline, report: reporter(remuda) };
+      const held = await holding?.HeldChanges.open(settling, more.hold, !usesCookie).catch(async (thrown) => {
+        await remuda.close();
+        throw RemudaError.from(thrown);
+      });
+      if (endpoint) endpoint.renewal.held = held;
+    }
     return remuda;
   };
-  const openOffline = (answer: AccessAnswer): Promise<Remuda> =>
-    open(answer, { readChain: () => Promise.reject(new Error("This client was opened with `offline`.")) });
+  const readChain = (): Promise<never> => Promise.reject(new Error("This client was opened with `offline`."));
+  const openOffline = (answer: AccessAnswer): Promise<Remuda> => open(answer, { readChain, isBackground: true });
+  // Only a cookie hides from the page who is signed in. Node has none.
+  const usesCookie = !options.token && !options.user && !profile && options.credentials !== "omit";
 
-  const follow = async (
-    remuda: Remuda,
-    answer: AccessAnswer,
-    cache: AccessCache | null,
-    marking?: Promise<unknown>,
-  ): Promise<Remuda> => {
+  /** Moves what earlier streams and closed pages have left. */
+  const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
+    const report = reporter(remuda);
     try {
-      await marking;
-      const report = reporter(remuda);
-      const has = (slot: "previous" | "disputed"): unknown => cache?.get(slot).catch(report);
-      if (answer.redirection || (await has("previous")) || (await has("disputed")))
-        await (await import("./follow.js")).follow({ remuda, answer, cache, options, openOffline, report });
+      const left = [cache?.get("previous"), cache?.get("disputed"), cache?.pages.names().then(([page]) => page)];
+      if ((await Promise.all(left.map((it) => it?.catch(report)))).some(Boolean) || answer.redirection)
+        await (await import("./follow.js")).follow({ remuda, answer, cache, openOffline, report });
       return remuda;
     } catch (thrown) {
       await remuda.close();
@@ -101,7 +104,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   if (options.offline) {
     const { token } = options;
     if (cached && (await ownership(cached, typeof token === "function" ? null : token, options)) !== "foreign")
-      return follow(await openOffline(cached), cached, null);
+      return follow(await open(cached, { readChain, hold: usesCookie ? newHold() : undefined }), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
   const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached));
@@ -109,72 +112,64 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
     requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs);
 
-  const user = options.user ?? answer.user ?? keyName;
-  const cache = isDurable ? cacheOf(user) : null;
-  const usesCookie = cache && !options.token && !options.user;
+  const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
   const renewal = new Renewal(answer, request, cache);
-  let known = answer;
-  const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> => {
-    const next = await renewal.renew(await opening);
-    if (answer.hasAllKeys) announceKeys(await opening, known, next);
-    known = next;
-    return hexToBytes(next[name] ?? "");
-  };
+  const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
+    hexToBytes((await renewal.renew(await opening))[name] ?? "");
   const opening: Promise<Remuda> = open(
     answer,
     {
       renewGrant: renewed("grant"),
-      ...(usesCookie && {
-        async confirmUser() {
-          // The endpoint also decides if the cache cannot be read.
-          if (await cache.get("current").then((it) => it?.unconfirmed, Boolean)) await renewal.renew(await opening);
-        },
-      }),
+      askUser: (changes) => options.onDisputed?.(changes),
       ...(answer.keyGrant &&
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
         }),
       ...(!isConfirmed && {
-        undo: [],
+        hold: newHold(),
         signer: async (message: Uint8Array) => {
-          await opening;
-          await confirming;
+          await confirmed;
           return new Uint8Array(await crypto.subtle.sign("Ed25519", holder.privateKey, new Uint8Array(message)));
         },
       }),
     },
-    { renewal, cache, request },
+    { renewal, request },
   );
-  const remuda = await opening;
-  const report = reporter(remuda);
   // The caller cannot listen yet, so failures are emitted again once it can.
   const early: Event[] = [];
   const keep = (event: Event): number => early.push(event);
-  remuda.addEventListener("failure", keep);
-  const mark = async (cache: AccessCache): Promise<void> => {
-    let lastEntry = 0;
-    for await (const { entry } of remuda.outbox()) lastEntry = Number(entry);
-    await cache.put("current", { unconfirmed: [startedAtMs, lastEntry], ...answer });
-  };
-  // A cookie hides who makes the next changes. A device without a network cannot have signed in another user.
-  const marking = Promise.resolve(!isConfirmed && usesCookie && globalThis.navigator?.onLine !== false && mark(cache));
-  const confirming = answer === cached && marking.then(() => renewal.renew(remuda));
-  // This client cannot sign yet, but another tab of the cached user would send for it.
-  if (!isConfirmed)
-    remuda.worker.gate = () => remuda.role === "owner" || remuda.status.connection === "waiting" || confirming;
-  watchForMove(remuda, answer, request);
-  if (confirming) confirming.catch(report);
-  else if (cache) {
-    if (cached?.unconfirmed && cached.user !== answer.user)
-      await (await import("./follow.js")).setAside(cached, cacheOf(cached.user ?? keyName), openOffline).catch(report);
-    await setLastUser(database, keyName, user, profile)
-      .then(() => remember(cache, answer))
-      .catch(report);
-  }
-  await follow(remuda, answer, cache, marking);
+  const starting = opening.then(async (remuda) => {
+    const report = reporter(remuda);
+    remuda.addEventListener("failure", keep);
+    renewal.attach(remuda);
+    if (cache && answer !== cached) {
+      if (cached?.unconfirmed && cached.user !== answer.user)
+        await (await import("./follow.js"))
+          .setAside(cached, cacheOf(cached.user ?? keyName), openOffline)
+          .catch(report);
+      await setLastUser(storeOf(keyName), userOf(answer))
+        .then(() => remember(cache, answer))
+        .catch(report);
+      if (remuda.role === "follower") remuda.shareAccess().catch(report);
+    }
+    return follow(remuda, answer, cache);
+  });
+  const confirmed =
+    answer === cached &&
+    opening.then(async (remuda) => {
+      const { grant } = await renewal.renew(remuda);
+      remuda.shareAccess(hexToBytes(grant)).catch(reporter(remuda));
+    });
+  // The renewal reports its own failure, and `starting` throws that of the start.
+  void Promise.allSettled([confirmed]);
+  const remuda = await starting;
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
   return remuda;
+}
+
+function newHold(): Hold {
+  return { page: crypto.randomUUID(), isActive: true, rows: new Set(), shown: new Set(), writes: new Set() };
 }
 
 /** Whose a cached answer is. With `user`, the application has said that any token is that user's. */
@@ -213,41 +208,15 @@ async function firstAnswer(
   const signal = AbortSignal.timeout(CACHED_TIMEOUT_MS);
   const isEnded = await abortable({ signal }, () => Promise.allSettled([asked])).catch(() => false);
   return (isEnded ? asked : cachedOrAsked(unconfirmed === "show")).catch(({ code }: RemudaError) =>
-    code === "client/access-denied" || code === "client/invalid-argument"
+    code === "client/access-denied" || code === "client/stream-deleted" || code === "client/invalid-argument"
       ? asked
       : cachedOrAsked(unconfirmed !== "hide"),
   );
 }
 
-/** A lost provider never refuses a grant, so a client that cannot connect asks the endpoint from time to time. */
-function watchForMove(remuda: Remuda, { streamId }: AccessAnswer, request: () => Promise<AccessAnswer>): void {
-  let dueMs = 0;
-  remuda.addEventListener("status", ({ detail: { connection } }) => {
-    if (connection === "open") dueMs = 0;
-    if (connection !== "waiting") return;
-    dueMs ||= Date.now() + OUTAGE_MS;
-    if (Date.now() < dueMs) return;
-    dueMs = Date.now() + 2 * OUTAGE_MS;
-    // The outage is reported already, and the endpoint usually fails with it.
-    void Promise.allSettled([
-      request().then((now) =>
-        now.streamId === streamId ? undefined : remuda.halt(RemudaError.client("client/stream-changed")),
-      ),
-    ]);
-  });
-}
-
 /** A failure is emitted only after `connect` has resolved, so that the caller has added its listeners. */
 function reporter(remuda: Remuda): (thrown: unknown) => void {
   return (thrown) => void setTimeout(() => remuda.status.connection === "closed" || remuda.report(thrown));
-}
-
-/** Emits the `key` events that the key stream would. */
-function announceKeys(remuda: Remuda, before: AccessAnswer, now: AccessAnswer): void {
-  for (const { generation } of dataKeysOf(now).slice(before.dataKeys?.length)) {
-    const detail: KeyEvent = { type: "key", state: "opened", generation, lastReadable: null, failure: null };
-    remuda.dispatchEvent(new CustomEvent("key", { detail }));
-  }
 }
 
 function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): Omit<ConnectOptions, "signer"> {
@@ -279,5 +248,5 @@ async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void>
     const former: FormerAnswer = { ...current, leftAtMs: Date.now(), before: await cache.get("previous") };
     await cache.put("previous", former);
   }
-  await cache.put("current", answer);
+  await storeAnswer(cache, answer);
 }

@@ -1,20 +1,26 @@
-/**
- * Changes whose author is unknown. A page made them on one user's stored copy before the endpoint had confirmed that user,
- * and the endpoint's next answer named another. They are set aside: neither sent nor deleted. This is loaded only then.
- */
+/** Changes of pages that closed before the endpoint had confirmed their user. They are sent only once their author is known. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { RemudaError } from "../common/error.js";
-import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { bytesToHex } from "../common/hex.js";
+import { disputedError } from "../documents/error.js";
 import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
 import { unsentAppends } from "./carry-appends.js";
-import type { AccessAnswer, AccessOptions } from "./types.js";
+import {
+  FIRST_HELD_ENTRY,
+  type HeldAppend,
+  type HeldPage,
+  HeldRows,
+  heldRecord,
+  pageLock,
+  recordOf,
+} from "./held-rows.js";
+import type { AccessAnswer, FormerAnswer } from "./types.js";
 
-/** The answer under which the changes were made, and the appends. The edits stay among their documents' rows. */
+/** The format of release 0.4.0: the answer under which the changes were made, and the appends. The edits stay among their documents' rows. */
 interface Dispute extends AccessAnswer {
   unconfirmedAtMs: number;
-  appends: { lane: string; payload: string; messageId: string; expiresAtMs: string }[];
+  appends: HeldAppend[];
   lanes: string[];
   /** A dispute that the user has not settled yet. */
   before: Dispute | null;
@@ -24,13 +30,13 @@ const WITHDRAWAL_MS = 30_000;
 
 type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
 
-/** Takes the changes since `unconfirmed` from the user of `cached`. An interrupted run is repeated at the next start. */
+/** Release 0.4.0 stored unconfirmed changes among the user's own. This takes them out. An interrupted run is repeated at the next start. */
 export async function setAside(cached: AccessAnswer, cache: AccessCache, openOffline: OpenOffline): Promise<void> {
   const { unconfirmed: [unconfirmedAtMs, lastEntry] = [0, 0], ...confirmed } = cached;
   const source = await openOffline(confirmed);
   try {
     const entries = (await unsentAppends(source)).filter((it) => it.payload && it.entry > lastEntry);
-    const store = RowStore.of(source);
+    const store = RowStore.confirmed(source);
     const edits = await editsSince(store, unconfirmedAtMs);
     if (entries.length + edits.length > 0) {
       const appends = entries.map(({ lane, payload, messageId, expiresAtMs }) => ({
@@ -54,37 +60,106 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
   }
 }
 
-/** Lets the application decide for the confirmed user. Without `onDisputed` it throws `client/changes-disputed`. */
-export async function settle(
-  remuda: Remuda,
-  cache: AccessCache,
-  openOffline: OpenOffline,
-  { onDisputed }: AccessOptions,
-): Promise<void> {
-  const disputes: Dispute[] = [];
-  for (let it = (await cache.get("disputed")) as Dispute | null; it; it = it.before) disputes.unshift(it);
-  if (disputes.length === 0) return;
-  if (!onDisputed) {
-    const [code, meaning] = [
-      "client/changes-disputed",
-      "Changes were made on this user's stored copy while another may have been signed in. They are not sent. Pass `onDisputed` to restore or delete them.",
-    ];
-    throw new RemudaError({ code, remedy: "surface", meaning });
-  }
-  const documents = new Set(disputes.flatMap(({ lanes }) => lanes));
+export interface Settling {
+  remuda: Remuda;
+  answer: AccessAnswer;
+  cache: AccessCache;
+  openOffline: OpenOffline;
+  report(thrown: unknown): void;
+}
+
+/** The changes of one closed page. */
+interface Left extends Pick<HeldPage, "sinceMs" | "isKnown"> {
+  /** The answer for their stream. */
+  answer: AccessAnswer;
+  /** Undefined for those of release 0.4.0. */
+  page?: string;
+  appends?: HeldAppend[];
+}
+
+/**
+ * Sends the changes that closed pages are known to have made as the confirmed user, and asks the user about the others.
+ * Returns the pages whose changes were not sent.
+ */
+export async function settle(settling: Settling): Promise<string[]> {
+  const { remuda, cache, report } = settling;
+  const { askUser, disputedLanes, store } = remuda.session;
+  const all = await findLeft(settling);
+  const unknown: Left[] = [];
+  const [documents, appends] = [new Set<string>(), new Map<string, string>()];
+  for (const left of all.filter(({ isKnown }) => !isKnown))
+    await withClient(settling, left, async (client, rows) => {
+      const [edits, records] = [
+        await rows.edits(),
+        [...(left.appends ?? []), ...(await rows.appends()).map(heldRecord)],
+      ];
+      for (const lane of edits.keys()) documents.add(lane);
+      for (const { lane, messageId } of records) appends.set(messageId, await client.lane(lane));
+      if (edits.size + records.length > 0) unknown.push(left);
+    });
   // A document copies its offline edits to the outbox. They count as the document's.
-  const appends = disputes.flatMap((it) => it.appends).filter(({ lane }) => !documents.has(lane));
-  const isOwn = await onDisputed({
-    sinceMs: disputes[0]?.unconfirmedAtMs ?? 0,
-    appends: new Set(appends.map(({ messageId }) => messageId)).size,
-    documents: documents.size,
+  const count = [...appends.values()].filter((lane) => !documents.has(lane)).length;
+  const [first] = unknown;
+  const isOwn = first && (await askUser?.({ sinceMs: first.sinceMs, appends: count, documents: documents.size }));
+  const isDecided = typeof isOwn === "boolean";
+  await store.profile.navigator.locks.request(`remuda/settle/${remuda.identity}`, async () => {
+    for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
+      await withClient(settling, left, (client, rows) => release(client, rows, left, left.isKnown || isOwn === true));
+      if (left.page) await cache.pages.delete(left.page);
+    }
+    if (isDecided || unknown.every(({ page }) => page)) await cache.delete("disputed");
   });
-  if (typeof isOwn !== "boolean") return;
-  for (const dispute of disputes) {
-    const target = dispute.streamId === remuda.setup.options.streamId ? remuda : await openOffline(dispute);
-    await release(target, dispute, isOwn).finally(() => target === remuda || target.close());
+  if (first && !isDecided) {
+    for (const lane of documents) disputedLanes.add(lane);
+    report(disputedError());
   }
-  await cache.delete("disputed");
+  return isOwn === true ? [] : unknown.flatMap(({ page }) => page ?? []);
+}
+
+/** Oldest first. */
+async function findLeft({ remuda, answer, cache }: Settling): Promise<Left[]> {
+  const all: Left[] = [];
+  for (let it = (await cache.get("disputed")) as Dispute | null; it; it = it.before)
+    all.push({ answer: it, appends: it.appends, sinceMs: it.unconfirmedAtMs, isKnown: false });
+  const answers = [answer];
+  for (let it: FormerAnswer | null | undefined = await cache.get("previous"); it; it = it.before) answers.push(it);
+  const { locks } = remuda.session.store.profile.navigator;
+  for (const page of await cache.pages.names()) {
+    const isClosed = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, Boolean);
+    const held = isClosed ? await cache.pages.get<HeldPage>(page) : undefined;
+    const own = answers.find(({ streamId }) => streamId === held?.streamId);
+    if (held && own) all.push({ ...held, answer: own, page, isKnown: held.isKnown && held.user === answer.user });
+  }
+  return all.sort((one, other) => one.sinceMs - other.sinceMs);
+}
+
+async function withClient(
+  { remuda, openOffline }: Settling,
+  { answer, page }: Left,
+  task: (client: Remuda, rows: HeldRows) => Promise<void>,
+): Promise<void> {
+  const client = answer.streamId === remuda.session.streamId ? remuda : await openOffline(answer);
+  try {
+    const rows = new HeldRows(client, page);
+    await rows.recoverUnloaded();
+    await task(client, rows);
+  } finally {
+    if (client !== remuda) await client.close();
+  }
+}
+
+async function release(client: Remuda, rows: HeldRows, { appends = [] }: Left, isOwn: boolean): Promise<void> {
+  await rows.settleEdits(isOwn);
+  const held = await rows.appends();
+  if (isOwn) {
+    // An interrupted run may have queued some already. A withdrawn entry has failed.
+    const queued = new Set<string>();
+    for await (const { entry, messageId, state } of client.outbox())
+      if (state !== "failed" && entry < FIRST_HELD_ENTRY) queued.add(messageId);
+    for (const record of [...appends.map(recordOf), ...held.map(heldRecord)])
+      if (!queued.has(record.messageId)) await client.append(record);
+  }
+  if (held.length > 0) await rows.writeAppends([], held);
 }
 
 /** The worker ignores a withdrawal until it has read the entry, and the outbox changes once the withdrawal is stored. */
@@ -95,21 +170,6 @@ async function withdraw(source: Remuda, entries: Set<bigint>): Promise<void> {
     if (queued.length === 0) return;
     for (const { entry } of queued) await source.dismiss(entry, { signal });
   }
-}
-
-async function release(remuda: Remuda, { appends, lanes }: Dispute, isOwn: boolean): Promise<void> {
-  const store = RowStore.of(remuda);
-  for (const lane of lanes) {
-    const rows = await store.read(lane, "disputed");
-    await store.write(lane, isOwn ? ofKind(rows, "edit") : [], rows);
-  }
-  if (!isOwn) return;
-  // An interrupted run may have queued some already. A withdrawn entry has failed.
-  const queued = new Set<string>();
-  for await (const { messageId, state } of remuda.outbox()) if (state !== "failed") queued.add(messageId);
-  for (const { payload, expiresAtMs, ...record } of appends)
-    if (!queued.has(record.messageId))
-      await remuda.append({ ...record, payload: hexToBytes(payload), expiresAtMs: BigInt(expiresAtMs) });
 }
 
 /** A row's id starts with its time. `unloaded` are the edits that a closing page could not store in a row. */

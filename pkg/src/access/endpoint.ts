@@ -50,6 +50,8 @@ export async function requestAccess(
   // A 403 page of HTML comes from a proxy, and says nothing about the user.
   const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));
   if (isDenied) throw RemudaError.client("client/access-denied", details, response);
+  if (status === 410 && body?.code === "stream-deleted")
+    throw RemudaError.client("client/stream-deleted", place, response);
   if (status >= 500 || [403, 408, 429].includes(status))
     throw RemudaError.client("client/access-unreachable", details, response);
   const wrong = Object.entries(REQUIRED).find(([name, pattern]) => !pattern.test(String(body?.[name] ?? "")))?.[0];

@@ -1,4 +1,4 @@
-/** What `connect(url)` does after its endpoint has changed streams, or has named an unexpected user. It is loaded only then. */
+/** What `connect(url)` does after its endpoint has changed streams, or has not confirmed a user. It is loaded only then. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -11,9 +11,10 @@ import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
-import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
+import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 export { setAside } from "./disputes.js";
+export { HeldChanges } from "./held-changes.js";
 
 /** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
 const LONGEST_GRANT_MS = 86_400_000;
@@ -23,7 +24,6 @@ export interface Following {
   answer: AccessAnswer;
   /** Null for a client that must not move stored data. */
   cache: AccessCache | null;
-  options: AccessOptions;
   openOffline(answer: AccessAnswer): Promise<Remuda>;
   report(thrown: unknown): void;
 }
@@ -42,9 +42,9 @@ export async function follow(following: Following): Promise<void> {
       await documents.carry(lane, derived).catch(following.report);
     }
   });
-  if (cache && !remuda.setup.undo) await settle(remuda, cache, following.openOffline, following.options).catch(report);
+  if (cache && !remuda.session.hold) await settle({ ...following, cache, report }).catch(report);
   const formers: Former[] = [];
-  let base = remuda.setup.options.storage === "memory" ? 0n : await storedBase(remuda);
+  let base = await storedBase(remuda);
   const carryAll = async (previous: FormerAnswer | null): Promise<void> => {
     const olds: [FormerAnswer, Moves | null][] = [];
     for (const old of oldestFirst(previous).filter(({ streamId }) => streamId !== answer.streamId)) {
@@ -70,7 +70,7 @@ export async function follow(following: Following): Promise<void> {
     old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
   };
   if (cache)
-    await remuda.setup.profile.navigator.locks
+    await remuda.session.store.profile.navigator.locks
       .request(`remuda/follow/${remuda.identity}`, async () => {
         const previous: FormerAnswer | null = await cache.get("previous");
         const stored = JSON.stringify(previous);
@@ -78,7 +78,7 @@ export async function follow(following: Following): Promise<void> {
         if (previous && JSON.stringify(previous) !== stored) await cache.put("previous", previous);
       })
       .catch(report);
-  if (base) new Renumbering(remuda, base, cache && formers).install();
+  if (base) new Renumbering(remuda, base, cache && formers);
   for (const failure of failures) following.report(failure);
 }
 

@@ -35,15 +35,12 @@ export function inheritLanes(
   predecessors: readonly Predecessor[],
   onLane?: (nonce: string, derived: string) => Promise<void>,
 ): Remuda {
-  const [idOf, create] = [remuda.laneId.bind(remuda), remuda.createLane.bind(remuda)];
   const derive = (nonce: string): string =>
     nonce.startsWith?.(DERIVED) ? nonce.slice(DERIVED.length) : derivedNonce(predecessors, toId(nonce, "laneNonce"));
-  remuda.laneId = async (nonce, options) => {
-    const derived = derive(toId(nonce, "laneNonce"));
-    await onLane?.(toId(nonce, "laneNonce"), derived);
-    return idOf(derived, options);
+  remuda.session.laneNonce = async (nonce, isLookup) => {
+    const derived = derive(nonce);
+    if (isLookup) await onLane?.(nonce, derived);
+    return derived;
   };
-  remuda.createLane = async (lane, options) =>
-    create(lane?.laneNonce ? { ...lane, laneNonce: derive(lane.laneNonce) } : lane, options);
   return remuda;
 }

@@ -37,7 +37,7 @@ export async function verifiedMoves(remuda: Remuda, old: AccessAnswer, now: Acce
   );
   for (const { adminKey, signature } of redirection.signatures) {
     const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
-      remuda.worker.call("verifySignature", [hexToBytes(adminKey), message, signed]);
+      remuda.port.call("verifySignature", [hexToBytes(adminKey), message, signed]);
     if (!(await verify(digest, grant.slice(-SIGNATURE_BYTES)))) continue;
     if (!(await verify(redirectionMessage(now, redirection), hexToBytes(signature)))) return null;
     const signed = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;

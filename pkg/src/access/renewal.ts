@@ -1,4 +1,4 @@
-/** Fetches fresh grants and data keys for an open client. */
+/** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -7,22 +7,57 @@ import type { AccessCache } from "./cache.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
+/** A client without a connection asks the endpoint after this long, and then at twice that interval. */
+const OUTAGE_MS = 20_000;
+/** The hexadecimal digits of a grant that hold its generation, and its holder key. */
+const GENERATION = [146, 162];
+const HOLDER = [226, 292];
+/** Errors that halt the client. So does HTTP 403. */
+const FINAL = ["client/user-changed", "client/stream-changed", "client/stream-deleted", "client/changes-disputed"];
 
 export function dataKeysOf({ dataKeys }: AccessAnswer): DataKey[] {
   return (dataKeys ?? []).map(({ generation, key }) => ({ generation: BigInt(generation), key: hexToBytes(key) }));
 }
 
+const newestKey = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation ?? -1);
+const isSameSeat = (one: AccessAnswer, other: AccessAnswer): boolean =>
+  one.streamId === other.streamId && one.user === other.user;
+
 /** Refuses an answer that lacks the newest known data key, also one without any. A removed member may hold an older key. */
 export function requireNoRollback(known: AccessAnswer | null | undefined, answer: AccessAnswer): AccessAnswer {
-  const newest = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation ?? -1);
-  if (known?.streamId !== answer.streamId || known.user !== answer.user || newest(answer) >= newest(known))
-    return answer;
+  if (!known || !isSameSeat(known, answer) || newestKey(answer) >= newestKey(known)) return answer;
   const meaning =
     "The stream is back at an earlier key, as after a restore. Its owner must run `remuda stream recover`.";
   throw new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
 }
 
+/** Whether a rotation or a revocation lies between `answer` and `other`. */
+function isOlder(answer: AccessAnswer, other: AccessAnswer): boolean {
+  const isRevoked = answer.grant.slice(...GENERATION) < other.grant.slice(...GENERATION);
+  return isSameSeat(answer, other) && (isRevoked || newestKey(answer) < newestKey(other));
+}
+
+/** Stores an answer, unless another tab has stored a later key while it was on its way. */
+export async function storeAnswer(cache: AccessCache, answer: AccessAnswer): Promise<void> {
+  const stored = await cache.get("current");
+  if (!stored || !isSameSeat(stored, answer) || newestKey(answer) >= newestKey(stored))
+    await cache.put("current", answer);
+}
+
+function isFinal({ code, cause }: RemudaError): boolean {
+  return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
+}
+
+/** What a client does with its held changes once the endpoint has named a user. */
+export interface Confirmation {
+  confirm(): Promise<void>;
+  takeBack(): Promise<void>;
+}
+
 export class Renewal {
+  /** Resolves once `answer` is as new as the grant that another tab last announced. */
+  reading: Promise<unknown> | undefined;
+  held: Confirmation | undefined;
   #pending: Promise<AccessAnswer> | undefined;
 
   constructor(
@@ -30,6 +65,25 @@ export class Renewal {
     private readonly request: () => Promise<AccessAnswer>,
     private readonly cache: AccessCache | null,
   ) {}
+
+  /** Follows the stored answer and the client's connection from now on. */
+  attach(remuda: Remuda): void {
+    const { session } = remuda;
+    const report = (thrown: unknown): unknown => remuda.port.isClosed || remuda.report(thrown);
+    // The worker has the grant and keys from the tab that announced them.
+    remuda.addEventListener("grant", () => {
+      this.reading = this.#readStored().catch(report);
+    });
+    session.refresh = async () => {
+      const known = this.answer;
+      await this.#readStored().catch(report);
+      if (this.answer === known) return;
+      for (const key of dataKeysOf(this.answer)) session.addDataKey(key);
+      session.grant = hexToBytes(this.answer.grant);
+      session.facts = this.answer.facts;
+    };
+    this.#watchOutages(remuda);
+  }
 
   /** Concurrent calls share one request. It rejects only once the client has closed or halted. */
   renew(remuda: Remuda): Promise<AccessAnswer> {
@@ -39,47 +93,83 @@ export class Renewal {
     return this.#pending;
   }
 
+  async #readStored(): Promise<void> {
+    const [stored, { answer }] = [await this.cache?.get("current"), this];
+    if (!stored || stored.grant === answer.grant || !isSameSeat(stored, answer) || isOlder(stored, answer)) return;
+    // After a sign-out of the keys' name, a later tab has another holder key.
+    const isOwn = stored.grant.slice(...HOLDER) === answer.grant.slice(...HOLDER);
+    this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
+  }
+
   async #retry(remuda: Remuda): Promise<AccessAnswer> {
     for (let delayMs = 500; ; delayMs = Math.min(delayMs * 2, MAX_DELAY_MS)) {
       try {
-        return await this.#adopt(remuda, await this.request());
+        const known = this.answer;
+        const answer = await this.#ask(remuda);
+        await this.#adopt(remuda, requireNoRollback(known, answer));
+        await this.held?.confirm();
+        return this.answer;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
-        const response = error.cause as Partial<Response> | undefined;
         if (remuda.status.connection === "closed") throw error;
-        remuda.report(error);
         // After a 401 the user can still sign in again, for instance in another tab.
-        const isDenied = error.code === "client/access-denied";
-        const undo = remuda.setup.undo ?? [];
-        // No other user has turned up, so the changes so far are the cached user's.
-        if (isDenied || error.code === "client/stream-changed") undo.length = 0;
-        if ((isDenied && response?.status === 403) || error.code.endsWith("-changed")) {
-          while (undo.length > 0)
-            await undo
-              .pop()?.()
-              .catch((failure) => remuda.report(failure));
-          await remuda.halt(error);
-          throw error;
-        }
-        const retryAfterMs = Math.min(Number(response?.headers?.get("retry-after")) * 1_000 || 0, 300_000);
-        await remuda.wait(retryAfterMs + delayMs * Math.random());
+        if (isFinal(error)) throw await this.#halt(remuda, error);
+        remuda.report(error);
+        const retryAfter = (error.cause as Partial<Response> | undefined)?.headers?.get("retry-after");
+        await remuda.wait(Math.min(Number(retryAfter) * 1_000 || 0, 300_000) + delayMs * Math.random());
       }
     }
   }
 
-  async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<AccessAnswer> {
+  /** Returns an answer for this client's user and stream. */
+  async #ask(remuda: Remuda): Promise<AccessAnswer> {
+    const answer = await this.request();
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
     if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
-    if (answer.streamId !== this.answer.streamId) throw RemudaError.client("client/stream-changed");
-    requireNoRollback(this.answer, answer);
-    const known = new Set(dataKeysOf(this.answer).map(({ generation }) => generation));
-    for (const key of dataKeysOf(answer)) if (!known.has(key.generation)) await remuda.addDataKey(key);
+    if (answer.streamId === this.answer.streamId) return answer;
+    // The next client carries the changes to the new stream.
+    await this.held?.confirm();
+    throw RemudaError.client("client/stream-changed");
+  }
+
+  async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<void> {
+    // Stored first, so that a tab which starts now gets the keys.
+    if (this.cache) await storeAnswer(this.cache, answer).catch((thrown: unknown) => remuda.report(thrown));
+    for (const key of dataKeysOf(answer)) if (!remuda.session.hasDataKey(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
-    remuda.setup.options.facts = answer.facts;
-    remuda.setup.undo = remuda.worker.gate = undefined;
-    remuda.setup.confirmedAtMs = Date.now();
-    await this.cache?.put("current", answer).catch((thrown: unknown) => remuda.report(thrown));
-    return answer;
+    remuda.session.facts = answer.facts;
+  }
+
+  async #halt(remuda: Remuda, error: RemudaError): Promise<RemudaError> {
+    remuda.report(error);
+    if (error.code === "client/user-changed") await this.held?.takeBack().catch((thrown) => remuda.report(thrown));
+    await remuda.halt(error);
+    return error;
+  }
+
+  /** A provider that has lost or deleted the stream never refuses a grant, so only the endpoint can tell what happened. */
+  #watchOutages(remuda: Remuda): void {
+    let outage: AbortController | undefined;
+    const watch = async ({ signal }: AbortController): Promise<void> => {
+      for (let waitMs = OUTAGE_MS; !signal.aborted; waitMs = 2 * OUTAGE_MS) {
+        await remuda.wait(waitMs, { signal });
+        // The outage is reported already, and the endpoint usually fails with it.
+        const error = this.#pending ? null : await this.#ask(remuda).then(() => null, RemudaError.from);
+        if (error && isFinal(error) && !signal.aborted) await this.#halt(remuda, error);
+      }
+    };
+    remuda.addEventListener("status", ({ detail: { connection } }) => {
+      if (connection === "open" || connection === "closed") {
+        outage?.abort();
+        outage = undefined;
+      } else if (connection === "waiting" && !outage) {
+        const started = new AbortController();
+        outage = started;
+        watch(started).catch(
+          (thrown: unknown) => started.signal.aborted || remuda.port.isClosed || remuda.report(thrown),
+        );
+      }
+    });
   }
 }

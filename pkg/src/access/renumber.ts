@@ -7,11 +7,10 @@ import type { StreamMethods } from "../cbqs/methods.js";
 import type { AnySpec } from "../cbqs/options.js";
 import { unpack } from "../cbqs/page.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { abortable } from "../common/abort.js";
 import { toU64 } from "../common/arguments.js";
+import type { Layer } from "../runtime/supervisor.js";
 import { CarriedSubscription, type Former, generationOf } from "./carry-subscription.js";
 import { type Call, StoredItems } from "./stored-items.js";
-import { streamRows } from "./stream-rows.js";
 
 type Overrides = {
   [Name in keyof StreamMethods]?: (
@@ -23,7 +22,7 @@ const RETRY_MS = 1_000;
 
 /** Zero for a stream that this device did not reach by a redirection. */
 export async function storedBase(remuda: Remuda, streamId?: string): Promise<bigint | undefined> {
-  return (await streamRows(remuda, streamId).get<{ base: bigint }>("base"))?.base;
+  return (await remuda.session.table("items", streamId).get<{ base: bigint }>("base"))?.base;
 }
 
 /** Call it before anything subscribes. A device that followed with an earlier release keeps its numbers. */
@@ -31,11 +30,11 @@ export async function chooseBase(remuda: Remuda, formers: Former[]): Promise<big
   const generation = BigInt(Math.max(...formers.map(({ base }) => Number(generationOf(base)))));
   // The lower half is for the records from before a subscription's start.
   const base = (await remuda.usage()).subscriptions.length > 0 ? 0n : ((generation + 1n) << 40n) + (1n << 39n);
-  await streamRows(remuda).put("base", { base });
+  await remuda.session.table("items").put("base", { version: 1, base });
   return base;
 }
 
-export class Renumbering {
+export class Renumbering implements Layer {
   readonly #call: Call;
   readonly #deliver: (event: ClientEvent) => void;
   readonly #subscriptions = new Map<string, CarriedSubscription>();
@@ -53,22 +52,23 @@ export class Renumbering {
     private readonly base: bigint,
     private readonly formers: Former[] | null,
   ) {
-    const { worker } = remuda;
-    [this.#call, this.#deliver] = [worker.call.bind(worker), worker.deliver.bind(worker)];
+    const link = remuda.port.use(this);
+    [this.#call, this.#deliver] = [link.call as Call, link.deliver];
   }
 
-  install(): void {
-    const methods = this.#methods as Partial<Record<string, (...args: unknown[]) => Promise<never>>>;
-    this.remuda.worker.call = (name, args, signal) => {
-      const method = methods[name];
-      return method ? abortable({ signal }, () => method(...args)) : this.#call(name, args, signal);
-    };
-    this.remuda.worker.deliver = (event: ClientEvent) => {
-      if (event.type !== "status") return this.#deliver(this.#raised(event));
-      const subscriptions = event.status.subscriptions.map((it) => ({ ...it, boundary: this.#raised(it.boundary) }));
-      this.#deliver({ ...event, status: { ...event.status, subscriptions } });
-      this.#wake();
-    };
+  send(name: string, args: unknown[]): Promise<unknown> {
+    const method = (this.#methods as Partial<Record<string, (...args: unknown[]) => Promise<unknown>>>)[name];
+    return method ? method(...args) : this.#call(name as never, args as never);
+  }
+
+  deliver(event: ClientEvent): void {
+    if (event.type !== "status") {
+      this.#deliver(this.#raised(event));
+      return;
+    }
+    const subscriptions = event.status.subscriptions.map((it) => ({ ...it, boundary: this.#raised(it.boundary) }));
+    this.#deliver({ ...event, status: { ...event.status, subscriptions } });
+    this.#wake();
   }
 
   readonly #methods: Overrides = {
@@ -88,7 +88,7 @@ export class Renumbering {
     draftSnapshots: (key, lastItem, parts) => this.#call("draftSnapshots", [key, this.#lowered(lastItem), parts]),
     hydrate: async (spec, generation) => {
       const hydrated = await this.#call("hydrate", [spec, generation]);
-      await this.#subscriptions.get(await this.remuda.worker.call("key", [spec]))?.reset();
+      await this.#subscriptions.get(await this.remuda.port.call("key", [spec]))?.reset();
       return this.#raised(hydrated);
     },
     remove: async (key) => {

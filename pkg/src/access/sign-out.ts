@@ -6,35 +6,45 @@ import { RemudaError } from "../common/error.js";
 import { deleteDocuments } from "../documents/database.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
-import { deleteVaults, withVaultStore } from "../keys/member-vault.js";
+import { UserStore } from "../keys/user-store.js";
 import { hold, untilAborted, userLocks } from "../runtime/locks.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
-import { lastUser, partitionPrefix } from "./cache.js";
+import { lastUser, partitionsOf } from "./cache.js";
+import { pageUser, setPageUser } from "./page-user.js";
 import type { AccessOptions } from "./types.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
 
-/** `removeRows` returns the streams that the user had adopted from database version 2. */
-export async function signOut(
-  user: string,
-  database: string,
-  removeRows: (user: string) => Promise<string[]>,
-): Promise<void> {
-  if (typeof user !== "string") throw invalid("user", "a string", user);
+/** Deletes a user's records, and returns the streams that the user had adopted from database version 2. */
+type RemoveRows = (user: string) => Promise<string[]>;
+
+/** Signs out the user called `name`, or the user of the keys called so. Without a name, it is the user of this page. */
+export async function signOut(name: string | undefined, database: string, removeRows: RemoveRows): Promise<void> {
+  const [ownKeys, own] = pageUser(database) ?? [];
+  const keyName = name === undefined ? (ownKeys ?? "default") : name;
+  if (typeof keyName !== "string") throw invalid("user", "a string", keyName);
   // `connect(url)` stores data under the name that the access endpoint gave.
-  const named = await lastUser(database, user);
-  if (named !== user) await signOut(named, database, removeRows);
-  const partitions = await withVaultStore((store) => store.names(partitionPrefix(database, user)));
-  for (const partition of partitions) await signOut(user + partition, database, removeRows);
+  const last = await lastUser(new UserStore({ database, user: keyName }));
+  const user = (keyName === ownKeys ? own : last) ?? keyName;
+  if (user !== keyName) await removeUser(user, database, removeRows);
+  // Another user who has signed in since still needs the keys.
+  if (user === keyName || (last ?? user) === user) await removeUser(keyName, database, removeRows);
+  // The name stays while another user could be taken for this page's.
+  if (user === own && (last ?? user) === user) setPageUser(database, null);
+}
+
+async function removeUser(user: string, database: string, removeRows: RemoveRows): Promise<void> {
+  const store = new UserStore({ database, user });
+  for (const partition of await partitionsOf(store).names()) await removeUser(user + partition, database, removeRows);
   const { session, presence } = userLocks(database, user);
   const remove = async (): Promise<void> => {
     await Promise.allSettled([
       navigator.locks.request(presence, { signal: AbortSignal.timeout(GRACE_MS) }, () => undefined),
     ]);
-    await deleteVaults(database, user, await removeRows(user));
-    await deleteDocuments(database, user);
+    await store.clear((await removeRows(user)).map((streamId) => `${database}:${streamId}`));
+    await deleteDocuments(store);
     await deleteMemberKey(user);
     await deleteHolderKey(user);
   };

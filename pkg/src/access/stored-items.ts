@@ -9,7 +9,7 @@ import { type PlaceKey, placeKey } from "../common/place.js";
 import { PAGE_BYTES } from "../runtime/items.js";
 
 export type Spec = SubscriptionSpec & HistoryOptions;
-export type Call = Remuda["worker"]["call"];
+export type Call = Remuda["port"]["call"];
 
 const EARLIER_PAGE = 128n;
 

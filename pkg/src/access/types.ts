@@ -23,7 +23,7 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    */
   unconfirmed?: "offline" | "show" | "hide";
   /**
-   * Called at a start if changes were set aside, because a page made them unconfirmed and the endpoint then named another user.
+   * Called if changes were set aside, because a page with a cookie made them and closed before the endpoint had confirmed its user.
    * Ask the user. True restores and sends them, false deletes them, and any other result leaves them for the next start.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
@@ -66,7 +66,7 @@ export interface AccessAnswer {
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
   /**
-   * @internal When a page first used this cached answer without knowing who is signed in, and the outbox's last entry then.
+   * @internal Written by release 0.4.0: when a page first used this cached answer without knowing who is signed in, and the outbox's last entry then.
    * An append's date cannot serve, because it follows the provider's clock. The next answer replaces this.
    */
   unconfirmed?: [sinceMs: number, lastEntry: number];

@@ -86,17 +86,17 @@ export class Directory {
 
   /** Verifies and stores the certificates of an answer that are among `wanted`. Returns their ids. */
   async #take({ authority, revision, certificates }: AuthorsAnswer, wanted: string[]): Promise<string[]> {
-    const { worker, setup } = this.remuda;
+    const { port, session } = this.remuda;
     const found: string[] = [];
     for (const certificate of certificates) {
-      const id = await certificateId(setup.options.streamId, certificate);
+      const id = await certificateId(session.streamId, certificate);
       if (!wanted.includes(id)) continue;
       if ((this.#known.get(id)?.revision ?? -1) >= revision) {
         found.push(id);
         continue;
       }
       try {
-        await worker.send("checkAuthors", [{ authority, certificates: [certificate], earlier: [], subjects: [] }]);
+        await port.call("checkAuthors", [{ authority, certificates: [certificate], earlier: [], subjects: [] }]);
       } catch (thrown) {
         if (RemudaError.from(thrown).code !== "client/access-invalid") throw thrown;
         this.remuda.report(thrown);
@@ -105,7 +105,7 @@ export class Directory {
       found.push(id);
       const known = { ...certificate, revision };
       this.#known.set(id, known);
-      this.source.store?.put(id, known).catch((thrown: unknown) => worker.isClosed || this.remuda.report(thrown));
+      this.source.store?.put(id, known).catch((thrown: unknown) => port.isClosed || this.remuda.report(thrown));
     }
     return found;
   }

@@ -4,7 +4,7 @@ import type { StreamMethods } from "../cbqs/methods.js";
 import { unpack } from "../cbqs/page.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/types.js";
-import type { Layer } from "../runtime/supervisor.js";
+import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { CertificateSource } from "./directory.js";
 import { DocumentChecks } from "./documents.js";
 import { decodeEnvelope } from "./format.js";
@@ -27,54 +27,60 @@ const QUEUES: Partial<Record<ClientEvent["type"], string>> = {
 
 export class AuthorLayer implements Layer {
   readonly verifier: Verifier;
+  readonly #link: Link;
+  readonly #call: Supervisor<StreamMethods>["send"];
   readonly #signer: Signer;
   readonly #recall: Recall;
   readonly #documents: DocumentChecks;
   readonly #queues = new Map<string, Promise<void>>();
 
+  /** The client signs and checks from now on. */
   constructor(
     private readonly remuda: Remuda,
     source: CertificateSource,
     readonly identity: Identity,
   ) {
+    this.#link = remuda.port.use(this);
+    this.#call = this.#link.call as Supervisor<StreamMethods>["send"];
+    remuda.session.authors = this;
     this.#signer = new Signer(remuda, identity);
     this.verifier = new Verifier(remuda, source);
-    this.#recall = new Recall(remuda, this.verifier);
+    this.#recall = new Recall(remuda, this.#link, this.verifier);
     this.#documents = new DocumentChecks(remuda, source, this.verifier);
   }
 
   send(name: string, args: unknown[]): Promise<unknown> {
     const method = (this.#methods as Partial<Record<string, (...args: unknown[]) => Promise<unknown>>>)[name];
-    return method ? method(...args) : this.remuda.worker.send(name as never, args as never);
+    return method ? method(...args) : this.#link.call(name, args);
   }
 
   deliver(event: ClientEvent): void {
-    const { worker } = this.remuda;
+    const { port } = this.remuda;
     const queue = QUEUES[event.type];
     if (!queue) {
-      worker.deliver(event.type === "void" ? { ...event, appends: event.appends.map(withoutSignature) } : event);
+      this.#link.deliver(event.type === "void" ? { ...event, appends: event.appends.map(withoutSignature) } : event);
       return;
     }
-    const { generation } = worker;
+    const { generation } = port;
     // A new worker sends anew what its predecessor had sent.
-    const pass = (checked: ClientEvent): void => void (worker.generation === generation && worker.deliver(checked));
+    const pass = (checked: ClientEvent): void => void (port.generation === generation && this.#link.deliver(checked));
     const before = this.#queues.get(queue);
     const turn = Promise.all([this.#checked(event), before])
       .then(([checked]) => pass(checked))
       .catch(async (thrown: unknown) => {
         await before;
-        if (worker.generation === generation && !worker.isClosed) this.remuda.report(thrown);
+        if (port.generation === generation && !port.isClosed) this.remuda.report(thrown);
       });
     this.#queues.set(queue, turn);
   }
 
   readonly #methods: Partial<StreamMethods> = {
     append: (record: AppendRecord, isRetry: boolean) =>
-      this.#signer.record(record, (signed) => this.remuda.worker.send("append", [signed, isRetry])),
-    send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.remuda.worker.send("send", [signed])),
-    outbox: async (...args) => (await this.remuda.worker.send("outbox", args)).map(withoutSignature),
+      this.#signer.record(record, (signed) => this.#call("append", [signed, isRetry])),
+    send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.#call("send", [signed])),
+    outbox: async (...args) => (await this.#call("outbox", args)).map(withoutSignature),
     read: async (key, after, ...limits): Promise<Item[]> => {
-      const items = unpack(await this.remuda.worker.send("read", [key, after, ...limits]));
+      const items = unpack(await this.#call("read", [key, after, ...limits]));
       const records = items.filter((item) => "record" in item);
       if (records.length === 0) return items;
       await this.#recall.through(key, after);
@@ -83,13 +89,12 @@ export class AuthorLayer implements Layer {
       return items;
     },
     history: async (...args) => {
-      const { expired, batches } = await this.remuda.worker.send("history", args);
+      const { expired, batches } = await this.#call("history", args);
       return { expired, batches: await this.#documents.batches(batches) };
     },
     sealSnapshot: async (lane, receipt, content, generation) =>
-      this.remuda.worker.send("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, content), generation]),
-    openSnapshot: async (lane, file) =>
-      this.#documents.snapshot(lane, await this.remuda.worker.send("openSnapshot", [lane, file])),
+      this.#call("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, content), generation]),
+    openSnapshot: async (lane, file) => this.#documents.snapshot(lane, await this.#call("openSnapshot", [lane, file])),
   };
 
   async #checked(event: ClientEvent): Promise<ClientEvent> {

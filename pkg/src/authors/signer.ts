@@ -41,7 +41,7 @@ export class Signer {
   }
 
   async #sign(kind: number, lane: string, messageId: string, content: Uint8Array, user?: string): Promise<Uint8Array> {
-    const binding = { streamId: this.remuda.setup.options.streamId, lane: await this.#laneId(lane), messageId };
+    const binding = { streamId: this.remuda.session.streamId, lane: await this.#laneId(lane), messageId };
     const unsigned = { kind, certificateId: await this.identity.certificateId(user), content };
     return signedPayload(this.identity.key, binding, unsigned);
   }

@@ -41,7 +41,7 @@ export class Verifier {
     );
     const check = { authority, certificates, earlier, subjects };
     const isNeeded = subjects.length + earlier.length > 0;
-    const verdicts = (isNeeded ? await this.remuda.worker.send("checkAuthors", [check]) : []).values();
+    const verdicts = (isNeeded ? await this.remuda.port.call("checkAuthors", [check]) : []).values();
     return all.map(({ payload }, index): Verdict => {
       if (!payload) return { payload, author: null, authorship: "unchecked" };
       const [envelope, { author, authorship }] = [envelopes[index], verdicts.next().value as Verdict];

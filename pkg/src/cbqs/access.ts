@@ -33,15 +33,15 @@ const opened = new WeakMap<Remuda, Access>();
 export function openAccess(remuda: Remuda): Access {
   const known = opened.get(remuda);
   if (known) return known;
-  const { setup } = remuda;
-  const inForce = (): Uint8Array | null => (remuda.status.halted ? null : setup.options.grant);
+  const { session } = remuda;
+  const inForce = (): Uint8Array | null => (remuda.status.halted ? null : session.grant);
   let grant = inForce();
-  let rights = rightsOf(setup.user, grant);
+  let rights = rightsOf(session.user, grant);
   const access = Object.assign(new EventTarget(), rights) as Access;
   const update = (): void => {
     if (grant === inForce()) return;
     grant = inForce();
-    const next = rightsOf(setup.user, grant);
+    const next = rightsOf(session.user, grant);
     if (JSON.stringify(next) === JSON.stringify(rights)) return;
     rights = next;
     Object.assign(access, rights).dispatchEvent(new CustomEvent("change", { detail: rights }));
@@ -52,7 +52,7 @@ export function openAccess(remuda: Remuda): Access {
 }
 
 /** The worker has decoded the grant already, so it is canonical. */
-function rightsOf(user: string, given: Uint8Array | null): Rights {
+export function rightsOf(user: string, given: Uint8Array | null): Rights {
   if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false };
   const grant = new Uint8Array(given);
   const view = new DataView(grant.buffer);

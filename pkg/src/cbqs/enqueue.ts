@@ -1,6 +1,7 @@
-/** Stores an append across a lost connection to the database. */
+/** Stores an append across the end of a worker. */
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { randomId } from "../common/hex.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { Enqueued } from "./events.js";
@@ -8,6 +9,8 @@ import type { StreamMethods } from "./methods.js";
 import type { AppendRecord } from "./types.js";
 
 const MAX_RETRIES = 2;
+/** Another worker follows these by itself. */
+const WORKER_ENDS = ["store/evicted", "store/fenced", "client/owner-replaced", "client/suspended"];
 
 /** The page chooses the message id. The next worker can then see whether the record was stored, and never stores it twice. */
 export async function enqueue(
@@ -20,7 +23,7 @@ export async function enqueue(
     try {
       return await worker.call("append", [{ ...given, messageId }, retries > 0], signal);
     } catch (thrown) {
-      if (retries === MAX_RETRIES || RemudaError.from(thrown).code !== "store/evicted") throw thrown;
+      if (retries === MAX_RETRIES || !hasCode(RemudaError.from(thrown), WORKER_ENDS)) throw thrown;
     }
   }
 }

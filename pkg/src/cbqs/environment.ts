@@ -13,7 +13,6 @@ import { agree } from "../keys/agreement.js";
 import type { Vault } from "../keys/member-vault.js";
 import { FORGETFUL, vault } from "../keys/member-vault.js";
 import type { ServiceContext } from "../runtime/service.js";
-import { pageStore } from "./page-store.js";
 
 export interface Environment {
   load(context: ServiceContext): Promise<Pick<typeof Client, "open" | "removeUser">>;
@@ -37,7 +36,11 @@ export const workerEnvironment: Environment = {
   agree: (key, publicKey) => agree(key, publicKey, async () => ({ x25519, x25519PublicKey })),
   vault: (name, context) =>
     context.callPage<CryptoKey>("transferKey").then(
-      (key) => vault(pageStore(context), key, name),
+      (key) => {
+        // Only the page opens the key store.
+        const get = (entry: string): Promise<unknown> => context.callPage("vault", "get", entry);
+        return vault({ get, put: (entry, value) => context.callPage("vault", "put", entry, value) }, key, name);
+      },
       // This browser stores no key, so every start follows the key stream again.
       () => FORGETFUL,
     ),

@@ -7,6 +7,7 @@ import type { FloorEvent, FollowedEvent } from "./store/types.js";
 import type {
   AppendEvent,
   BatchEvent,
+  DataKey,
   Failure,
   FailureEvent,
   GapEvent,
@@ -39,6 +40,10 @@ export type ClientEvent =
   | { type: "forgotten"; entry: bigint }
   /** A tab has renewed the grant. A grant is no secret, because it needs its holder's key. */
   | { type: "grant"; grant: Uint8Array }
+  /** Another tab has given a data key. This event goes only to the worker's own page. */
+  | { type: "received-key"; dataKey: DataKey }
+  /** A held append has entered the outbox. */
+  | { type: "renumbered"; from: bigint; entry: bigint }
   /** A reply of the presence relay. */
   | { type: "presence"; bytes: Uint8Array }
   | CommittedEvent
@@ -96,5 +101,7 @@ export type TabMessage =
   | { type: "announce"; text: string }
   | { type: "lane-named"; lane: string }
   | { type: "data-key"; generation: bigint; wrapped: Wrapped }
+  /** A tab was without a worker, and asks the leader for its grant and keys. */
+  | { type: "access-wanted" }
   /** The leader has put more data keys into the vault. */
   | { type: "keys-stored" };

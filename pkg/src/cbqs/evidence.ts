@@ -1,8 +1,7 @@
 /** The failures that carry evidence. They are stored beside the user's keys, so signing out deletes them. */
 import type { Failure } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
-import { userPrefix, withVaultStore } from "../keys/member-vault.js";
-import type { Setup } from "./setup.js";
+import type { Table } from "../keys/user-store.js";
 
 /** The first ones stay, so that a provider cannot displace evidence by causing more. */
 const MAX_PER_CODE = 4;
@@ -10,14 +9,11 @@ const MAX_PER_CODE = 4;
 type Proven = Failure & { evidence: Uint8Array<ArrayBuffer> };
 
 export class EvidenceStore {
-  readonly #setup: Setup;
-  /** The failures that are not on the disk, by row name. */
+  /** The failures that are not in the table, by row name. */
   readonly #unstored = new Map<string, Proven>();
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(setup: Setup) {
-    this.#setup = setup;
-  }
+  constructor(private readonly table: Table) {}
 
   /** Stores a failure once, however often the provider repeats it and however many tabs see it. */
   add(failure: Proven, isSignedOut: () => boolean): Promise<void> {
@@ -27,11 +23,7 @@ export class EvidenceStore {
       const hasRoom = (names: string[]): boolean =>
         !names.includes(name) && names.filter((it) => it.startsWith(`${code} `)).length < MAX_PER_CODE;
       if (hasRoom([...this.#unstored.keys()])) this.#unstored.set(name, failure);
-      if (this.#setup.options.storage === "memory") return;
-      await withVaultStore(async (store) => {
-        if (hasRoom(await store.names(this.#prefix)) && !isSignedOut())
-          await store.add(this.#prefix + name, { version: 1, failure });
-      }, this.#setup.profile);
+      if (hasRoom(await this.table.names()) && !isSignedOut()) await this.table.add(name, { version: 1, failure });
       this.#unstored.delete(name);
     });
     this.#turn = Promise.allSettled([added]);
@@ -41,18 +33,10 @@ export class EvidenceStore {
   async list(): Promise<Proven[]> {
     await this.#turn;
     const all = new Map(this.#unstored);
-    if (this.#setup.options.storage !== "memory")
-      await withVaultStore(async (store) => {
-        for (const name of await store.names(this.#prefix)) {
-          const row = (await store.get(this.#prefix + name)) as { failure: Proven } | undefined;
-          if (row) all.set(name, row.failure);
-        }
-      }, this.#setup.profile);
+    for (const name of await this.table.names()) {
+      const row = await this.table.get<{ failure: Proven }>(name);
+      if (row) all.set(name, row.failure);
+    }
     return [...all.values()].sort((a, b) => a.atMs - b.atMs);
-  }
-
-  get #prefix(): string {
-    const { database, user, streamId } = this.#setup.options;
-    return `${userPrefix(database, user)}evidence:${streamId}:`;
   }
 }

@@ -5,6 +5,7 @@ import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
+import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
 import type { AppendTicket } from "./ticket.js";
 import type { AppendRecord, Item } from "./types.js";
@@ -34,6 +35,8 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
 
 const KEY_POLL_MS = 50;
 const KEY_POLLS = 100;
+const RECALLED_ITEMS = 1_024n;
+const RECALL_PAGE_BYTES = 1 << 18;
 
 export function openMessages<T>(
   remuda: Remuda,
@@ -45,10 +48,11 @@ export function openMessages<T>(
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
       throw errors.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
-  const subscription = remuda.subscribe({ ...rest, lanes: [remuda.setup.lane(lane)], from, onGap });
+  const subscription = remuda.subscribe({ ...rest, lanes: [remuda.checkLane(lane)], from, onGap });
+  const repeats = new Repeats();
   const toMessages = (item: Item): Message<T>[] => {
     const decoded = decodeItem(item, parse);
-    if (decoded && !("reason" in decoded)) return [decoded];
+    if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
     if (decoded) onSkip?.(decoded);
     return [];
   };
@@ -61,18 +65,41 @@ export function openMessages<T>(
       const decoded = decodeRecord(record, parse);
       return "reason" in decoded ? null : decoded;
     },
-    [Symbol.asyncIterator]: () => iterate(subscription, keyWait(remuda, subscription), toMessages),
+    [Symbol.asyncIterator]() {
+      const unseal = keyWait(remuda, subscription);
+      let isResuming = Boolean(rest.after);
+      return iterate(subscription, async (item) => {
+        if (isResuming) await recall(subscription, item.item - 1n, repeats).catch(unlessClosed(remuda));
+        isResuming = false;
+        return toMessages(await unseal(item));
+      });
+    },
   };
+}
+
+/** Closing the client ends an iteration without an error. */
+function unlessClosed(remuda: Remuda): (thrown: unknown) => void {
+  return (thrown) => {
+    if (!remuda.port.isClosed) throw thrown;
+  };
+}
+
+/** Shows `repeats` the stored items that a reader has handled before it resumed. */
+async function recall(subscription: Subscription, through: bigint, repeats: Repeats): Promise<void> {
+  for (let last = through > RECALLED_ITEMS ? through - RECALLED_ITEMS : 0n; last < through; ) {
+    const items = await subscription.read(last, RECALL_PAGE_BYTES);
+    for (const item of items) if (item.item <= through) repeats.isRepeat(item);
+    last = items.at(-1)?.item ?? through;
+  }
 }
 
 function iterate<T>(
   subscription: Subscription,
-  unseal: (item: Item) => Promise<Item>,
-  toMessages: (item: Item) => Message<T>[],
+  toMessages: (item: Item) => Promise<Message<T>[]>,
 ): AsyncIterableIterator<Message<T>> {
   const items = subscription[Symbol.asyncIterator]();
   async function* generate(): AsyncGenerator<Message<T>, undefined> {
-    for await (const item of items) yield* toMessages(await unseal(item));
+    for await (const item of items) yield* await toMessages(item);
   }
   const messages = generate();
   const end = messages.return.bind(messages);
@@ -80,15 +107,15 @@ function iterate<T>(
   return Object.assign(messages, { return: () => items.return().then(() => end(undefined)) });
 }
 
-/** A record can overtake its key on the key stream. The first record of a newer generation waits up to five seconds for it. */
+/** A record can overtake its key. The first record of a newer generation waits up to five seconds for it. */
 function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Promise<Item> {
-  const { options } = remuda.setup;
+  const { session } = remuda;
   let awaited = -1n;
   const isSealed = (item: Item): boolean => "record" in item && item.sealed === "encryption/no-key";
   return async (first) => {
-    if (!options.keyStream || !("record" in first) || !isSealed(first)) return first;
+    if (!(session.followsKeyStream || session.renewsGrant) || !("record" in first) || !isSealed(first)) return first;
     const generation = first.encryptionGeneration;
-    if (generation <= awaited || options.dataKeys?.some((key) => key.generation > generation)) return first;
+    if (generation <= awaited || session.dataKeys?.some((key) => key.generation > generation)) return first;
     let item: Item = first;
     try {
       for (let poll = 0; poll < KEY_POLLS && isSealed(item); poll++) {
@@ -96,8 +123,7 @@ function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Pr
         item = (await subscription.read(first.item - 1n, 1)).find((it) => it.item === first.item) ?? item;
       }
     } catch (thrown) {
-      // Closing the client ends an iteration without an error.
-      if (!remuda.worker.isClosed) throw thrown;
+      unlessClosed(remuda)(thrown);
     }
     if (isSealed(item)) awaited = generation;
     return item;

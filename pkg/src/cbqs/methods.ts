@@ -35,7 +35,7 @@ export function streamMethods(service: StreamService) {
         client.judgeLanes(lanes, links, floor),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
-      ...bind(service, "announce"),
+      ...bind(service, "announce", "shareAccess"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),
       ...bind(appends, "watch"),
@@ -46,6 +46,7 @@ export function streamMethods(service: StreamService) {
         return key;
       },
       async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
+        await dataKeys.received;
         const items = await client.read(key, after, maxBytes, maxItems);
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};

@@ -1,11 +1,10 @@
 /** Lanes and groups by name. A named lane is created by the first append that finds it missing. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import { isName } from "../common/arguments.js";
-import { userPrefix } from "../keys/member-vault.js";
+import { isDurable } from "../keys/user-store.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { TabMessage } from "./events.js";
 import type { WorkerOptions } from "./options.js";
-import { pageStore } from "./page-store.js";
 
 interface Target {
   lane?: string;
@@ -14,8 +13,8 @@ interface Target {
 }
 
 export class Names {
-  /** Where the names of appended lanes are stored, for a leader that starts later. */
-  readonly #prefix: string | null;
+  /** Whether the names of appended lanes are stored, for a leader that starts later. */
+  readonly #stores: boolean;
   readonly #stored = new Set<string>();
   /** A burst of appends names one lane, and deriving its id takes three hashes. */
   #last: [name: string, id: string] | undefined;
@@ -26,8 +25,7 @@ export class Names {
     private readonly context: ServiceContext,
     private readonly options: WorkerOptions,
   ) {
-    const { laneNames, storage, database, user, streamId } = options;
-    this.#prefix = laneNames && storage !== "memory" ? `${userPrefix(database, user)}lane:${streamId}:` : null;
+    this.#stores = options.laneNames && isDurable(options);
   }
 
   lane(lane: string): string {
@@ -49,10 +47,10 @@ export class Names {
 
   /** Runs `append` once every present and future leader can create the lane. Calls keep their order. */
   afterStoring<T>(lane: string, append: () => Promise<T>): Promise<T> {
-    if (!this.#prefix) return append();
+    if (!this.#stores) return append();
     const stored = this.#turn.then(async () => {
       if (!isName(lane) || this.#stored.has(lane)) return;
-      await pageStore(this.context).put(this.#prefix + lane, { version: 1 });
+      await this.context.callPage("storeLaneName", lane);
       this.#stored.add(lane);
       this.context.broadcast({ type: "lane-named", lane } satisfies TabMessage);
     });
@@ -61,7 +59,6 @@ export class Names {
   }
 
   async restore(): Promise<void> {
-    const prefix = this.#prefix;
-    if (prefix) for (const name of await pageStore(this.context).names(prefix)) this.lane(name);
+    if (this.#stores) for (const name of await this.context.callPage<string[]>("laneNames")) this.lane(name);
   }
 }

@@ -24,9 +24,7 @@ export interface WorkerOptions extends ServiceOptions {
   /** See `ConnectOptions`. */
   readsEarly?: boolean | undefined;
   facts?: OwnerFacts | undefined;
-  /** Whether a cookie names the user. Another person may then sign in while this client is open. */
-  usesCookie?: boolean;
-  /** Set once the client's first worker has opened. */
+  /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;

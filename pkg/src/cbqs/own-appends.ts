@@ -9,7 +9,15 @@ import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./type
 const REMIND_MS = 5_000;
 const PAGE_BYTES = 1 << 20;
 
+/** Sees each append before the outbox does, and each later state. */
+export interface AppendFilter {
+  append(record: AppendRecord, enqueue: () => Promise<Enqueued>): Promise<Enqueued>;
+  update(event: AppendEvent): void;
+}
+
 export class OwnAppends {
+  /** A filter recognises repeats itself. */
+  filter: AppendFilter | undefined;
   readonly #client: Client;
   readonly #context: ServiceContext;
   /** The state that the page was last told, by entry. */
@@ -26,7 +34,11 @@ export class OwnAppends {
   }
 
   /** `isRetry` says that an earlier worker may have stored the record before it lost the database. */
-  async append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
+  append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
+    return this.filter?.append(record, () => this.#append(record, false)) ?? this.#append(record, isRetry);
+  }
+
+  async #append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
     if (isRetry) this.#earlier ??= this.#readEntries();
     // Later appends wait too, so that they stay in order.
     const entry = this.#earlier && (await this.#earlier).get(record.messageId ?? "");
@@ -49,6 +61,7 @@ export class OwnAppends {
   }
 
   update(event: AppendEvent): void {
+    this.filter?.update(event);
     const { entry, state, failure } = event;
     if (state === "durable" || failure) this.#states.delete(entry);
     else if (this.#states.has(entry)) this.#states.set(entry, state);

@@ -36,6 +36,8 @@ import type { StreamMethods } from "./methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
+import type { Port } from "./port.js";
+import type { Session } from "./session.js";
 import { Setup } from "./setup.js";
 import type {
   AppendEvent,
@@ -109,6 +111,10 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly setup: Setup;
   /** @internal */
   readonly worker: Supervisor<StreamMethods>;
+  /** @internal What features know of the user, the grant, the keys and the storage. */
+  readonly session: Session;
+  /** @internal What features may ask of the worker. */
+  readonly port: Port;
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
@@ -129,10 +135,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   constructor(spawn: Spawn, options: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     super();
     const { onVoid = null } = options;
-    this.setup = new Setup(options, wasm);
-    this.#evidence = new EvidenceStore(this.setup);
-    const { database, user, context, storage } = this.setup.options;
-    this.identity = storage === "memory" ? lockName(user, context) : lockName(database, user, context);
+    this.setup = new Setup(options, wasm, (generation) =>
+      this.#emit("key", { type: "key", state: "opened", generation, lastReadable: null, failure: null }),
+    );
+    this.session = this.setup.session;
+    this.#evidence = new EvidenceStore(this.session.table("evidence"));
+    const { database, user, context } = this.setup.options;
+    const { isDurable } = this.session.store;
+    this.identity = isDurable ? lockName(database, user, context) : lockName(user, context);
     this.worker = new Supervisor(spawn, {
       options: this.setup.options,
       methods: this.setup.methods,
@@ -141,8 +151,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       failure: (error) => this.#fail(null, error),
       halted: (error) => this.#end(error),
       restarting: ({ code }, retryAtMs) => {
-        const health = storage === "memory" ? "memory" : (STORAGE[code] ?? "recovering");
+        const health = isDurable ? (STORAGE[code] ?? "recovering") : "memory";
         this.#setStatus({ ...this.#status, connection: "waiting", retryAtMs, transport: null, storage: health });
+      },
+      prepare: async () => {
+        this.setup.options.isRestart = true;
+        // Every lock name includes the empty part, so a later worker of this client finds no conflict.
+        this.setup.options.route?.push("");
+        await this.session.refresh?.();
       },
       restarted: async () => {
         if (this.#ended.signal.aborted) this.#ended = new AbortController();
@@ -152,6 +168,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         this.#holdings.wake();
       },
     });
+    this.port = this.worker as Supervisor as Port;
     this.#onVoid = onVoid;
     this.#holdings = new Holdings({
       subscribe: (spec) => this.worker.call("subscribe", [spec]),
@@ -185,7 +202,24 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal Whether the user was signed out, or turned out to be another. Views must then show nothing. */
   get hasLostUser(): boolean {
     const code = this.#status.halted?.code;
-    return code === "client/signed-out" || (code === "client/user-changed" && this.setup.undo !== undefined);
+    return code === "client/signed-out" || (code === "client/user-changed" && this.session.hold?.isActive === true);
+  }
+
+  /** @internal Why the client makes no more requests, or null while it does. */
+  get ended(): RemudaError | null {
+    if (this.#status.halted) return RemudaError.fromFailure(this.#status.halted);
+    return this.worker.isClosed ? RemudaError.client("client/closed") : null;
+  }
+
+  /** @internal Returns a lane's id or name unchanged, or throws. */
+  checkLane(lane: string): string {
+    return this.setup.lane(lane);
+  }
+
+  /** @internal Gives the other tabs the grant and keys that this one has just fetched. `grant` replaces the one that it opened with. */
+  async shareAccess(grant?: Uint8Array): Promise<void> {
+    await this.worker.call("shareAccess", grant ? [] : [this.session.grant]);
+    if (grant) await this.worker.call("useGrant", [grant]);
   }
 
   /** Whether this tab holds the connection. A follower becomes the owner when the other tab ends; a tab that was put to rest begins again as either. */
@@ -350,22 +384,17 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * of it is said by the {@link AppendTicket}, by `append` events in every tab, and by {@link outbox} to whoever comes later.
    *
    * Records of one lane are sent in the order in which they were appended, unless they have `ordered: false`.
-   * On a standard stream each becomes one record. A fast stream knows
-   * no retry: there an answer that was lost can make a record appear twice, under one `messageId`, unless the grant lets this client
-   * subscribe to the lane. Readers can tell by `messageId`.
+   * Each becomes one record. Only a fast stream of another provider can store one twice, under one `messageId`.
    *
    * Throws `RemudaError`, with nothing queued: `store/outbox-full`, another `store/…`, an `encryption/…`, `client/invalid-argument`,
-   * `client/closed`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
+   * `client/closed`, `client/stream-deleted`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
+    if (this.#status.halted?.code === "client/stream-deleted") throw this.ended;
     const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), options.signal);
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
-    this.setup.undo?.push(async () => {
-      // The ticket changes once the withdrawal is stored.
-      for (; ticket.state === "queued"; await this.wait(20)) await this.dismiss(entry);
-    });
     return ticket;
   }
 
@@ -457,9 +486,18 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
         return;
       case "grant":
-        this.setup.options.grant = event.grant;
+        this.session.grant = event.grant;
         this.dispatchEvent(new CustomEvent(event.type));
         return;
+      case "received-key":
+        this.session.addDataKey(event.dataKey);
+        return;
+      case "renumbered": {
+        const ticket = this.#tickets.get(event.from);
+        if (ticket) this.#tickets.set(event.entry, Object.assign(ticket, { entry: event.entry }));
+        this.#tickets.delete(event.from);
+        return;
+      }
       case "forgotten":
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));
         return;

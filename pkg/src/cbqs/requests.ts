@@ -158,13 +158,15 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
    * or the reason of `signal`: it may be done nevertheless.
    */
   async createLane(lane: NewLane = {}, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
-    return this.worker.call("createLane", [toOptions(lane ?? {}, "lane")], options.signal);
+    const [given, { laneNonce }] = [toOptions(lane ?? {}, "lane"), this.setup.session];
+    const copy = laneNonce && given.laneNonce && { laneNonce: await laneNonce(given.laneNonce, false) };
+    return this.worker.call("createLane", [{ ...given, ...copy }], options.signal);
   }
 
   /** The id of the lane that {@link createLane} makes of this nonce, whether it is there or not. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
   async laneId(laneNonce: string, options: { signal?: AbortSignal } = {}): Promise<string> {
-    toId(laneNonce, "laneNonce");
-    return this.worker.call("laneId", [laneNonce], options.signal);
+    const [id, { laneNonce: derive }] = [toId(laneNonce, "laneNonce"), this.setup.session];
+    return this.worker.call("laneId", [derive ? await derive(id, true) : laneNonce], options.signal);
   }
 
   /** The id of a named lane, as items show it. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
@@ -222,7 +224,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   async addDataKey(dataKey: DataKey, options: { signal?: AbortSignal } = {}): Promise<void> {
     const given = { generation: toU64(dataKey?.generation, "generation"), key: toBytes(dataKey.key, "key") };
     await this.worker.call("addDataKey", [given], options.signal);
-    this.setup.addDataKey(given);
+    this.setup.session.addDataKey(given);
   }
 
   /**

@@ -1,7 +1,9 @@
 /** A stream in its worker. The leader runs the network and broadcasts its events. Followers read the same database. */
+
 import type { Client } from "../../generated/client/remuda_client.js";
 import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
+import { isDurable } from "../keys/user-store.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { EVICTED, pageReader } from "../runtime/service.js";
 import type { Environment } from "./environment.js";
@@ -25,26 +27,25 @@ export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
     if ("isRemoval" in options) return removalService(await environment.load(context));
     const { key, keyStream } = options;
-    const renewal = (isRenewed: boolean, name: string): (() => Promise<Uint8Array>) | null =>
-      isRenewed ? () => context.callPage(name) : null;
     let vault = FORGETFUL;
     let service: StreamService | undefined;
     const sign = (digest: Uint8Array): Promise<Uint8Array> =>
       key ? environment.sign(key, digest) : context.callPage("sign", digest);
+    const renewGrant = async (): Promise<Uint8Array> => {
+      const grant = await askOwner(client, context);
+      service?.announceGrant(grant);
+      return grant;
+    };
     const client: Client = await (await environment.load(context)).open({
       ...options,
-      sign: async (digest: Uint8Array) => {
-        // The outbox is shared, so the session would also send the appends of an unconfirmed tab.
-        if (options.usesCookie && service?.isReconnecting) await context.callPage("confirmUser");
-        return sign(digest);
-      },
-      renewGrant: options.renewsGrant ? () => askOwner(client, context) : null,
+      sign,
+      renewGrant: options.renewsGrant ? renewGrant : null,
       readChain: options.readsChain ? pageReader(context, "readChain") : null,
       members: keyStream && {
         publicKey: keyStream.memberKey.publicKey,
         grant: keyStream.grant,
         onlyPublishes: keyStream.onlyPublishes,
-        renewGrant: renewal(keyStream.renewsGrant, "renewKeyGrant"),
+        renewGrant: keyStream.renewsGrant ? () => context.callPage("renewKeyGrant") : null,
         agree: (publicKey: Uint8Array) => environment.agree(keyStream.memberKey, publicKey),
         load: () => vault.load(),
         keep: async (secret: Uint8Array) => {
@@ -54,7 +55,7 @@ export function streamService(environment: Environment): OpenService {
       onEvent: (event: ClientEvent) => service?.handleEvent(event),
     });
     service = new StreamService(client, context, options, environment, sign);
-    if (keyStream && options.storage !== "memory") {
+    if (keyStream && isDurable(options)) {
       vault = await environment.vault(vaultName(options, client.isAdopted), context);
       await client.restoreKeys();
     }
@@ -74,8 +75,9 @@ export class StreamService implements Service {
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
   #status: Status;
-  /** False until the client's first connection has opened or failed. The endpoint has just named the user then. */
-  #isResuming: boolean | undefined;
+  /** The latest grant, once it has replaced the one that this worker opened with. */
+  #grant: Uint8Array | undefined;
+  #hasMissedAccess: boolean | undefined;
 
   constructor(
     readonly client: Client,
@@ -84,17 +86,16 @@ export class StreamService implements Service {
     environment: Environment,
     sign: StoreAccess["sign"],
   ) {
-    const isShared = options.storage !== "memory";
     this.key = `${options.context}:${options.streamId}`;
     this.#environment = environment;
-    this.#isResuming = options.isRestart;
-    this.#status = { ...UNKNOWN, storage: isShared ? "ready" : "memory" };
+    this.#hasMissedAccess = options.isRestart;
+    this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
     this.names = new Names(client, context, options);
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
     this.appends = new OwnAppends(client, context, expectsKeys);
-    this.dataKeys = new SharedKeys(client, environment, context, isShared);
+    this.dataKeys = new SharedKeys(client, environment, context, options);
     this.storeAccess = {
       nodes: options.nodes,
       streamId: options.streamId,
@@ -103,11 +104,6 @@ export class StreamService implements Service {
       relearnClock: () => client.readChain(),
     };
     this.methods = streamMethods(this);
-  }
-
-  /** Whether the client is about to open a session other than its first. */
-  get isReconnecting(): boolean | undefined {
-    return this.#isResuming && this.#status.connection !== "open";
   }
 
   async lead(): Promise<void> {
@@ -152,7 +148,11 @@ export class StreamService implements Service {
       case "keys-stored":
         return this.client.restoreKeys();
       case "grant":
+        // A session under the grant would meet records of the keys that were sent before it.
+        await this.dataKeys.received;
         return this.#takeGrant(message.grant);
+      case "access-wanted":
+        return isLeader ? this.shareAccess() : undefined;
       case "committed":
         return this.subscriptions.committed(message.key, message.lastItem);
       default:
@@ -171,6 +171,7 @@ export class StreamService implements Service {
   }
 
   leaderChanged(): void {
+    if (this.#hasMissedAccess) this.context.broadcast({ type: "access-wanted" } satisfies TabMessage);
     this.subscriptions.announce();
   }
 
@@ -211,13 +212,26 @@ export class StreamService implements Service {
   /** In the leader: uses a grant from now on, and passes it to the tabs that may lead later. */
   useGrant(grant: Uint8Array): void {
     this.client.offerGrant(grant);
+    this.announceGrant(grant);
+  }
+
+  announceGrant(grant: Uint8Array): void {
+    this.#grant = grant;
     this.context.emit({ type: "grant", grant });
     this.context.broadcast({ type: "grant", grant } satisfies TabMessage);
+  }
+
+  /** Gives the other tabs this tab's keys, and then its latest grant. `first` is the one that it opened with. */
+  async shareAccess(first?: Uint8Array): Promise<void> {
+    await this.dataKeys.shareAll();
+    const grant = this.#grant ?? first;
+    if (grant) this.announceGrant(grant);
   }
 
   #takeGrant(grant: Uint8Array): void {
     try {
       this.client.offerGrant(grant);
+      this.#grant = grant;
       this.context.emit({ type: "grant", grant });
     } catch (thrown) {
       // A tab with another holder key retains its own grant.
@@ -230,8 +244,8 @@ export class StreamService implements Service {
   }
 
   /** Dates a record by the provider's clock. */
-  dated(record: AppendRecord): AppendRecord & { createdAtMs: bigint } {
-    return { ...record, createdAtMs: BigInt(Date.now() + this.#status.clockOffsetMs) };
+  dated({ ageMs = 0, ...record }: AppendRecord): AppendRecord & { createdAtMs: bigint } {
+    return { ...record, createdAtMs: BigInt(Date.now() + this.#status.clockOffsetMs - ageMs) };
   }
 
   #setStatus(status: Status): void {
@@ -248,7 +262,6 @@ export class StreamService implements Service {
 
   #show(event: ClientEvent): void {
     if (event.type === "status") this.#status = event.status;
-    this.#isResuming ||= /open|waiting/.test(this.#status.connection);
     if (event.type === "append") this.appends.update(event);
     else this.context.emit(event);
   }

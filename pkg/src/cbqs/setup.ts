@@ -1,30 +1,23 @@
 import { invalid, isName, toBytes, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
-import type { Profile } from "../common/profile.js";
 import { holderOrigin } from "../keys/holder-key.js";
 import { transferKey, withVaultStore } from "../keys/member-vault.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
 import { readBrokerState } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
-import type { AppendRecord, ConnectOptions, DataKey, SubscriptionSpec, TextRecord } from "./types.js";
+import { Session } from "./session.js";
+import type { AppendRecord, ConnectOptions, SubscriptionSpec, TextRecord } from "./types.js";
 
 /** What each worker of a client opens with, and what only the page can do for it. Renewed grants and added keys pass to the next worker. */
 export class Setup {
   readonly options: WorkerOptions;
   readonly methods: Methods;
-  readonly profile: Profile;
-  /** Whose documents and files these are. `options.user` differs if this client's records are stored apart. */
-  readonly user: string;
-  /** Until the endpoint has confirmed the user: how to take back each change, oldest first. */
-  undo: (() => Promise<unknown>)[] | undefined;
-  /** When the client opened, or the endpoint last named its user. */
-  confirmedAtMs: number = Date.now();
+  readonly session: Session;
   readonly #class: ConnectOptions["class"];
   readonly #renewGrant: ConnectOptions["renewGrant"];
 
-  constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
-    const { signer, renewGrant, keyStream, readChain, confirmUser } = given;
-    this.profile = given.profile ?? globalThis;
+  constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>, onKey: (generation: bigint) => void) {
+    const { signer, renewGrant, keyStream, readChain, profile } = given;
     this.#class = given.class;
     this.#renewGrant = renewGrant;
     const key = typeof signer === "function" ? null : signer;
@@ -53,7 +46,6 @@ export class Setup {
       facts: given.facts,
       keyName: given.keyName,
       route: given.route,
-      usesCookie: Boolean(confirmUser),
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,
@@ -74,16 +66,18 @@ export class Setup {
       (target: { grant: Uint8Array }, renew: () => Promise<Uint8Array>) => async (): Promise<Uint8Array> =>
         (target.grant = await renew());
     this.options = options;
-    this.user = options.user;
-    this.undo = given.undo;
+    const { user } = options;
     options.user += given.partition ?? "";
+    this.session = new Session(options, user, given, onKey);
+    const lanes = this.session.table("lane");
     this.methods = {
       wasm,
       facts: () => options.facts,
-      ...(confirmUser && { confirmUser }),
-      transferKey: () => transferKey(this.profile),
-      keyStore: (method: "get" | "put" | "names", name: string, value: unknown) =>
-        withVaultStore<unknown>((store) => store[method](name, value), this.profile),
+      transferKey: () => transferKey(profile),
+      vault: (method: "get" | "put", name: string, value: unknown) =>
+        withVaultStore<unknown>((store) => store[method](name, value), profile),
+      laneNames: lanes.names,
+      storeLaneName: (name: string) => lanes.put(name, { version: 1 }),
       ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),
       ...(typeof signer === "function" && { sign: signer }),
       ...(renewGrant && { renewGrant: renewal(options, renewGrant) }),
@@ -114,9 +108,5 @@ export class Setup {
     if (spec.verification || !this.#class) return spec as SubscriptionSpec;
     const proofs = spec.lanes === "all" ? "full-stream" : "scoped-proofs";
     return { ...spec, verification: this.#class === "standard" ? "receipts" : proofs } as SubscriptionSpec;
-  }
-
-  addDataKey(dataKey: DataKey): void {
-    this.options.dataKeys = [...(this.options.dataKeys ?? []), dataKey];
   }
 }

@@ -1,10 +1,13 @@
 /** Data keys between tabs. Only wrapped keys cross the BroadcastChannel. */
+
 import type { Client } from "../../generated/client/remuda_client.js";
+import { isDurable } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { Environment } from "./environment.js";
 import type { TabMessage } from "./events.js";
+import type { WorkerOptions } from "./options.js";
 import type { DataKey, KeyBatch } from "./types.js";
 
 const PURPOSE = "remuda/data-key-transfer";
@@ -14,22 +17,41 @@ export class SharedKeys {
   readonly #environment: Environment;
   readonly #context: ServiceContext;
   readonly #isShared: boolean;
+  readonly #keys: Map<bigint, Uint8Array>;
+  #transferKey: Promise<CryptoKey> | undefined;
+  /** Resolves once the keys that other tabs have sent so far are in use. */
+  received: Promise<unknown> = Promise.resolve();
 
   /** A client in memory shares nothing with other tabs. */
-  constructor(client: Client, environment: Environment, context: ServiceContext, isShared: boolean) {
+  constructor(client: Client, environment: Environment, context: ServiceContext, options: WorkerOptions) {
     this.#client = client;
     this.#environment = environment;
     this.#context = context;
-    this.#isShared = isShared;
+    this.#isShared = isDurable(options);
+    this.#keys = new Map(options.dataKeys?.map(({ generation, key }) => [BigInt(generation), key]));
   }
 
   async share({ generation, key }: DataKey): Promise<void> {
+    this.#keys.set(generation, key);
     if (this.#isShared)
       this.#context.broadcast({ type: "data-key", generation, wrapped: await this.wrap(key) } satisfies TabMessage);
   }
 
+  async shareAll(): Promise<void> {
+    for (const [generation, key] of [...this.#keys]) await this.share({ generation, key });
+  }
+
+  /** The page gets the key too, for this tab's next worker. */
   receive(generation: bigint, wrapped: Wrapped): Promise<void> {
-    return this.#withKey(wrapped, async (key) => this.#client.addDataKey(generation, key));
+    const taken = this.#withKey(wrapped, async (key) => {
+      this.#client.addDataKey(generation, key);
+      if (this.#keys.has(generation)) return;
+      const dataKey = { generation, key: key.slice() };
+      this.#keys.set(generation, dataKey.key);
+      this.#context.emit({ type: "received-key", dataKey } satisfies TabMessage);
+    });
+    this.received = Promise.allSettled([this.received, taken]).then(() => undefined);
+    return taken;
   }
 
   publish({
@@ -44,11 +66,19 @@ export class SharedKeys {
   }
 
   async wrap(key: Uint8Array): Promise<Wrapped> {
-    return wrap(await this.#environment.transferKey(this.#context), key, PURPOSE);
+    return wrap(await this.#wrappingKey(), key, PURPOSE);
+  }
+
+  #wrappingKey(): Promise<CryptoKey> {
+    this.#transferKey ??= this.#environment.transferKey(this.#context).catch((thrown: unknown) => {
+      this.#transferKey = undefined;
+      throw thrown;
+    });
+    return this.#transferKey;
   }
 
   async #withKey<T>(wrapped: Wrapped, use: (key: Uint8Array) => Promise<T>): Promise<T> {
-    const key = await unwrap(await this.#environment.transferKey(this.#context), wrapped, PURPOSE);
+    const key = await unwrap(await this.#wrappingKey(), wrapped, PURPOSE);
     return use(key).finally(() => key.fill(0));
   }
 }

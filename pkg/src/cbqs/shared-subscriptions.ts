@@ -1,5 +1,7 @@
 /** Which tabs want which subscriptions. The leader opens their union. */
+
 import type { Client } from "../../generated/client/remuda_client.js";
+import { hasCode } from "../common/failure.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { ServiceContext } from "../runtime/service.js";
 import { Demand, type Wanted } from "./demand.js";
@@ -90,7 +92,7 @@ export class SharedSubscriptions {
       return await this.#client.hydrate(spec, generation);
     } catch (thrown) {
       // Malformed snapshots are refused before the hydration subscribes.
-      const isMalformed = /^(misuse|decode)\//.test(WorkerError.from(thrown).code);
+      const isMalformed = hasCode(WorkerError.from(thrown), ["misuse/*", "decode/*"]);
       if (isMalformed && this.#holders.get(key)?.size !== 1) this.#client.subscribe(spec);
       throw thrown;
     } finally {

@@ -1,4 +1,5 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
+import type { Changes, Hold } from "./session.js";
 import type { AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
@@ -164,6 +165,10 @@ export interface AppendRecord {
   ordered?: boolean;
   /** @internal On a stream with authors, null disclaims the record. The owner's client may name a user. */
   signAs?: string | null;
+  /** @internal The client's user is known to have made it, so it is never held. */
+  isConfirmed?: boolean;
+  /** @internal How long ago it was made. */
+  ageMs?: number;
 }
 
 /** A record whose payload is sent as UTF-8. */
@@ -468,10 +473,12 @@ export interface ConnectOptions {
   route?: string[];
   /** @internal Added to `user` for everything but documents and files. */
   partition?: string;
-  /** @internal Present until the endpoint has confirmed the user. */
-  undo?: (() => Promise<unknown>)[];
-  /** @internal Resolves once the shared outbox holds no other person's appends. */
-  confirmUser?(): Promise<void>;
+  /** @internal Present if the endpoint has not confirmed the user yet. */
+  hold?: Hold | undefined;
+  /** @internal The package has opened this client for itself, so its user is not the page's. */
+  isBackground?: boolean;
+  /** @internal See `Session`. */
+  askUser?(changes: Changes): unknown;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** @internal The worker starts once the result has resolved. */

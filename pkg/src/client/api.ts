@@ -14,6 +14,8 @@ import { sharedWorker } from "../runtime/shared-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
 import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
+import { setPageUser } from "../access/page-user.js";
+import { isDurable } from "../keys/user-store.js";
 import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
@@ -53,7 +55,7 @@ export interface ClientApi {
 
   /**
    * Deletes a user's records, positions, unsent appends and data keys, and the holder and member keys of that name. The user's open clients end with
-   * `client/signed-out`, in every tab. Other users are untouched.
+   * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest client.
    *
    * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
    */
@@ -100,11 +102,11 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
           return shared.load();
         })
         .catch(() => undefined);
-      page.usesMemory ||= options.storage === "memory";
+      page.usesMemory ||= !isDurable(options);
       if (isNode) return connectThrough(api, target, options);
       return duringSession(options, (signal) => connectThrough(api, target, { ...options, signal })).finally(() => void delayed.then(discardWorker));
     },
-    signOut: (user = "default", { database = "remuda", signal } = {}) =>
+    signOut: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
         requireBrowser();
         return signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
@@ -141,6 +143,8 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     return (options.worker ?? start)() as WorkerLike;
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
+  const { database, keyName, user, store } = remuda.session;
+  if (!isNode && !options.isBackground) setPageUser(database, [keyName, user], store.isDurable);
   options.onCreated?.(remuda);
   try {
     if (options.delay) await options.delay();

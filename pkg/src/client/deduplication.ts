@@ -1,6 +1,6 @@
 /**
  * An append whose lane and message id are known gets the outcome of the first one. The provider cannot do this:
- * a repeated call has a new time and nonce, so it is another message to a standard stream, and a fast stream knows no retries.
+ * a repeated call has a new time and nonce, so it is another message to the provider.
  */
 import type { Sent, SentMethods } from "../access/types.js";
 import type { Enqueued } from "../cbqs/events.js";
@@ -45,11 +45,9 @@ export class Deduplication {
       },
       rememberSent: async (sent) => this.sent.inherit(this.outbox, sent),
     } satisfies SentMethods);
-    const [append, update] = [appends.append.bind(appends), appends.update.bind(appends)];
-    appends.append = (record) => this.#append(service, record, () => append(record, false));
-    appends.update = (event) => {
-      this.#take(event, context);
-      update(event);
+    appends.filter = {
+      append: (record, enqueue) => this.#append(service, record, enqueue),
+      update: (event) => this.#take(event, context),
     };
   }
 

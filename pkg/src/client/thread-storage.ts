@@ -4,7 +4,7 @@
 import { signOut } from "../access/sign-out.js";
 import type { WorkerOptions } from "../cbqs/options.js";
 import type { StreamService } from "../cbqs/service.js";
-import { ownerKey } from "../documents/database.js";
+import { UserStore } from "../keys/user-store.js";
 import { installGlobally, SqliteFactory } from "../node/storage/factory.js";
 import { ThreadLocks } from "../node/storage/locks.js";
 import type { Location } from "../node/storage/sqlite.js";
@@ -37,7 +37,7 @@ export class ThreadStorage {
   }
 
   deduplicate(service: StreamService, options: WorkerOptions): Promise<void> {
-    const [user, stream] = [ownerKey(options.database, options.user), service.key];
+    const [user, stream] = [new UserStore(options).id, service.key];
     const streams = this.#outboxes.get(user) ?? new Map<string, Deduplication>();
     const deduplication = streams.get(stream) ?? new Deduplication(this.#sent, { user, stream });
     this.#outboxes.set(user, streams.set(stream, deduplication));
@@ -48,8 +48,9 @@ export class ThreadStorage {
   signOut(database: string, user: string, removeRows: (user: string) => Promise<string[]>): Promise<void> {
     return signOut(user, database, (name) => {
       // First, because a new outbox numbers its entries from 1 again.
-      this.#sent.deleteUser(ownerKey(database, name));
-      this.#outboxes.delete(ownerKey(database, name));
+      const { id } = new UserStore({ database, user: name });
+      this.#sent.deleteUser(id);
+      this.#outboxes.delete(id);
       return removeRows(name);
     });
   }

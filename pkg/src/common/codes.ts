@@ -320,6 +320,7 @@ export type FailureCode =
   | "client/stalled"
   | "client/stopped"
   | "client/stream-changed"
+  | "client/stream-deleted"
   | "client/stream-rolled-back"
   | "client/subscription-in-use"
   | "client/suspended"

@@ -15,6 +15,7 @@ const CLIENT_CODES = {
   "client/route-conflict": ["retry", "Another tab has other rights from another access URL. Close it, or connect again."],
   "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],
   "client/stream-changed": ["surface", "The access endpoint now names another stream. Connect again; `offline: 'previous'` opens the old stream's unsent appends."],
+  "client/stream-deleted": ["surface", "The stream's owner has deleted it. Nothing more can be sent; `offline: true` opens the stored data."],
   "client/user-changed": ["surface", "The access endpoint now names another user. Connect again; the first user's unsent appends stay stored."],
   "client/closed": ["fix-request", "The client is closed. Connect again."],
   "client/no-ed25519": ["surface", "WebCrypto has no Ed25519 here. Use HTTPS and a current browser, or pass a `signer` function."],

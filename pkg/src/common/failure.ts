@@ -13,3 +13,9 @@ export interface Failure {
   /** An audit file with the answer that failed verification. It is absent if those bytes alone show nothing. */
   evidence?: Uint8Array<ArrayBuffer>;
 }
+
+/** Whether an error has one of these codes. A final `*` stands for any rest, as in `verify/*`. */
+export function hasCode(error: { code?: unknown } | null | undefined, codes: readonly string[]): boolean {
+  const code = String(error?.code);
+  return codes.some((it) => (it.endsWith("*") ? code.startsWith(it.slice(0, -1)) : code === it));
+}

@@ -1,5 +1,7 @@
 /** Lets code that was given only the promise of `connect()` try again. The promise may be wrapped, so its error carries the way. */
+
 import { RemudaError } from "./error.js";
+import { hasCode } from "./failure.js";
 
 /** The error of a failed start. */
 export interface Restartable<T> {
@@ -16,8 +18,10 @@ export function restartable<T>(start: () => Promise<T>): Promise<T> {
 }
 
 /** Whether a start that failed so may succeed later, without a change by the user or the application. */
-export function mayPass({ code, remedy }: RemudaError): boolean {
+export function mayPass(error: RemudaError): boolean {
   // A deploy or a sign-in page of the network can answer in place of any file.
-  if (/^client\/(access-invalid|wasm-missing|wasm-invalid|no-worker)$/.test(code)) return true;
-  return remedy === "retry" || (remedy === "surface" && /-store$|^store\/(?!newer-version)/.test(code));
+  if (hasCode(error, ["client/access-invalid", "client/wasm-missing", "client/wasm-invalid", "client/no-worker"]))
+    return true;
+  const isStorage = hasCode(error, ["store/*", "client/key-store", "client/document-store"]);
+  return error.remedy === "retry" || (error.remedy === "surface" && isStorage && error.code !== "store/newer-version");
 }

@@ -1,6 +1,7 @@
 /** The IndexedDB database of Yjs documents, and whose rows it holds. */
 import { Database } from "../common/database.js";
 import { RemudaError } from "../common/error.js";
+import type { UserStore } from "../keys/user-store.js";
 import { rescuedKeys } from "./rescued-edits.js";
 
 /** The owner of edits that were made before their connection said whose they are. */
@@ -11,18 +12,14 @@ export const documents = new Database(DOCUMENTS, "rows");
 /** Once a page has asked for `storage: "memory"`, an unclaimed edit may be that client's, and must not reach the disk. */
 export const page = { usesMemory: false };
 
-export function ownerKey(database: string, user: string, stream = ""): string {
-  return JSON.stringify([database, user]) + stream;
-}
-
-/** Whether two keys of `ownerKey` differ at most in their stream. */
+/** Whether two owners differ at most in their stream. */
 export function isSameUser(one: string, other: string): boolean {
   return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));
 }
 
 /** Deletes a user's documents, and all unclaimed edits. */
-export function deleteDocuments(database: string, user: string): Promise<void> {
-  const prefixes = [ownerKey(database, user), UNCLAIMED];
+export function deleteDocuments({ id }: UserStore): Promise<void> {
+  const prefixes = [id, UNCLAIMED];
   for (const key of prefixes.flatMap(rescuedKeys)) localStorage.removeItem(key);
   return transact(documents, "readwrite", (store) => {
     for (const prefix of prefixes) store.delete(IDBKeyRange.bound([prefix], [`${prefix}\uffff`]));

@@ -13,3 +13,11 @@ const MEANINGS: Record<DocumentCode, string> = {
 export function documentError(code: DocumentCode, details = ""): RemudaError {
   return new RemudaError({ code, remedy: "surface", meaning: MEANINGS[code], details });
 }
+
+export function disputedError(): RemudaError {
+  const [code, meaning] = [
+    "client/changes-disputed",
+    "Changes were made on this user's stored copy while another may have been signed in. They are not sent. Pass `onDisputed` to restore or delete them.",
+  ];
+  return new RemudaError({ code, remedy: "surface", meaning });
+}

@@ -6,16 +6,16 @@ const MAX_BYTES = 2_000_000;
 
 export interface Rescued {
   bytes: Uint8Array;
-  /** When the page closed, if the access endpoint had not confirmed its user. Otherwise 0, as for the keys of earlier releases. */
-  unconfirmedAtMs?: number;
+  /** What follows the name that was looked for. */
+  name: string;
   remove(): Promise<void> | void;
 }
 
 /** `name` starts with the owner. Throws if localStorage is full or denied. */
-export function rescue(name: string, update: Uint8Array, unconfirmedAtMs: number): void {
+export function rescue(name: string, update: Uint8Array): void {
   if (update.length > MAX_BYTES) return;
   const text = Array.from(update, (byte) => String.fromCharCode(byte)).join("");
-  localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}@${unconfirmedAtMs}`, text);
+  localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}`, text);
 }
 
 /** The keys in localStorage of the rescued updates whose name starts with `name`. */
@@ -27,7 +27,7 @@ export function rescuedKeys(name: string): string[] {
 export function rescued(name: string): Rescued[] {
   return rescuedKeys(name).map((key) => ({
     bytes: Uint8Array.from(localStorage.getItem(key) ?? "", (character) => character.charCodeAt(0)),
-    unconfirmedAtMs: Number(key.split("@").pop()) || 0,
+    name: key.slice(PREFIX.length + name.length),
     remove: () => localStorage.removeItem(key),
   }));
 }

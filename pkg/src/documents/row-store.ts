@@ -1,19 +1,24 @@
 /** Where the rows of one owner are stored, and how they are encrypted there. */
 
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Hold } from "../cbqs/session.js";
 import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
-import { ownerKey, UNCLAIMED } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
   id: string;
-  /** An `edit` is an update that is not verified yet. A `state` is a list of verified entries. A `disputed` edit has an unknown author. */
-  kind: "edit" | "state" | "disputed";
+  /**
+   * An `edit` is an update that is not verified yet. A `state` is a list of verified entries.
+   * A `disputed` edit and an `append` were made before the endpoint had confirmed their user.
+   */
+  kind: "edit" | "state" | "disputed" | "append";
+  /** The page that made a `disputed` edit. */
+  page?: string;
   bytes: Uint8Array;
   /** An edit of another member that an own edit may depend on. */
   isPainted?: boolean;
@@ -38,8 +43,6 @@ export interface Row {
 interface StoredRow extends Omit<Row, "bytes"> {
   version: 1;
   bytes: Uint8Array | Wrapped;
-  /** When a page wrote this edit, if the access endpoint had not confirmed that page's user. */
-  unconfirmedAtMs?: number;
 }
 
 let lastTime = 0;
@@ -57,13 +60,22 @@ export class RowStore {
     readonly owner: string,
     readonly isEncrypted: boolean,
     private readonly remuda?: Remuda,
+    private readonly hold?: Hold,
   ) {}
 
+  /** The documents of a client. Its edits are held until the endpoint has confirmed its user. */
   static of(remuda: Remuda): RowStore {
-    const { storage, database, context, streamId, dataKeys, keyStream } = remuda.setup.options;
-    if (storage === "memory") return RowStore.inMemory();
-    const owner = ownerKey(database, remuda.setup.user, `${context}:${streamId}`);
-    return new RowStore(documentTableOf(remuda.setup.profile), owner, Boolean(dataKeys ?? keyStream), remuda);
+    const store = RowStore.confirmed(remuda);
+    const { hold } = remuda.session;
+    return hold ? new RowStore(store.table, store.owner, store.isEncrypted, remuda, hold) : store;
+  }
+
+  /** Rows of a client's user that are never held. `scope` is another stream, or a kind of data without one. */
+  static confirmed(remuda: Remuda, scope?: string, isEncrypted: boolean = remuda.session.isEncrypted): RowStore {
+    const { store, context, streamId } = remuda.session;
+    if (!store.isDurable) return RowStore.inMemory();
+    const owner = store.id + (scope ?? `${context}:${streamId}`);
+    return new RowStore(documentTableOf(store.profile), owner, isEncrypted, remuda);
   }
 
   static inMemory(): RowStore {
@@ -86,63 +98,69 @@ export class RowStore {
     return Boolean(this.remuda?.hasLostUser);
   }
 
-  /** The time to mark a new edit with, or 0 if the endpoint has confirmed this client's user. */
-  get unconfirmedAtMs(): number {
-    return this.owner === UNCLAIMED || this.remuda?.setup.undo ? Date.now() : 0;
-  }
-
-  /** Another person may have signed in since the endpoint confirmed this client's user. Its next answer decides. */
-  mayBeForeign({ unconfirmedAtMs = 0 }: { unconfirmedAtMs?: number }): boolean {
-    const setup = this.remuda?.setup;
-    if (!setup || setup.undo) return false;
-    // A time in the future means that the clock was set back.
-    return unconfirmedAtMs > setup.confirmedAtMs && unconfirmedAtMs <= Date.now();
+  /** The page under which new edits are held, while they are. */
+  get holder(): string | undefined {
+    return this.hold?.isActive ? this.hold.page : undefined;
   }
 
   async read(lane: string, ...kinds: Row["kind"][]): Promise<Row[]> {
     const prefixes = kinds.map((kind) => [this.owner, kind, lane]);
     // The key is fetched even without rows, so that the first edit need not wait for it.
     const [rows, key] = await Promise.all([this.table.values<StoredRow>(...prefixes), this.#key()]);
-    const open = async ({ bytes, unconfirmedAtMs: _, ...row }: StoredRow): Promise<Row> => ({
+    const open = async ({ bytes, ...row }: StoredRow): Promise<Row> => ({
       ...row,
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
     });
-    return Promise.all(rows.filter((row) => !this.mayBeForeign(row)).map(open)).catch((thrown: unknown) => {
+    return Promise.all(rows.map(open)).catch((thrown: unknown) => {
       const meaning = "The key of the stored document is gone. Call signOut() to start afresh.";
       throw new RemudaError({ code: "client/document-store", remedy: "fix-request", meaning }, { cause: thrown });
     });
   }
 
-  /** One transaction reads both kinds, because another tab may turn an edit into state. */
+  /** One transaction reads all kinds, because another tab may turn an edit into state. Only an unconfirmed page sees held edits. */
   async readDocument(lane: string): Promise<[edits: Row[], states: Row[]]> {
-    const rows = await this.read(lane, "edit", "state");
-    return [rows.filter(({ kind }) => kind === "edit"), rows.filter(({ kind }) => kind === "state")];
+    const { hold, holder } = this;
+    const rows = await this.read(lane, "edit", "state", ...(hold ? (["disputed"] as const) : []));
+    const edits = rows.filter(({ kind }) => kind === "edit");
+    for (const { page, ...row } of rows) {
+      if (!page || !(page === hold?.page || (holder && this.holder))) continue;
+      hold?.shown.add(page);
+      edits.push({ ...row, kind: "edit" });
+    }
+    return [edits, rows.filter(({ kind }) => kind === "state")];
   }
 
-  async write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {
+  write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {
+    const { hold, holder: page } = this;
+    if (!hold) return this.#write(lane, added, deleted);
+    const held = (row: Row): Row => (row.kind === "edit" ? { ...row, kind: "disputed", page: hold.page } : row);
+    const own = deleted.filter(({ id }) => hold.rows.has(id)).map(held);
+    if (!page) return this.#write(lane, added, [...deleted, ...own]);
+    for (const { id, kind } of added) if (kind === "edit") hold.rows.add(id);
+    // A held row may never be sent, so it replaces no edit of the user or of another page.
+    const written = this.#write(lane, added.map(held), [...deleted.filter(({ kind }) => kind !== "edit"), ...own]);
+    hold.writes.add(written);
+    return written.finally(() => hold.writes.delete(written));
+  }
+
+  async #write(lane: string, added: Row[], deleted: Row[]): Promise<void> {
     const rowKey = ({ kind, id }: Row): RowKey => [this.owner, kind, lane, id];
-    const key = (added.length > 0 || this.remuda?.setup.undo) && (await this.#key());
+    const key = added.length > 0 && (await this.#key());
     const put = async (row: Row): Promise<Change> => {
       const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
-      const { unconfirmedAtMs } = this;
-      const mark = unconfirmedAtMs > 0 && row.kind === "edit" && { unconfirmedAtMs };
-      return [rowKey(row), { ...row, ...mark, version: 1, bytes } satisfies StoredRow];
+      return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
     if (this.hasEnded) throw RemudaError.client("client/signed-out");
-    const undo = this.remuda?.setup.undo;
-    if (undo) {
-      const isEdit = ({ kind }: Row): boolean => kind === "edit";
-      undo.push(async () => {
-        const restored = await Promise.all(deleted.filter(isEdit).map(put));
-        await this.table.write([...added.filter(isEdit).map((row): Change => [rowKey(row), undefined]), ...restored]);
-      });
-    }
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
   }
 
-  async lanesWithEdits(): Promise<string[]> {
-    return [...new Set((await this.table.keys([this.owner, "edit"])).map((key) => key[2] as string))];
+  lanesWithEdits(): Promise<string[]> {
+    return this.lanesWith("edit");
+  }
+
+  async lanesWith(kind: Row["kind"]): Promise<string[]> {
+    return [...new Set((await this.table.keys([this.owner, kind])).map((key) => key[2] as string))];
   }
 
   /** The lane that `nameLane` stored for a room's nonce. */
@@ -162,7 +180,7 @@ export class RowStore {
     const { generation } = this.table;
     let cached = cachedKeys.get(this.table);
     if (cached?.generation !== generation) {
-      cached = { generation, key: transferKey(this.remuda?.setup.profile) };
+      cached = { generation, key: transferKey(this.remuda?.session.store.profile) };
       cachedKeys.set(this.table, cached);
       // The caller gets the error, and the next one tries again.
       cached.key.catch(() => cachedKeys.delete(this.table));

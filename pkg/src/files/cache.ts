@@ -28,7 +28,7 @@ export class CachedFile {
     private readonly file: FileId,
     isWanted = true,
   ) {
-    this.#limit = local.remuda.setup.options.storage === "memory" ? MAX_MEMORY_BYTES : MAX_DURABLE_BYTES;
+    this.#limit = local.remuda.session.store.isDurable ? MAX_DURABLE_BYTES : MAX_MEMORY_BYTES;
     this.#isUsed = isWanted && file.size <= this.#limit;
   }
 

@@ -3,7 +3,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { endOf } from "../cbqs/store/page-request.js";
 import { describe } from "../common/common-error.js";
-import { ownerKey } from "../documents/database.js";
 import { RowStore } from "../documents/row-store.js";
 import { fileError } from "./error.js";
 
@@ -15,7 +14,8 @@ export class LocalStore {
   #hasFailed = false;
 
   constructor(readonly remuda: Remuda) {
-    this.#rows = stores.get(remuda) ?? open(remuda);
+    // The rows belong to no stream, so they outlive a recovery as references do.
+    this.#rows = stores.get(remuda) ?? RowStore.confirmed(remuda, "files");
     stores.set(remuda, this.#rows);
   }
 
@@ -31,11 +31,4 @@ export class LocalStore {
       return undefined;
     }
   }
-}
-
-/** The rows belong to no stream, so they outlive a recovery as references do. */
-function open(remuda: Remuda): RowStore {
-  const { table, isEncrypted } = RowStore.of(remuda);
-  const { options, user } = remuda.setup;
-  return new RowStore(table, ownerKey(options.database, user, "files"), isEncrypted, remuda);
 }

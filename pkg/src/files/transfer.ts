@@ -69,7 +69,7 @@ export class Transfer {
     readonly remuda: Remuda,
     options: TransferOptions,
   ) {
-    if (!remuda?.setup) throw invalid("remuda", "the result of `await connect(…)`", remuda);
+    if (!remuda?.session) throw invalid("remuda", "the result of `await connect(…)`", remuda);
     const { signal, retryMs = 30_000, onProgress, cache = true } = toOptions(options);
     if (typeof retryMs !== "number" || !(retryMs >= 0)) throw invalid("retryMs", "zero or more", retryMs);
     if (onProgress !== undefined && typeof onProgress !== "function")

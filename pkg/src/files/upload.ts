@@ -1,10 +1,12 @@
 /** Uploading a file. The data is read twice: once for the manifest, and once for the chunks that the provider lacks. */
+
 import { keccak256 } from "../access/keccak.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { endOf } from "../cbqs/store/page-request.js";
 import { invalid, isName, toBytes, toHex } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError } from "./error.js";
@@ -161,11 +163,20 @@ async function createLane({ remuda, signal }: Transfer, name: string): Promise<v
   for (let delayMs = 50; ; delayMs *= 2) {
     try {
       // `Remuda.createLane` would derive another nonce after a recovery.
-      await remuda.worker.call("createLane", [{ laneNonce: digest, metadataHash: digest }], signal);
+      await remuda.port.call("createLane", [{ laneNonce: digest, metadataHash: digest }], signal);
       return;
     } catch (thrown) {
       const { code, message } = RemudaError.from(thrown);
-      if (!/no-session|outcome-unknown|owner-|rate-limited/.test(code)) throw thrown;
+      if (
+        !hasCode({ code }, [
+          "client/no-session",
+          "command/outcome-unknown",
+          "session/outcome-unknown",
+          "client/owner-*",
+          "provider/rate-limited",
+        ])
+      )
+        throw thrown;
       if (delayMs > 5_000) throw fileError("client/file-unreachable", message, thrown);
       await remuda.wait(delayMs, { signal });
     }

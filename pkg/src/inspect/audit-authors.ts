@@ -34,10 +34,10 @@ export async function auditAuthors(
   remuda: Remuda,
   options: DecodeOptions,
 ): Promise<AuthorReport> {
-  const source = (remuda?.worker?.layer as AuthorLayer | undefined)?.verifier.source;
+  const source = (remuda?.session?.authors as AuthorLayer | undefined)?.verifier.source;
   if (!source?.fetch) throw invalid("the client must come from `connect(url)`, for a stream with `authors`");
   const [{ blob }, { authority }] = await Promise.all([decodeFile(file, options), source.current()]);
-  const stream = remuda.setup.options.streamId;
+  const stream = remuda.session.streamId;
   const judge = async (certificates: AuthorsAnswer["certificates"]): Promise<Pass> => {
     const audit = FileAuthors.under(JSON.stringify({ stream, authority, certificates }));
     if (!audit) throw CommonError.client("client/unexpected", "the stream's owner did not sign a certificate");

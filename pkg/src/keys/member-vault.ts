@@ -2,7 +2,7 @@
 import type { Profile } from "../common/profile.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { KeyStore } from "./key-store.js";
-import { deleteKeys, openKeyStore } from "./key-store.js";
+import { openKeyStore } from "./key-store.js";
 import type { Wrapped } from "./wrapping.js";
 import { unwrap, wrap, wrappingKey } from "./wrapping.js";
 
@@ -40,19 +40,9 @@ export function vaultName({ database, user, context, streamId }: Record<"databas
   return isAdopted ? `${database}:${streamId}` : `${JSON.stringify([database, user])}${context}:${streamId}`;
 }
 
-/** Signing out deletes every entry that starts with this. */
-export function userPrefix(database: string, user: string): string {
-  return `stream:${JSON.stringify([database, user])}`;
-}
-
 export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, profile?: Profile): Promise<T> {
   const store = await openKeyStore(DATABASE, profile);
   return task(store).finally(store.close);
-}
-
-export function deleteVaults(database: string, user: string, adopted: string[]): Promise<void> {
-  const prefix = userPrefix(database, user);
-  return deleteKeys(DATABASE, IDBKeyRange.bound(prefix, `${prefix}\uffff`), ...adopted.map((streamId) => `stream:${database}:${streamId}`));
 }
 
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */

@@ -1,5 +1,7 @@
 /** Applies the `storage` option in Node: memory by default, or a folder that stays locked while its client is open. */
+
 import type { Profile, StoragePath } from "../common/profile.js";
+import { isDurable } from "../keys/user-store.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { spawn } from "./spawn.js";
 import { Folder } from "./storage/folder.js";
@@ -25,7 +27,7 @@ export function openClient<Client extends Closable>(
   storage: "durable" | "memory" | StoragePath | undefined,
   open: (placement: Placement) => Promise<Client>,
 ): Promise<Client> {
-  return (storage ?? "memory") === "memory" ? open({ storage: "memory", spawn }) : openInFolder(storage, open);
+  return storage != null && isDurable({ storage }) ? openInFolder(storage, open) : open({ storage: "memory", spawn });
 }
 
 /** Opens a client. Its `close()` resolves after the folder is unlocked, if it was the folder's last client. */

@@ -40,7 +40,7 @@ export class Packer {
       if (!Number.isInteger(value) || value < 0 || value >= 2 ** 31)
         throw invalid(name, "a whole number below 2^31", value);
     this.#remuda = remuda;
-    this.#options = { lane: remuda.setup.lane(lane), maxBytes, maxDelayMs };
+    this.#options = { lane: remuda.checkLane(lane), maxBytes, maxDelayMs };
   }
 
   /**

@@ -90,7 +90,7 @@ export class Announcer {
       const key = target.encrypted ? await this.poller.keys.require(generation) : null;
       const id = `${bytesToHex(grant.subarray(HOLDER_KEY_OFFSET, HOLDER_KEY_OFFSET + 32))}:${session}`;
       const certificateId = await (
-        this.poller.remuda.worker.layer as AuthorLayer | undefined
+        this.poller.remuda.session.authors as AuthorLayer | undefined
       )?.identity.certificateId();
       sealed = { generation, state: await encode({ state: json, certificateId }, key, lane, id) };
     }

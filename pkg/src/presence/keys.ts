@@ -3,8 +3,6 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { renew } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
-import { openKeyStore } from "../keys/key-store.js";
-import { openVault, vaultName } from "../keys/member-vault.js";
 
 /** A stored key is its generation and 32 bytes. */
 const STORED_KEY_BYTES = 40;
@@ -16,16 +14,14 @@ export class PresenceKeys {
 
   /** Whether the client was opened with keys. It then never sends or accepts a clear state, whatever the provider says. */
   get isEncrypted(): boolean {
-    const { dataKeys, keyStream } = this.remuda.setup.options;
-    return Boolean(dataKeys ?? keyStream);
+    return this.remuda.session.isEncrypted;
   }
 
   /** Throws `encryption/no-key`, and asks for the key in the background. */
   async require(generation: number): Promise<CryptoKey> {
     const key = await this.find(generation);
     if (key) return key;
-    // A tab that does not hold the connection gets new keys only by asking.
-    if (this.remuda.setup.options.dataKeys) renew(this.remuda);
+    if (this.remuda.session.dataKeys) renew(this.remuda);
     const meaning = `Presence waits for the data key of generation ${generation}. In memory, a client with only \`keyStream\` must get it by \`addDataKey\`.`;
     throw new RemudaError({ code: "encryption/no-key", remedy: "retry", meaning });
   }
@@ -33,7 +29,7 @@ export class PresenceKeys {
   async find(generation: number): Promise<CryptoKey | undefined> {
     const known = this.#derived.get(generation);
     if (known) return known;
-    const { dataKeys, streamId } = this.remuda.setup.options;
+    const { dataKeys, streamId } = this.remuda.session;
     const given = dataKeys?.find((it) => Number(it.generation) === generation)?.key;
     const secret = given ? new Uint8Array(given) : await this.#stored(generation);
     if (!secret) return undefined;
@@ -49,17 +45,10 @@ export class PresenceKeys {
 
   /** A key from the key stream, which the worker stores in the member's vault. */
   async #stored(generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
-    const { options, profile } = this.remuda.setup;
-    if (!options.keyStream || options.storage === "memory") return undefined;
-    for (const isAdopted of options.mayAdopt ? [false, true] : [false]) {
-      const content = await (
-        await openVault(vaultName(options, isAdopted), (name) => openKeyStore(name, profile))
-      ).load();
-      const key = content && findStoredKey(content, generation);
-      content?.fill(0);
-      if (key) return key;
-    }
-    return undefined;
+    const vaults = await this.remuda.session.vaults();
+    const [key] = vaults.flatMap((content) => findStoredKey(content, generation) ?? []);
+    for (const content of vaults) content.fill(0);
+    return key;
   }
 }
 

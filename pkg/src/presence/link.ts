@@ -61,7 +61,7 @@ export class Link {
         resolve(answer);
       };
       const send = (message: object): void =>
-        void this.remuda.worker
+        void this.remuda.port
           .call("announce", [JSON.stringify({ id, ...message })])
           .catch((thrown: unknown) => settle(unanswered(String(thrown))));
       const cancel = (): void => {

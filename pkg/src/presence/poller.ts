@@ -152,7 +152,7 @@ export class Poller {
     const locks = globalThis.document && navigator.locks;
     if (!locks) return true;
     for (let slot = 0; slot < HELD_POLLS; slot++) {
-      const name = lockName("presence-poll", this.remuda.setup.options.nodes[0] ?? null, String(slot));
+      const name = lockName("presence-poll", this.remuda.session.nodes[0] ?? null, String(slot));
       if (await hold(locks, name, { ifAvailable: true }, untilAborted(signal))) return true;
     }
     return false;

@@ -67,11 +67,11 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
   constructor(remuda: Remuda, options: PresenceOptions<State>, poller?: Poller) {
     super();
     allowProxy(this);
-    if (!remuda?.setup) throw invalid("remuda", "the result of `await connect(…)`", remuda);
+    if (!remuda?.session) throw invalid("remuda", "the result of `await connect(…)`", remuda);
     const { lane, state = null, signal } = toOptions(options);
-    remuda.setup.lane(lane);
+    remuda.checkLane(lane);
     signal?.throwIfAborted();
-    this.#authors = remuda.worker.layer as AuthorLayer | undefined;
+    this.#authors = remuda.session.authors as AuthorLayer | undefined;
     this.#poller = poller ?? Poller.of(remuda);
     this.#announcer = new Announcer(this.#poller, () => this.#end.signal.aborted || this.#emit());
     this.set(state);

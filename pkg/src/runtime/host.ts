@@ -1,6 +1,7 @@
 /** The worker's side of the runtime. A host opens one service, routes the page's calls to it, and joins its leader election. */
 import { isTrap } from "../common/common-error.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
+import { isDurable } from "../keys/user-store.js";
 import { batching } from "./batching.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
@@ -156,14 +157,14 @@ export class Host implements ServiceContext {
 
   /** Returns the names of the idempotent methods. */
   async #start(options: ServiceOptions): Promise<string[]> {
-    const { database, storage, user, keyName, route } = options;
+    const { database, user, keyName, route } = options;
     const { locks, isBrowser } = this.#origin;
     const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
     const holdForLife = (name: string): Promise<unknown> =>
       hold(locks, name, { mode: "shared" }, this.#released, signedOut).catch((thrown: unknown) => {
         throw WorkerError.client("client/no-locks", String(thrown), thrown);
       });
-    const hasSession = storage !== "memory" && user !== null;
+    const hasSession = isDurable(options) && user !== null;
     if (hasSession) for (const name of Object.values(userLocks(database, user))) await holdForLife(name);
     else if (isBrowser)
       for (const name of [user, keyName]) if (name) await holdForLife(userLocks(database, name).session);
@@ -183,7 +184,7 @@ export class Host implements ServiceContext {
       throw this.#stopped;
     }
     // Other tabs cannot read this worker's memory, so it shares nothing with them.
-    if (storage === "memory") {
+    if (!isDurable(options)) {
       this.#lead(service);
     } else {
       this.#election = new Election(this.#origin, lockName(database, user, service.key), {

@@ -1,5 +1,7 @@
 /** The worker's side of a feed, broadcast or topic set. */
+
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import type { MethodTable, Service, ServiceContext } from "./service.js";
 import { EVICTED } from "./service.js";
 import type { SourceEvent } from "./source.js";
@@ -27,7 +29,7 @@ const NEEDS_ACTION: readonly string[] = ["failed", "cursor-too-old"];
 
 /** Whether the status shows a lost connection to the database. */
 function isLost({ storage, failure }: CommonStatus): boolean {
-  return storage === "evicted" || /^store\/(evicted|aborted)$/.test(failure?.code ?? "");
+  return storage === "evicted" || hasCode(failure, ["store/evicted", "store/aborted"]);
 }
 
 export async function openSource<Source extends WasmSource>(

@@ -2,13 +2,15 @@
 import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
+import { isDurable } from "../keys/user-store.js";
 import { batching } from "./batching.js";
 import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
 import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
-import { Session } from "./session.js";
+import { SessionMark } from "./session-mark.js";
 
 /** The part of `Worker` that is used. */
 export interface WorkerLike {
@@ -36,11 +38,19 @@ export interface Facade {
   /** Nothing more will be received or sent. */
   halted(error: RemudaError): void;
   restarting?(error: RemudaError, retryAtMs: number): void;
+  /** Runs before each worker but the first, and may change `options`. */
+  prepare?(): Promise<void>;
   /** A new worker has opened. It knows nothing that the previous one was told. */
   restarted(): Promise<void>;
 }
 
-/** Stands between a facade and its worker. It passes calls on to `Supervisor.send`, and events to `Supervisor.deliver`. */
+/** A layer's neighbours: `call` goes towards the worker, and `deliver` towards the facade. */
+export interface Link {
+  call(name: string, args: unknown[]): Promise<unknown>;
+  deliver(event: object): void;
+}
+
+/** Stands between a facade and its worker. It passes calls and events on through its {@link Link}. */
 export interface Layer {
   send(name: string, args: unknown[]): Promise<unknown>;
   deliver(event: never): void;
@@ -56,11 +66,9 @@ const START_MS = 30_000;
 /** A call that met a lost database this often may be its cause, and is not repeated. */
 const MAX_LOSSES = 4;
 /** Errors of a start whose files are missing, or belong to another release. */
-const LOAD_ERRORS = /^client\/(no-worker|unexpected|wasm-)/;
+const LOAD_ERRORS = ["client/no-worker", "client/unexpected", "client/wasm-*"];
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
 const PATIENT_CALLS = /^(read|replay|standing|boundary|(un)?subscribe|key|lane|laneId|watch|wait|halt|addDataKey)$/;
-
-const WRITES = /^(append|send|create|close|delete|update|put|redrive|decide|publish)/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
@@ -75,9 +83,9 @@ export class Supervisor<Table extends Methods = Methods> {
   halted: RemudaError | null = null;
   /** Rises whenever a worker ends. */
   generation = 0;
-  layer?: Layer;
-  /** Delays the calls that change something. */
-  gate?: (() => unknown) | undefined;
+  layer?: object;
+  /** The first is next to the worker. */
+  readonly #layers: Layer[] = [];
   readonly #spawn: Spawn;
   readonly #facade: Facade;
   readonly #files: RetainedFiles;
@@ -98,7 +106,7 @@ export class Supervisor<Table extends Methods = Methods> {
   #awaitsRestart = false;
   #restarts = 0;
   /** Present once a worker has asked for it. */
-  #session: Session | undefined;
+  #session: SessionMark | undefined;
   #startedAtMs = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -107,7 +115,7 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#facade = facade;
     this.#files = RetainedFiles.of(spawn.factory ?? spawn);
     const checkSession = (): Promise<void> => {
-      this.#session ??= new Session(facade.options);
+      this.#session ??= new SessionMark(facade.options);
       return this.#session.check();
     };
     this.#methods = { ...facade.methods, checkSession, module: this.#files.module, ping: () => undefined };
@@ -125,7 +133,21 @@ export class Supervisor<Table extends Methods = Methods> {
     args: Parameters<Table[Name]>,
     signal?: AbortSignal,
   ): Promise<Awaited<ReturnType<Table[Name]>>> {
-    return abortable({ signal }, () => ((this.layer ?? this) as this).send(name, args));
+    return abortable({ signal }, () => this.#down(this.#layers.length - 1, name, args) as Promise<never>);
+  }
+
+  /** Adds a layer on the facade's side of the others. */
+  use(layer: Layer): Link {
+    const index = this.#layers.push(layer) - 1;
+    return { call: (name, args) => this.#down(index - 1, name, args), deliver: (event) => this.#up(index + 1, event) };
+  }
+
+  #down(index: number, name: string, args: unknown[]): Promise<unknown> {
+    return (this.#layers[index] ?? this).send(name as never, args as never);
+  }
+
+  #up(index: number, event: object): void {
+    (this.#layers[index] ?? this).deliver(event as never);
   }
 
   /** A call that passes no layer. */
@@ -134,7 +156,6 @@ export class Supervisor<Table extends Methods = Methods> {
     args: Parameters<Table[Name]>,
   ): Promise<Awaited<ReturnType<Table[Name]>>> {
     return abortable<never>({}, async () => {
-      if (this.gate && WRITES.test(name)) await this.gate();
       if (this.isClosed) throw RemudaError.client("client/closed");
       this.#end.signal.throwIfAborted();
       return this.#calls.call(name, plain(args));
@@ -153,7 +174,7 @@ export class Supervisor<Table extends Methods = Methods> {
 
   /** Ends the worker, and so its connection and locks, until {@link resume}. A worker whose storage is its memory is spared. */
   suspend(): void {
-    if (this.#isSuspended || this.#end.signal.aborted || this.#facade.options.storage === "memory") return;
+    if (this.#isSuspended || this.#end.signal.aborted || !isDurable(this.#facade.options)) return;
     this.#isSuspended = true;
     this.#terminate(RemudaError.client("client/suspended"));
   }
@@ -182,11 +203,11 @@ export class Supervisor<Table extends Methods = Methods> {
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       const { script } = this.#files;
-      if (!script || !LOAD_ERRORS.test(error.code)) throw thrown;
+      if (!script || !hasCode(error, LOAD_ERRORS)) throw thrown;
       this.#terminate(error);
       const url = URL.createObjectURL(script);
       await this.#launch(() => new Worker(url, { type: "module" }) as WorkerLike)
-        .catch((second: RemudaError) => Promise.reject(LOAD_ERRORS.test(second.code) ? error : second))
+        .catch((second: RemudaError) => Promise.reject(hasCode(second, LOAD_ERRORS) ? error : second))
         .finally(() => URL.revokeObjectURL(url));
     }
   }
@@ -246,7 +267,7 @@ export class Supervisor<Table extends Methods = Methods> {
         this.#facade.role(message.role);
         break;
       case "event":
-        (this.layer ?? this).deliver(message.event as never);
+        this.#up(0, message.event);
         break;
       case "failure":
         this.#facade.failure(new RemudaError(message.error));
@@ -296,11 +317,15 @@ export class Supervisor<Table extends Methods = Methods> {
     clearTimeout(this.#timer);
     this.#awaitsRestart = false;
     try {
+      const { generation } = this;
+      await this.#facade.prepare?.();
+      // The page was suspended or the client was closed meanwhile.
+      if (generation !== this.generation) return;
       await this.#start();
       await this.#facade.restarted();
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (/^store\/(unavailable|evicted)$/.test(error.code))
+      if (hasCode(error, ["store/unavailable", "store/evicted"]))
         this.#calls.reject(error, ({ name }) => !PATIENT_CALLS.test(name));
       if (!this.#end.signal.aborted && error.code !== "client/suspended") this.#recover(error);
     }

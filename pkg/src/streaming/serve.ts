@@ -1,4 +1,5 @@
 /** The worker's side of topics: the application's processor beside the WebAssembly that calls it. */
+import { isDurable } from "../keys/user-store.js";
 import { tokenCache } from "../common/authorization.js";
 import init, { Topics, networkChanged } from "../../generated/streaming/remuda_streaming.js";
 import { lockName } from "../runtime/locks.js";
@@ -23,7 +24,7 @@ export async function openService(
   strict?: StrictProcessor,
 ): Promise<{ service: Service; topics: Topics; tabs: Tabs }> {
   await init({ module_or_path: await workerModule(context, "streaming", () => new URL("../../generated/streaming/remuda_streaming_bg.wasm", import.meta.url)) });
-  const consumerLock = options.storage === "memory" ? lockName(context.tab) : lockName(options.database, options.user, "consumer");
+  const consumerLock = isDurable(options) ? lockName(options.database, options.user, "consumer") : lockName(context.tab);
   const tabs = new Tabs(context);
   let topics!: Topics;
   const methods = (opened: Topics) => {
@@ -32,7 +33,7 @@ export async function openService(
   };
   const token = options.hasTokenFunction ? tokenCache(() => context.callPage("authorization"), (error) => context.report(error)) : undefined;
   const kind = { open: Topics.open, methods, networkChanged, isFailureFinal: false };
-  const key = options.storage === "memory" ? undefined : () => storageKey(options, context);
+  const key = isDurable(options) ? () => storageKey(options, context) : undefined;
   const service = await openSource(kind, { ...options, process, prepare, strict, token, storageKey: key }, tabs.context);
   return { service: tabs.attach(service, () => topics.wake()), topics, tabs };
 }

@@ -96,9 +96,9 @@ export class Document {
     this.replica = new Replica(gc);
   }
 
-  /** The number of appends that the own edits still need or await. */
+  /** The number of appends that this user's edits still need or await. */
   get pending(): number {
-    return new Set([...this.edits.own.map(({ sent }) => sent), ...this.#typed.slice(0, 1).map(() => null)]).size;
+    return new Set([...this.edits.unsaved.map(({ sent }) => sent), ...this.#typed.slice(0, 1).map(() => null)]).size;
   }
 
   /** Whether each own edit is in local storage or verified. */

@@ -36,6 +36,11 @@ export class Edits {
     return this.all.filter(({ source }) => source === "own");
   }
 
+  /** This user's edits, whichever tab has made them. That tab may close before it has sent them. */
+  get unsaved(): Edit[] {
+    return this.all.filter(({ source }) => source === "own" || source === "tab");
+  }
+
   /** The content that the provider has lost and that this document still waits to see again. */
   get lost(): Edit[] {
     return this.own.filter(({ row }) => row.isLost);

@@ -2,6 +2,7 @@ import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
@@ -17,10 +18,13 @@ const GREETING = 1;
 /** With more documents open, an empty presence creates no lane: the rate limit is needed for the documents' own lanes. */
 const FEW_DOCUMENTS = 8;
 /** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
-const EXPECTED = /^(provider|transport|command|encryption|session)\/|no-session|closed|owner-|suspended/;
+const EXPECTED = [
+  ...["provider/*", "transport/*", "command/*", "encryption/*", "session/*"],
+  ...["client/no-session", "client/closed", "client/owner-*", "client/suspended"],
+];
 
 /** A confirmed tab ignores the edits of an unconfirmed one. It would send them as its own user's. */
-type TabMessage = Uint8Array | { unconfirmed: Uint8Array };
+type TabMessage = Uint8Array | { unconfirmed: Uint8Array; page: string };
 
 /** The open exchanges of each `Y.Doc`. An editor may make its next provider before it destroys the last. */
 const exchanges = new WeakMap<Y.Doc, Set<Members>>();
@@ -53,12 +57,15 @@ export class Members {
     private readonly laneNonce: string | undefined,
   ) {
     const [{ remuda }, { signal }] = [hub, this.#end];
-    const { storage, streamId } = remuda.setup.options;
+    const { store, streamId, hold } = remuda.session;
     const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
-    this.#tabs = storage === "memory" ? null : new BroadcastChannel(name);
+    this.#tabs = store.isDurable ? new BroadcastChannel(name) : null;
     this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
       if (!("unconfirmed" in data)) this.hear(data, true);
-      else if (remuda.setup.undo) this.hear(data.unconfirmed, true);
+      else if (hold?.isActive) {
+        hold.shown.add(data.page);
+        this.hear(data.unconfirmed, true);
+      }
     });
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
@@ -70,7 +77,7 @@ export class Members {
     });
     const leave = (): void => {
       const lane = document.awarenessLane;
-      if (lane && this.#usesLane && storage !== "memory") noteDeparture(lane, this.#shared.own());
+      if (lane && this.#usesLane && store.isDurable) noteDeparture(lane, this.#shared.own());
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
@@ -103,7 +110,8 @@ export class Members {
 
   shareWithTabs(update: Uint8Array): void {
     const message = encode(UPDATE, [], update);
-    this.#tabs?.postMessage((this.hub.remuda.setup.undo ? { unconfirmed: message } : message) satisfies TabMessage);
+    const page = this.hub.store.holder;
+    this.#tabs?.postMessage((page ? { unconfirmed: message, page } : message) satisfies TabMessage);
   }
 
   hear(payload: Uint8Array, isTab = false): void {
@@ -221,7 +229,6 @@ export class Members {
 
   readonly #report = (thrown: unknown): void => {
     const error = RemudaError.from(thrown);
-    if (!this.#end.signal.aborted && error.remedy !== "retry" && !EXPECTED.test(error.code))
-      this.document.report(error);
+    if (!this.#end.signal.aborted && error.remedy !== "retry" && !hasCode(error, EXPECTED)) this.document.report(error);
   };
 }

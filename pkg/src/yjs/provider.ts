@@ -8,7 +8,7 @@ import { invalid } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import { page } from "../documents/database.js";
-import { documentError } from "../documents/error.js";
+import { disputedError, documentError } from "../documents/error.js";
 import { Announcer } from "./announcer.js";
 import { clear } from "./clear.js";
 import { Diagnosis } from "./diagnosis.js";
@@ -28,6 +28,7 @@ import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, Publi
 import { typistOf } from "./typist.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
+const DISPUTED = /* @__PURE__ */ disputedError();
 
 /** The events of a {@link RemudaProvider}, as `y-websocket` has them, and what only a verified stream can tell. */
 export interface ProviderEvents {
@@ -118,7 +119,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       error: (error) => this.#events.emit("connection-error", error, this),
     });
     this.#document = document;
-    const isMemory = "setup" in remuda ? remuda.setup.options.storage === "memory" : page.usesMemory;
+    const isMemory = "session" in remuda ? !remuda.session.store.isDurable : page.usesMemory;
     const usesDisk = globalThis.indexedDB && globalThis.navigator?.locks && !isMemory;
     this.#safetyNet = usesDisk ? new SafetyNet(document, room, typistOf(remuda)) : null;
     this.#preview = new Preview(remuda, room);
@@ -197,7 +198,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this.#document.isStored && this.#children.every(({ stored }) => stored);
   }
 
-  /** How many own edits, merged as they are appended, are not durable at the provider. */
+  /** How many of this user's edits in `doc`, from any tab and merged as they are appended, are not durable at the provider. */
   get pendingDurable(): number {
     return this.#children.reduce((sum, { pendingDurable }) => sum + pendingDurable, this.#document.pending);
   }
@@ -216,7 +217,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     // A client that started offline fails first at its access endpoint.
     const stall = /^transport\/|access-unreachable/.test(this.#stall.error?.code ?? "") ? null : this.#stall.error;
     const own = journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
-    return own ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
+    const disputed = this.remuda?.session.disputedLanes.has(this.#document.lane) ? DISPUTED : null;
+    return own ?? disputed ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
   }
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
@@ -312,7 +314,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     let last: number | undefined;
     const isDurable = (): boolean => {
       if (this.#startup.isLoaded) last ??= edits.count;
-      return last !== undefined && edits.own.every(({ number }) => number > (last as number));
+      return last !== undefined && edits.unsaved.every(({ number }) => number > (last as number));
     };
     const durable = this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
     await Promise.all([durable, ...this.#children.map((child) => child.whenDurable(options))]);
@@ -514,7 +516,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (!this.#startup.isLoaded) return [this.remuda ? "load" : "connect"];
     if (!this.shouldConnect || (hub?.isOpen && (history.error ?? sender.error))) return null;
     if (!history.synced || !hub?.isOpen) return ["sync", replica.place];
-    const [oldest] = edits.own;
+    const [oldest] = edits.unsaved;
     return oldest ? ["save", [oldest.number, sender.partsSent]] : null;
   }
 

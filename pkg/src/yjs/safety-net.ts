@@ -1,4 +1,5 @@
 import { isSameUser, UNCLAIMED } from "../documents/database.js";
+import { disputedError } from "../documents/error.js";
 import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
@@ -10,7 +11,11 @@ import type { Typist } from "./typist.js";
 import { isUpdate, merge } from "./updates.js";
 
 const RETRY_MS = 2_000;
+/** Starts the ids of this page's rows. */
+const PAGE = `remuda/yjs/${rowId()}`;
 const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
+
+type Found = Omit<Rescued, "name"> & { id?: string };
 
 interface Source {
   name: string;
@@ -22,9 +27,9 @@ interface Source {
  * whose they are. The latter are filed under the page's path, the room and the typist. A Web Lock marks them as in use.
  */
 export class SafetyNet {
-  readonly #lock = `remuda/yjs/${rowId()}`;
+  readonly #lock = `${PAGE}/${rowId()}`;
   readonly #released = new AbortController();
-  /** The name of edits whose typist is unknown. Null if those may not be adopted. */
+  /** The name of edits whose typist is unknown. Null if those are not stored. */
   readonly #anonymous: string | null;
   /** The name of this page's edits. It is final once `#named` has resolved. */
   #name: string | null;
@@ -44,7 +49,7 @@ export class SafetyNet {
     typist: Typist,
   ) {
     const place = [globalThis.location?.pathname, room];
-    this.#name = this.#anonymous = typist.guesses ? JSON.stringify(place) : null;
+    this.#name = this.#anonymous = typist.storesAnonymous ? JSON.stringify(place) : null;
     this.#named = typist.id.then((id) => {
       if (id) this.#name = JSON.stringify([...place, id]);
     });
@@ -70,11 +75,13 @@ export class SafetyNet {
   /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
   async recover(store: RowStore): Promise<void> {
     const { document } = this;
+    const isHeld = store.holder !== undefined;
     const found = store.table === documentTable ? await this.#find(store) : [];
     for (const { bytes } of found) if (isUpdate(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
-      await Promise.all(found.map(({ remove }) => remove()));
+      // Held edits may never be sent, so the originals stay.
+      if (!isHeld) await Promise.all(found.map(({ remove }) => remove()));
       if (this.#name && this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
       this.release();
     };
@@ -86,12 +93,11 @@ export class SafetyNet {
     this.#released.abort();
   }
 
-  async #find(store: RowStore): Promise<Rescued[]> {
+  async #find(store: RowStore): Promise<Found[]> {
     const { owner, table } = store;
-    const own = (name: string): Rescued[] => rescued(name).filter((it) => !store.mayBeForeign(it));
-    const found = own(owner + this.document.lane);
+    const found: Found[] = rescued(owner + this.document.lane);
     for (const { name, mayHaveRows } of await this.#sources) {
-      const early = own(UNCLAIMED + name);
+      const early: Found[] = rescued(UNCLAIMED + name);
       if (early.length === 0 && !mayHaveRows) continue;
       // An edit may be of any stream on this device, and without a typist also of any user.
       const isRival = ([other = ""]: string[]): boolean =>
@@ -100,10 +106,27 @@ export class SafetyNet {
       const rows = await new RowStore(table, UNCLAIMED, true, this.document.hub?.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();
       for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `))))
-        early.push({ bytes: row.bytes, remove: () => unclaimed.write(name, [], [row]) });
-      found.push(...early);
+        early.push({ id: row.id, bytes: row.bytes, remove: () => unclaimed.write(name, [], [row]) });
+      found.push(...(name === this.#anonymous ? await this.#claimed(store, early) : early));
     }
     return found;
+  }
+
+  /** Of the edits without a typist, those that this page has made or that the user confirms. */
+  async #claimed(store: RowStore, all: Found[]): Promise<Found[]> {
+    const { hub, lane } = this.document;
+    const { askUser, disputedLanes } = hub?.remuda.session ?? {};
+    const unknown = all.filter(({ id }) => !id?.startsWith(PAGE));
+    // Without an access endpoint, the application has named the user of everything on this device.
+    if (!askUser || unknown.length === 0) return all;
+    const sinceMs = Math.min(...unknown.map(({ id }) => Number(id?.split(" ")[1]?.slice(0, 13)) || Date.now()));
+    const isOwn = store.holder ? null : await askUser({ sinceMs, appends: 0, documents: 1 });
+    if (isOwn === false) await Promise.all(unknown.map(({ remove }) => remove()));
+    else if (isOwn !== true && !store.holder) {
+      disputedLanes?.add(lane);
+      this.document.report(disputedError());
+    }
+    return isOwn === true ? all : all.filter((it) => !unknown.includes(it));
   }
 
   /** A failed write is repeated until the journal takes over. */
@@ -127,6 +150,6 @@ export class SafetyNet {
     const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
     const store = hub?.store ?? unclaimed;
     const name = hub ? lane : this.#name;
-    if (name) rescue(store.owner + name, merge(updates), store.unconfirmedAtMs);
+    if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates));
   }
 }

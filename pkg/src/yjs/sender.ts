@@ -129,7 +129,9 @@ export class Sender {
 
   #begin(): void {
     const { edits, hub, hasAuthors } = this.document;
-    const unsent = edits.all.filter(({ sent, source }) => !sent && (source === "own" || hub?.canAppend));
+    const unsent = edits.all.filter(
+      ({ sent, source }) => !sent && (source === "own" || source === "tab" || hub?.canAppend),
+    );
     const nowMs = performance.now();
     const ready = unsent.filter(({ dueMs }) => dueMs <= nowMs);
     const relays = hasAuthors && ready.some(isRelayed);

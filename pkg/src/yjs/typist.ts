@@ -5,8 +5,8 @@ import type { AccessOptions } from "../access/types.js";
 export interface Typist {
   /** Equal for the same `user` option, or else for the same subject of the token. Undefined with a cookie. It never rejects. */
   id: Promise<string | undefined>;
-  /** Whether edits without an id count as the device's only user's. */
-  guesses: boolean;
+  /** Whether edits without an id are stored, so that a later page can ask whose they are. */
+  storesAnonymous: boolean;
 }
 
 /** The members of a promise of `connect(url)`. */
@@ -23,7 +23,7 @@ const typists = new WeakMap<object, Typist>();
 export function typistOf(connection: object & EarlyConnection): Typist {
   const typist = typists.get(connection) ?? {
     id: identify(connection),
-    guesses: connection.options?.unconfirmed !== "hide",
+    storesAnonymous: connection.options?.unconfirmed !== "hide",
   };
   typists.set(connection, typist);
   void connection.created?.then((client) => typists.set(client, typist));

@@ -119,31 +119,115 @@ for (const hasOpenTab of [false, true]) {
   });
 }
 
-for (const [user, expected] of [
-  ["bob", ["last"]],
-  ["alice", ["unconfirmed", "last"]],
-]) {
-  test(`after an outage, Alice's open tab asks who is signed in before it sends appends by ${user}`, async (world) => {
-    const { team, newTab, open, type, halts } = await start(world);
+for (const user of ["bob", "alice"]) {
+  test(`Alice's open tab never sends what an unconfirmed page of ${user} has left`, async (world) => {
+    const { team, device, newTab, open, type } = await start(world);
     const alice = await type(open("alice"), "Alice.");
     team.portal = 503;
-    await team.provider.stop();
     const unconfirmed = newTab(user);
     const remuda = await unconfirmed.imports.remuda.connect("/access");
-    // An unconfirmed follower stores an append only while it knows that the connection is down.
-    await world.eventually(() => expect(remuda.status.connection).toBe("waiting"));
     await remuda.append({ lane: "chat", payload: "unconfirmed" });
     await unconfirmed.close();
-    team.provider.start();
-    team.portal = 0;
-    if (user === "bob") await halts(alice, "client/user-changed");
-    else await world.eventually(() => expect(alice.remuda.status.connection).toBe("open"));
+    [team.portal, device.cookie] = [0, "user=alice"];
+    await team.admin.revokeGrants();
+    await put(alice.remuda, "last");
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(["last"]));
+  });
+}
 
-    const carol = await team.join("carol");
-    const { texts } = follow(carol, "chat", { from: "start" });
-    await world.eventually(() => expect(texts).toEqual(expected.slice(0, -1)));
-    await put(carol, "last");
-    await world.eventually(() => expect(texts).toEqual(expected));
+for (const isOnline of [true, false]) {
+  test(`a closed page's changes are set aside although the cached user signs in next, ${isOnline ? "on" : "off"}line`, async (world) => {
+    const { team, device, open, type, visit } = await start(world);
+    await visit("alice", "Alice.");
+    team.portal = 503;
+    device.setOnline(isOnline);
+    const bob = await type(open("bob"), " Bob.", "whenStored");
+    await bob.remuda.append({ lane: "chat", payload: "by Bob" });
+    await bob.tab.close();
+    team.portal = 0;
+    device.setOnline(true);
+    const alice = await type(open("alice"), " Again.");
+    await put(alice.remuda, "last");
+    expect([alice.text, alice.error.code]).toEqual(["Alice. Again.", "client/changes-disputed"]);
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(["last"]));
+  });
+}
+
+for (const isOwn of [true, undefined]) {
+  test(`a page that shows a closed page's held edits ${isOwn ? "sends them with consent" : "halts without consent"}`, async (world) => {
+    const { team, open, type, visit, halts, shows } = await start(world);
+    await visit("alice", "Alice.");
+    team.portal = 503;
+    await (await type(open(), " First.", "whenStored")).tab.close();
+    const second = await type(open(null, { onDisputed: () => isOwn }), " Second.", "whenStored");
+    expect(second.text).toBe("Alice. First. Second.");
+    team.portal = 0;
+    await (isOwn ? second.whenDurable() : halts(second, "client/changes-disputed"));
+    await world.sleep(10_000);
+    await shows(team.open(team.join("carol")), isOwn ? "Alice. First. Second." : "Alice.");
+  });
+}
+
+test("a renewed token names its user, so its closed page's changes are sent without a question", async (world) => {
+  const { team, open, type, visit, syncedText } = await start(world);
+  team.userOf = subjectOf;
+  await visit(null, "Alice.", { token: jwt("alice", 1) });
+  team.portal = 503;
+  const page = await type(open(null, { token: jwt("alice", 2) }), " Offline.", "whenStored");
+  await page.remuda.append({ lane: "chat", payload: "offline" });
+  await page.tab.close();
+  team.portal = 0;
+  const again = open(null, { token: jwt("alice", 3) });
+  const { texts } = follow(await again.connecting, "chat", { from: "start" });
+  await world.eventually(() => expect(texts).toEqual(["offline"]));
+  expect(await syncedText(null, { token: jwt("alice", 3) })).toBe("Alice. Offline.");
+});
+
+test("an open page's held appends are listed, can be dismissed, and arrive in order once it is confirmed", async (world) => {
+  const { team, newTab, visit } = await start(world);
+  await visit("alice", "Alice.");
+  team.portal = 503;
+  const remuda = await newTab().imports.remuda.connect("/access");
+  const tickets = [];
+  for (const payload of ["1", "dismissed", "2"]) tickets.push(await remuda.append({ lane: "chat", payload }));
+  await remuda.dismiss(tickets[1].entry);
+  const listed = [];
+  for await (const { payload, state } of remuda.outbox())
+    if (state === "queued") listed.push(String.fromCharCode(...payload));
+  expect([listed, remuda.status.outbox.queued]).toEqual([["1", "2"], 2]);
+  team.portal = 0;
+  await tickets[0].provisional;
+  await put(remuda, "3");
+  expect(await Promise.all(tickets.map((it) => outcome(it.durable)))).toEqual(["ok", "outbox/withdrawn", "ok"]);
+  const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+  await world.eventually(() => expect(texts).toEqual(["1", "2", "3"]));
+});
+
+test("the edits of a page with a cookie that never connected are sent only if the user claims them", async (world) => {
+  const { visit, typeWhileConnecting, syncedText } = await start(world);
+  await visit("alice", "Alice.");
+  await typeWhileConnecting("bob", "Bob.", {});
+  expect(await syncedText("alice")).toBe("Alice.");
+  expect(await syncedText("alice", { onDisputed: () => true })).toContain("Early Bob.");
+});
+
+for (const isReloaded of [false, true]) {
+  test(`signOut() ends the user of the calling ${isReloaded ? "tab's earlier page" : "page"}, not the last to sign in`, async (world) => {
+    const { device, open, type, halts, syncedText } = await start(world);
+    const alice = await type(open(null, { token: "alice" }), "Alice.");
+    const bob = await type(open(null, { token: "bob" }), " Bob.");
+    device.link.cut();
+    await type(bob, " Unsent.", "whenStored");
+    const tab = isReloaded ? device.open() : alice.tab;
+    tab.realm.scope.sessionStorage = alice.tab.realm.scope.sessionStorage;
+    await tab.imports.remuda.signOut();
+    await halts(alice, "client/signed-out");
+    expect(bob.remuda.status.halted).toBe(null);
+    await bob.tab.close();
+    device.link.restore();
+    expect(await syncedText(null, { token: "bob" })).toContain("Unsent.");
   });
 }
 
@@ -219,7 +303,6 @@ for (const isOwn of [false, true]) {
     const asked = [];
     const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
     const deciding = await imports.remuda.connect("/access", { onDisputed });
-    // A fast stream may repeat an append that is in flight when its client closes.
     await put(deciding, "last");
     await deciding.close();
     const page = openDocument(imports, imports.remuda.connect("/access", { onDisputed }));

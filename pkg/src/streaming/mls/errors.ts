@@ -1,4 +1,5 @@
 import { RemudaError } from "../../common/error.js";
+import { hasCode } from "../../common/failure.js";
 
 const MEANINGS = {
   "processor/no-key-package":
@@ -21,6 +22,12 @@ const MEANINGS = {
 };
 
 export function mlsError(code: keyof typeof MEANINGS, details: string): RemudaError {
-  const remedy = /out-of-step|welcome-refused/.test(code) ? "surface" : "fix-request";
+  const remedy = hasCode({ code }, [
+    "processor/out-of-step",
+    "processor/members-out-of-step",
+    "processor/welcome-refused",
+  ])
+    ? "surface"
+    : "fix-request";
   return new RemudaError({ code, remedy, meaning: MEANINGS[code], details });
 }

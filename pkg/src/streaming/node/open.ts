@@ -1,8 +1,10 @@
 /** Opens topics in Node, in the application's worker thread and with a storage folder of their own. */
+
 import { invalid, toOptions } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import type { StoragePath } from "../../common/profile.js";
 import { SharedModule } from "../../common/shared-module.js";
+import { isDurable } from "../../keys/user-store.js";
 import { readWasm } from "../../node/files.js";
 import { lockFolder, prepareFolder } from "../../node/storage/folder-lock.js";
 import { findDriver, type Location } from "../../node/storage/sqlite.js";
@@ -24,7 +26,7 @@ export async function openInNode<Options extends TopicsOptions, Client>(
 ): Promise<Client> {
   const { worker, storage = "memory" } = toOptions(options);
   if (typeof worker !== "function") throw invalid("worker", "a function that returns a new Worker", worker);
-  const location = storage === "memory" ? null : locate(storage);
+  const location = isDurable({ storage }) ? locate(storage) : null;
   const threads = new Threads(worker, location);
   const spawn = Object.assign(() => threads.spawn(), { isThread: true });
   // A thread cannot fetch a file, so it finds its modules where a restarted worker would.

@@ -1,0 +1,95 @@
+/**
+ * The stored changes of pages whose user the endpoint has not confirmed. They lie beside the user's documents, where no
+ * sender looks. Each page has a row in `AccessCache.pages`, and holds a lock while it is open.
+ */
+import type { Remuda } from "../cbqs/remuda.js";
+import type { AppendRecord } from "../cbqs/types.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { jsonObject } from "../common/http.js";
+import { rescued } from "../documents/rescued-edits.js";
+import { type Row, RowStore, rowId } from "../documents/row-store.js";
+
+/** The row of one page. */
+export interface HeldPage {
+  streamId: string;
+  /** The user of the cached answer. */
+  user: string | undefined;
+  sinceMs: number;
+  /** Whether a token, the application or the endpoint has said that the changes are that user's. */
+  isKnown: boolean;
+}
+
+/** An append as JSON. */
+export interface HeldAppend extends Pick<AppendRecord, "lane" | "ordered" | "signAs"> {
+  messageId: string;
+  payload: string;
+  expiresAtMs: string;
+}
+
+const LANE_DIGITS = 64;
+/** A held append is numbered by its time, which is above every entry of an outbox. */
+export const FIRST_HELD_ENTRY: bigint = 10n ** 12n;
+
+export const pageLock = (page: string): string => `remuda/held/${page}`;
+
+/** A row's id starts with its time. */
+export const timeOf = ({ id }: Row): number => Number(id.slice(0, 13));
+
+export function appendRow({ lane, payload, messageId = "", expiresAtMs = 0n, ordered, signAs }: AppendRecord): Row {
+  const json = { lane, messageId, ordered, signAs, payload: bytesToHex(payload), expiresAtMs: String(expiresAtMs) };
+  return { id: rowId(), kind: "append", bytes: new TextEncoder().encode(JSON.stringify(json)) };
+}
+
+export function recordOf({ payload, expiresAtMs, ...record }: HeldAppend): AppendRecord & { messageId: string } {
+  return { ...record, payload: hexToBytes(payload), expiresAtMs: BigInt(expiresAtMs), isConfirmed: true };
+}
+
+export function heldRecord(row: Row): AppendRecord & { messageId: string } {
+  return { ...recordOf(jsonObject(row.bytes) as unknown as HeldAppend), ageMs: Math.max(0, Date.now() - timeOf(row)) };
+}
+
+/** The held rows of one page. Without a page, they are the edits that release 0.4.0 set aside. */
+export class HeldRows {
+  readonly #store: RowStore;
+
+  constructor(
+    remuda: Remuda,
+    readonly page: string | undefined,
+  ) {
+    this.#store = RowStore.confirmed(remuda);
+  }
+
+  async appends(): Promise<Row[]> {
+    return this.page ? this.#store.read(this.page, "append") : [];
+  }
+
+  writeAppends(added: Row[], deleted: Row[] = []): Promise<void> {
+    return this.#store.write(`${this.page}`, added, deleted);
+  }
+
+  /** Stores the edits that the page left in localStorage when it unloaded. */
+  async recoverUnloaded(): Promise<void> {
+    const { page } = this;
+    if (!page) return;
+    for (const { name, bytes, remove } of rescued(this.#store.owner + page)) {
+      await this.#store.write(name.slice(0, LANE_DIGITS), [{ id: rowId(), kind: "disputed", page, bytes }]);
+      await remove();
+    }
+  }
+
+  /** By lane. */
+  async edits(): Promise<Map<string, Row[]>> {
+    const edits = new Map<string, Row[]>();
+    for (const lane of await this.#store.lanesWith("disputed")) {
+      const rows = (await this.#store.read(lane, "disputed")).filter(({ page }) => page === this.page);
+      if (rows.length > 0) edits.set(lane, rows);
+    }
+    return edits;
+  }
+
+  /** Makes the edits the user's own, or deletes them. */
+  async settleEdits(isOwn: boolean): Promise<void> {
+    for (const [lane, rows] of await this.edits())
+      await this.#store.write(lane, isOwn ? rows.map(({ page: _, ...row }) => ({ ...row, kind: "edit" })) : [], rows);
+  }
+}

@@ -1,0 +1,24 @@
+/** Finds the second copy of a message. A provider without retries (`spec/RETRIES.md`) can store an append twice. */
+import type { Item } from "./types.js";
+
+/** How many messages are remembered. */
+const REMEMBERED = 20_000;
+
+export class Repeats {
+  /** The item that stands for each message, oldest first. */
+  readonly #items = new Map<string, bigint>();
+
+  /** Whether another item has the same author, id and payload. An id alone proves nothing, because any member can use it. */
+  isRepeat(item: Item): boolean {
+    if (!("record" in item) || item.record !== "application" || !item.payload) return false;
+    // FNV-1a. A member who knows a message well enough to match its hash could also send the same bytes.
+    let hash = 0x811c9dc5;
+    for (const byte of item.payload) hash = Math.imul(hash ^ byte, 0x01000193);
+    const message = `${item.messageId} ${hash} ${item.author ?? ""}`;
+    const first = this.#items.get(message);
+    if (first !== undefined) return first !== item.item;
+    this.#items.set(message, item.item);
+    if (this.#items.size > REMEMBERED) this.#items.delete(this.#items.keys().next().value as string);
+    return false;
+  }
+}

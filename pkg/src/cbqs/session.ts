@@ -1,0 +1,140 @@
+/** A client's user, grant, keys and tables. Features read them here, and keep no copy. */
+import { openKeyStore } from "../keys/key-store.js";
+import { openVault, vaultName } from "../keys/member-vault.js";
+import { type Table, UserStore } from "../keys/user-store.js";
+import type { ChainReader } from "./chain-reader.js";
+import type { WorkerOptions } from "./options.js";
+import type { ConnectOptions, DataKey, OwnerFacts } from "./types.js";
+
+/** The changes of a page that started before the endpoint had confirmed its user. They are stored apart, and only that page may send them. */
+export interface Hold {
+  /** Marks this page's rows. */
+  readonly page: string;
+  /** True until the endpoint has confirmed the user. */
+  isActive: boolean;
+  /** The ids of the rows that this page has written. */
+  readonly rows: Set<string>;
+  /** The pages whose held edits this page shows. */
+  readonly shown: Set<string>;
+  /** The writes of held rows that have not ended. */
+  readonly writes: Set<Promise<unknown>>;
+}
+
+/** Changes that were set aside, because nobody knows who made them. */
+export interface Changes {
+  sinceMs: number;
+  appends: number;
+  documents: number;
+}
+
+export class Session {
+  /** Whose documents and files these are. */
+  readonly user: string;
+  /** The name of the holder and member keys. */
+  readonly keyName: string;
+  readonly database: string;
+  readonly store: UserStore;
+  readonly context: string;
+  readonly streamId: string;
+  readonly nodes: string[];
+  readonly readChain: ChainReader | undefined;
+  readonly renewsGrant: boolean;
+  readonly followsKeyStream: boolean;
+  readonly hold: Hold | undefined;
+  /** The lanes of documents that have edits which are set aside. */
+  readonly disputedLanes: Set<string> = new Set();
+  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. */
+  readonly askUser: ((changes: Changes) => unknown) | undefined;
+  /** Signs and checks payloads, on a stream with authors. */
+  authors: object | undefined;
+  /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
+  refresh: (() => Promise<void>) | undefined;
+  /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
+  laneNonce: ((nonce: string, isLookup: boolean) => Promise<string>) | undefined;
+  /** Differs from `store` if this client's records are stored apart from the user's others. */
+  readonly #records: UserStore;
+
+  /** `options` is the one copy of the grant and keys. Each worker opens with it. */
+  constructor(
+    private readonly options: WorkerOptions,
+    user: string,
+    private readonly given: ConnectOptions,
+    private readonly onKey: (generation: bigint) => void,
+  ) {
+    this.user = user;
+    this.keyName = options.keyName ?? user;
+    this.database = options.database;
+    this.store = new UserStore({ ...options, user }, given.profile);
+    this.#records = new UserStore(options, given.profile);
+    this.context = options.context;
+    this.streamId = options.streamId;
+    this.nodes = options.nodes;
+    this.readChain = given.readChain;
+    this.renewsGrant = options.renewsGrant;
+    this.followsKeyStream = options.keyStream !== null;
+    this.hold = given.hold;
+    this.askUser = given.askUser;
+  }
+
+  get facts(): OwnerFacts | undefined {
+    return this.options.facts;
+  }
+
+  set facts(facts: OwnerFacts | undefined) {
+    this.options.facts = facts;
+  }
+
+  get grant(): Uint8Array {
+    return this.options.grant;
+  }
+
+  set grant(grant: Uint8Array) {
+    this.options.grant = grant;
+  }
+
+  /** The keys that the endpoint, the application or another tab gave. Null on a stream that was opened without any. */
+  get dataKeys(): readonly DataKey[] | null {
+    return this.options.dataKeys;
+  }
+
+  get isEncrypted(): boolean {
+    return this.dataKeys !== null || this.followsKeyStream;
+  }
+
+  /** Whether `sign` answers without the application or the endpoint. */
+  get hasKey(): boolean {
+    return this.options.key !== null;
+  }
+
+  /** Signs with the grant's holder key. */
+  async sign(digest: Uint8Array): Promise<Uint8Array> {
+    const { signer } = this.given;
+    if (typeof signer === "function") return signer(new Uint8Array(digest));
+    return new Uint8Array(await crypto.subtle.sign("Ed25519", this.options.key ?? signer, new Uint8Array(digest)));
+  }
+
+  /** This user's rows of one kind about a stream. */
+  table(kind: "lane" | "author" | "items" | "evidence", streamId: string = this.streamId): Table {
+    return this.#records.table(`${kind}:${streamId}:`);
+  }
+
+  hasDataKey(generation: bigint): boolean {
+    return this.dataKeys?.some((key) => BigInt(key.generation) === generation) ?? false;
+  }
+
+  addDataKey(dataKey: DataKey): void {
+    if (this.hasDataKey(dataKey.generation)) return;
+    this.options.dataKeys = [...(this.dataKeys ?? []), dataKey];
+    // The key stream announces its keys itself.
+    if (!this.followsKeyStream) this.onKey(dataKey.generation);
+  }
+
+  /** The contents of the vaults in which the worker stores keys from the key stream. The caller erases them. */
+  async vaults(): Promise<Uint8Array[]> {
+    const { options, store } = this;
+    if (!this.followsKeyStream || !store.isDurable) return [];
+    const load = async (isAdopted: boolean): Promise<Uint8Array | null> =>
+      (await openVault(vaultName(options, isAdopted), (name) => openKeyStore(name, store.profile))).load();
+    return (await Promise.all([load(false), options.mayAdopt ? load(true) : null])).filter((it) => it !== null);
+  }
+}

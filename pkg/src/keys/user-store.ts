@@ -1,0 +1,74 @@
+/** What one user stores on this device, beside the records. Only this module knows the names, and which storage is memory. */
+import type { Profile } from "../common/profile.js";
+import type { KeyStore } from "./key-store.js";
+import { withVaultStore } from "./member-vault.js";
+
+/** Small rows by name. */
+export interface Table {
+  get<T>(name: string): Promise<T | undefined>;
+  put(name: string, row: unknown): Promise<void>;
+  /** Stores the row unless there is one. */
+  add(name: string, row: unknown): Promise<void>;
+  delete(name: string): Promise<void>;
+  names(): Promise<string[]>;
+  /** The full name of a row. A wrapped row is bound to it. */
+  entry(name: string): string;
+}
+
+export interface StoreOptions {
+  database: string;
+  user: string | null;
+  storage?: unknown;
+}
+
+/** Whether data outlives the client, and other tabs can read it. */
+export function isDurable({ storage }: { storage?: unknown }): boolean {
+  return storage !== "memory";
+}
+
+export class UserStore {
+  /** The same in all clients of this user and database. It starts the keys of the user's documents and files. */
+  readonly id: string;
+  readonly isDurable: boolean;
+  readonly #memory = new Map<string, unknown>();
+
+  constructor(
+    options: StoreOptions,
+    readonly profile: Profile = globalThis,
+  ) {
+    this.id = JSON.stringify([options.database, options.user ?? "default"]);
+    this.isDurable = isDurable(options);
+  }
+
+  /** The rows whose names start with `name`. Signing out deletes them. */
+  table(name = ""): Table {
+    const entry = (row: string): string => `stream:${this.id}${name}${row}`;
+    return {
+      get: <T>(row: string) => this.#use((store) => store.get(entry(row))) as Promise<T | undefined>,
+      put: (row, value) => this.#use((store) => store.put(entry(row), value)),
+      add: (row, value) => this.#use((store) => store.add(entry(row), value)),
+      delete: (row) => this.#use((store) => store.delete(entry(row))),
+      names: () => this.#use((store) => store.names(entry(""))),
+      entry,
+    };
+  }
+
+  /** Deletes all tables, and the vaults with these earlier names. */
+  async clear(vaults: string[]): Promise<void> {
+    const all = this.table().entry("");
+    const names = [IDBKeyRange.bound(all, `${all}\uffff`), ...vaults.map((name) => `stream:${name}`)];
+    await withVaultStore((store) => Promise.all(names.map(store.delete)), this.profile);
+  }
+
+  #use<T>(task: (store: Omit<KeyStore, "close">) => Promise<T>): Promise<T> {
+    if (this.isDurable) return withVaultStore(task, this.profile);
+    const rows = this.#memory;
+    return task({
+      get: async (name) => rows.get(name),
+      put: async (name, value) => void rows.set(name, value),
+      add: async (name, value) => void (rows.has(name) || rows.set(name, value)),
+      delete: async (name) => void rows.delete(name as string),
+      names: async (prefix) => [...rows.keys()].flatMap((it) => (it.startsWith(prefix) ? it.slice(prefix.length) : [])),
+    });
+  }
+}
