@@ -7,6 +7,7 @@ import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } fr
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
 import type { Document } from "./document.js";
+import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import { sendTo } from "./lanes.js";
 import { Relay } from "./relay.js";
@@ -81,6 +82,8 @@ export class Members {
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
+    // The edits from before the connection. Another tab would otherwise show them as a stranger's, and call them saved.
+    for (const edit of document.edits.own) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
     if (document.awarenessLane) this.#renew().catch(this.#report);
   }
 
