@@ -5,6 +5,7 @@ import { jsonObject, readBounded } from "../common/http.js";
 import { type Admission, checkAuthorIds } from "./access.js";
 import { adminError } from "./error.js";
 import { publicKeyHex } from "./keys.js";
+import { isDeletion, requireNotDeleted } from "./standing.js";
 import type { StreamAdmin } from "./stream.js";
 
 const MAX_BODY_BYTES = 4_096;
@@ -56,7 +57,9 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
     const [status, body] = await reply(options, request, served).catch((thrown: unknown): Reply => {
       if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
-      const { code, remedy } = RemudaError.from(thrown);
+      const error = RemudaError.from(thrown);
+      const { code, remedy } = error;
+      if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
       if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
       if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
       if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
@@ -113,7 +116,9 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */
 async function requireNotRemoved({ owner, state }: StreamAdmin, tag: string): Promise<void> {
-  const { members, isStale, isDoubted } = await state.load();
+  const stored = await state.load();
+  requireNotDeleted(stored);
+  const { members, isStale, isDoubted } = stored;
   // Stale state may lack a readmission.
   if (isStale || isDoubted) return;
   const tags = await Promise.all(members.filter((it) => it.isRemoved).map(({ user }) => owner.memberTag(user)));

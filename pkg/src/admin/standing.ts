@@ -35,8 +35,15 @@ export async function findCurrentOf(directory: Directory, streams: NamedStream[]
   return last && findCurrent(directory, last.streamId);
 }
 
+const DELETED = "it was deleted";
+
+/** Whether the owner has deleted the stream. A provider that merely lacks it may have lost it. */
+export function isDeletion({ code, details }: RemudaError): boolean {
+  return code === "admin/no-stream" && details === DELETED;
+}
+
 export function requireNotDeleted({ isDeleted }: StreamState): void {
-  if (isDeleted) throw adminError("admin/no-stream", "it was deleted");
+  if (isDeleted) throw adminError("admin/no-stream", DELETED);
 }
 
 /** Throws unless the stream has the tenant's data. */
