@@ -43,7 +43,7 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
     store: { get: certificates.get, put: (id, known) => certificates.put(id, { version: 1, ...known }) },
   };
   const ids = new WeakMap<AuthorCertificate, string>();
-  remuda.worker.layer = new AuthorLayer(remuda, source, {
+  new AuthorLayer(remuda, source, {
     key,
     async certificateId() {
       await source.current();

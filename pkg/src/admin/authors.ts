@@ -45,7 +45,7 @@ export class Certificates {
       current: async () => this.#signed(await load(), []),
       fetch: async (ids: string[]) => this.#signed(await load(), await this.#find(ids)),
     };
-    remuda.worker.layer = new AuthorLayer(remuda, source, {
+    new AuthorLayer(remuda, source, {
       key: privateKey,
       isOwner: true,
       certificateId: async (user) => {

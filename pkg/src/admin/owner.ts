@@ -270,7 +270,7 @@ export class Owner {
       grant: await grantFor(state.stream),
       renewGrant: async () => {
         const { stream } = await this.read();
-        (await connecting).setup.options.facts = await this.clientFacts(await this.state.load());
+        (await connecting).session.facts = await this.clientFacts(await this.state.load());
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
         return grantFor(stream);
       },

@@ -1,6 +1,8 @@
 /** Voiding grants and replacing data keys (§9.4). Each intent is stored before the provider sees it. */
+
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { adminError } from "./error.js";
 import { noteAdminKey } from "./facts.js";
 import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "./generation.js";
@@ -82,7 +84,7 @@ export async function submitAccounted(owner: Owner, change: Change, instruction:
     await owner.submit(instruction);
   } catch (thrown) {
     // After any other failure the instruction may still take effect.
-    if (/^admin\/(refused|operator-token)$/.test(RemudaError.from(thrown).code))
+    if (hasCode(RemudaError.from(thrown), ["admin/refused", "admin/operator-token"]))
       await change((state) => {
         state.submitted = Math.max(0, (state.submitted ?? 0) - count);
       });

@@ -18,7 +18,7 @@ export async function storeRequest(owner: Owner, remuda: Remuda, route: string, 
     sign: async (digest: Uint8Array) =>
       new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
     nowMs: () => Date.now() + remuda.status.clockOffsetMs,
-    relearnClock: () => void remuda.worker.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
+    relearnClock: () => void remuda.port.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
   };
   return request(access, route, body);
 }

@@ -9,7 +9,7 @@ const GAP_ATTEMPTS = 3;
 /** The body of `Subscription.acceptGap`. Each of `ends` ends the wait with its reason. */
 export async function acceptGap(client: Remuda, subscription: Subscription, key: string, ends: readonly (AbortSignal | undefined)[], errors: typeof RemudaError): Promise<void> {
   try {
-    await passFloor(client, key, () => client.worker.call("acceptGap", [key]), ends.flatMap((one) => one ?? []), errors);
+    await passFloor(client, key, () => client.port.call("acceptGap", [key]), ends.flatMap((one) => one ?? []), errors);
   } catch (thrown) {
     // A first subscription accepts its floor by itself.
     const [first] = (thrown as RemudaError | null)?.code === "client/no-floor" ? await subscription.read(0, 1) : [];

@@ -58,7 +58,7 @@ export async function openStream(
     ? connect(url, { storage: "memory", ...(token && { token }), ...(signal && { signal }) })
     : connectByGrant(connect, verifier, url, access));
   try {
-    const { grant, nodes, facts } = remuda.setup.options;
+    const { grant, nodes, facts } = remuda.session;
     const { lanes: granted, ...name } = describeGrant(verifier, grant);
     const { read, providerKey, isFast } = await readStream(verifier, nodes[0] ?? url, name, access.signal);
     const claimed = `a ${isFast ? "fast" : "standard"} stream signed by ${providerKey}`;

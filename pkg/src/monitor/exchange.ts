@@ -1,5 +1,4 @@
 /** Lets two clients find out whether their provider shows them one history. */
-import type { ChainReader } from "../cbqs/chain-reader.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
@@ -80,7 +79,7 @@ export class CheckpointExchange extends EventTarget {
     super();
     allowProxy(this);
     [this.#remuda, this.#use, this.#state] = [remuda, use, state];
-    this.#stateKey = `checkpoints-${remuda.setup.options.streamId}`;
+    this.#stateKey = `checkpoints-${remuda.session.streamId}`;
     this.#restored = this.#restore().catch(this.#report);
     const { signal } = this.#closed;
     remuda.addEventListener(
@@ -192,9 +191,8 @@ export class CheckpointExchange extends EventTarget {
   }
 
   async #compare(verifier: Verifier, theirs: Receipt): Promise<Comparison> {
-    const { options, methods } = this.#remuda.setup;
-    const { context, streamId } = options;
-    const nodes = options.readsChain ? [methods.readChain as ChainReader] : options.nodes;
+    const { context, streamId, readChain } = this.#remuda.session;
+    const nodes = readChain ? [readChain] : this.#remuda.session.nodes;
     const judge = ({ bytes }: Receipt): string | undefined =>
       verifier.checkEvidence(
         hexToBytes(context),

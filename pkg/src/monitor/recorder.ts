@@ -31,47 +31,44 @@ export class Recorder {
 
   /** Starts after a receipt, or where the provider starts a new subscriber. */
   async start(after: Uint8Array | undefined): Promise<void> {
-    const { worker } = this.remuda;
+    const { port } = this.remuda;
     const snapshot = after && (await this.#emptySnapshot(after));
-    await worker.call("remove", [this.key]);
+    await port.call("remove", [this.key]);
     // Recording starts first, so that it misses no frame.
     await this.rotate();
     this.#isSubscribed = true;
-    await Promise.all([
-      snapshot && worker.call("hydrate", [this.spec, snapshot]),
-      worker.call("subscribe", [this.spec]),
-    ]);
+    await Promise.all([snapshot && port.call("hydrate", [this.spec, snapshot]), port.call("subscribe", [this.spec])]);
     // A group sends its records only with leases.
     if ("verification" in this.spec && this.spec.verification === "group")
-      await worker.call("want", [this.key, [MAX_LEASES, ""]]);
+      await port.call("want", [this.key, [MAX_LEASES, ""]]);
   }
 
   /** Ends one part and starts the next in one step. */
   rotate(): Promise<Recording | null> {
-    return this.remuda.worker.call("startRecording", [this.key, MAX_RECORDING_BYTES]);
+    return this.remuda.port.call("startRecording", [this.key, MAX_RECORDING_BYTES]);
   }
 
   async stop(): Promise<Recording | null> {
     if (!this.#isSubscribed) return null;
     this.#isSubscribed = false;
-    await this.remuda.worker.call("unsubscribe", [this.key]);
-    return this.remuda.worker.call("stopRecording", []);
+    await this.remuda.port.call("unsubscribe", [this.key]);
+    return this.remuda.port.call("stopRecording", []);
   }
 
   /** Whether the subscription started at a signed retention floor, and not merely at the head. */
   async startsAtFloor(): Promise<boolean> {
-    const [first] = unpack(await this.remuda.worker.call("read", [this.key, 0n, 1]));
+    const [first] = unpack(await this.remuda.port.call("read", [this.key, 0n, 1]));
     return first?.kind === "gap" && first.assurance === "retention-anchor";
   }
 
   acceptGap(): Promise<void> {
-    return this.remuda.worker.call("acceptGap", [this.key]);
+    return this.remuda.port.call("acceptGap", [this.key]);
   }
 
   /** Deletes the client's copy of the verified records, and returns its size in bytes. */
   async prune(): Promise<number> {
     const { bytes } = await this.remuda.usage();
-    if (bytes > 0) await this.remuda.worker.call("prune", [this.key, { maxBytes: 0 }]);
+    if (bytes > 0) await this.remuda.port.call("prune", [this.key, { maxBytes: 0 }]);
     return bytes;
   }
 

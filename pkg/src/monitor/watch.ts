@@ -1,7 +1,9 @@
 /** Verifies a stream continuously, and hands over what it received as audit files. */
+
 import type { AnySpec } from "../cbqs/options.js";
 import type { FailureEvent, Recording } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { auditFiles } from "../verify/audit-files.js";
 import type { Verifier } from "../verify/audit-glue.js";
 import { invalid } from "../verify/bytes.js";
@@ -46,7 +48,7 @@ export async function watch(
           verification: group.deadLetters ? "dead-letters" : "group",
         }
       : stream.spec;
-    const subscription = await remuda.worker.call("key", [spec]);
+    const subscription = await remuda.port.call("key", [spec]);
     const position = new Position(verifier, { stream: stream.stream, subscription, providerKey }, options.state);
     await position.load();
     return await new Watch(stream, new Recorder(remuda, verifier, spec, subscription), position, options).run();
@@ -142,7 +144,7 @@ class Watch {
   #failed({ key, failure: { code, meaning } }: Omit<FailureEvent, "type">): void {
     // Outside a subscription, bytes that do not decode may be a proxy's error page.
     const isLie =
-      (key === null ? /^(verify|protocol|evidence)\// : /^(verify|protocol|evidence|decode)\//).test(code) &&
+      hasCode({ code }, ["verify/*", "protocol/*", "evidence/*", ...(key === null ? [] : ["decode/*"])]) &&
       !TRANSIENT.includes(code);
     if (ROLLBACKS.includes(code))
       this.#fault ??= {
@@ -316,7 +318,7 @@ class Watch {
   async #reportFault(fault: Fault): Promise<void> {
     const { remuda, providerKey, read } = this.stream;
     const { verifier, latest } = this.position;
-    const reads = await chainReads(verifier, remuda.setup.options.nodes, latest ? [latest] : [], providerKey);
+    const reads = await chainReads(verifier, remuda.session.nodes, latest ? [latest] : [], providerKey);
     const position = latest ? heldFile([latest], reads.length > 0 ? reads : [read]) : null;
     const files = [position, this.#lastFile].flatMap((file) => (file ? [file] : []));
     const audited = files.length > 0 && (await auditFiles(verifier, files, { trust: { providerKey } }));

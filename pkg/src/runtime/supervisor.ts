@@ -83,7 +83,6 @@ export class Supervisor<Table extends Methods = Methods> {
   halted: RemudaError | null = null;
   /** Rises whenever a worker ends. */
   generation = 0;
-  layer?: object;
   /** The first is next to the worker. */
   readonly #layers: Layer[] = [];
   readonly #spawn: Spawn;

@@ -59,16 +59,16 @@ export async function getBundle(
 
 /** Asks from the page, while the client's worker starts. `stored` has the document's stored rows. */
 export function askEarly(client: Remuda, wanted: Wanted, { end, last }: Replica): EarlyBundle | null {
-  const { nodes, streamId, grant, key, readsChain } = client.setup.options;
+  const { session } = client;
+  const { nodes, streamId, grant } = session;
   const count = earlyRequests.get(client) ?? 0;
   // A client has no key until its user is confirmed, and its own chain reader if it must stay offline.
-  if (!key || readsChain || count >= MAX_EARLY) return null;
+  if (!session.hasKey || session.readChain || count >= MAX_EARLY) return null;
   earlyRequests.set(client, count + 1);
   const access = {
     ...{ nodes, streamId, nowMs: Date.now },
     grant: async () => grant,
-    sign: async (digest: Uint8Array) =>
-      new Uint8Array(await crypto.subtle.sign("Ed25519", key, new Uint8Array(digest))),
+    sign: (digest: Uint8Array) => session.sign(digest),
     // The worker repeats a refused request, by the provider's clock.
     relearnClock: () => undefined,
   };

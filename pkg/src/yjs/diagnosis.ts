@@ -1,11 +1,12 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 
 /** How long a failure or a probe of the provider's address explains a stall. */
 const FRESH_MS = 20_000;
 const PROBE_MS = 3_000;
 /** These say that there is no connection, and not why. */
-const VAGUE = /^(transport|session|close)\/|key-unresolved/;
+const VAGUE = ["transport/*", "session/*", "close/*", "verify/key-unresolved"];
 
 /** What a document can wait for. */
 export type Stage = "connect" | "load" | "sync" | "save";
@@ -33,7 +34,7 @@ export class Diagnosis {
     });
     remuda.addEventListener("failure", ({ detail: { key, failure } }) => {
       const known = fresh(this.#failure);
-      if (key || (known && !VAGUE.test(known.code) && VAGUE.test(failure.code))) return;
+      if (key || (known && !hasCode(known, VAGUE) && hasCode(failure, VAGUE))) return;
       this.#failure = [RemudaError.fromFailure(failure), performance.now()];
     });
   }
@@ -42,8 +43,8 @@ export class Diagnosis {
   async cause(): Promise<RemudaError | null> {
     if (this.remuda.status.connection === "open") return fresh(this.#failure);
     const failure = this.#failure?.[0] ?? null;
-    const { nodes, streamId } = this.remuda.setup.options;
-    if (!nodes[0] || (failure && !VAGUE.test(failure.code))) return failure;
+    const { nodes, streamId } = this.remuda.session;
+    if (!nodes[0] || (failure && !hasCode(failure, VAGUE))) return failure;
     if (!fresh(this.#probe)) this.#probe = [probe(nodes[0], streamId), performance.now()];
     return (await this.#probe?.[0]) ?? failure;
   }

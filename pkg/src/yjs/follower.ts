@@ -2,6 +2,7 @@ import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } f
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
@@ -37,6 +38,15 @@ interface Subscription {
   /** Undefined until a status lists it. */
   isLive?: boolean;
 }
+
+/** Refusals of a subscription whose position or rights are no longer current. */
+const OUTDATED = [
+  "provider/cursor-too-old",
+  "provider/verb-denied",
+  "provider/lane-scope-denied",
+  "admission/verb-denied",
+  "admission/lane-scope-denied",
+];
 
 /** One verified subscription and one tail, shared by up to 512 documents, for the length of one connection. */
 export class Follower {
@@ -213,7 +223,7 @@ export class Follower {
     const { signal } = this;
     const known = await archive.permissions(signal);
     const granted = known.lanes && new Set(known.lanes);
-    if (!remuda.setup.options.renewsGrant || ![...this.documents].some(({ lane }) => granted?.has(lane) === false))
+    if (!remuda.session.renewsGrant || ![...this.documents].some(({ lane }) => granted?.has(lane) === false))
       return known;
     await remuda.renew({ signal });
     return archive.permissions(signal);
@@ -296,7 +306,7 @@ export class Follower {
       return;
     }
     // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
-    const isOutdated = /cursor-too-old|-denied/.test(error.code);
+    const isOutdated = hasCode(error, OUTDATED);
     const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
     this.#refusal = error.code;
     this.#restart();

@@ -2,6 +2,7 @@ import * as Y from "yjs";
 import type { StoreClient } from "../cbqs/store/client.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { later } from "../common/place.js";
 import { unpack } from "../documents/content.js";
 import { follows } from "../documents/coverage.js";
@@ -167,7 +168,17 @@ export class History {
       after = end;
     }
     // What waits for a key or for the store is not lost, so it must not be replaced.
-    if (problem && (!acceptsGap || /no-key|snapshot-(store|refused)|author-unchecked|authors-off/.test(problem.code))) {
+    if (
+      problem &&
+      (!acceptsGap ||
+        hasCode(problem, [
+          "encryption/no-key",
+          "client/snapshot-store",
+          "client/snapshot-refused",
+          "client/author-unchecked",
+          "client/authors-off",
+        ]))
+    ) {
       this.#missingAt = head.expired;
       throw problem;
     }
@@ -213,7 +224,16 @@ export class History {
       return null;
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (/^(decode|verify|admission)\/|unexpected|author-rejected/.test(error.code)) {
+      if (
+        hasCode(error, [
+          "decode/*",
+          "verify/*",
+          "admission/*",
+          "client/unexpected",
+          "protocol/unexpected-*",
+          "client/author-rejected",
+        ])
+      ) {
         publisher.replace();
         // A signer is also unknown until the chain has been read for an earlier admin key.
         if (error.code !== "admission/snapshot-signer") this.document.report(error);

@@ -74,9 +74,9 @@ export class Hub {
 
   /** Why the client has ended, if it has. */
   get ended(): RemudaError | null {
-    const { status, worker } = this.remuda;
+    const { status, port } = this.remuda;
     if (status.halted) return RemudaError.fromFailure(status.halted);
-    return worker.isClosed ? RemudaError.client("client/closed") : null;
+    return port.isClosed ? RemudaError.client("client/closed") : null;
   }
 
   attach(document: Document): void {

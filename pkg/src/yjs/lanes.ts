@@ -3,6 +3,7 @@ import type { Place } from "../cbqs/snapshots.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import type { Limited } from "./scheduling.js";
 import type { Room } from "./types.js";
@@ -44,7 +45,7 @@ export async function sendTo(
   } catch (thrown) {
     const { code } = RemudaError.from(thrown);
     // The next attempt is then encrypted under the active key.
-    if (/encryption/.test(code)) await remuda.worker.call("readChain", []);
+    if (hasCode({ code }, ["encryption/*", "provider/encryption-*"])) await remuda.port.call("readChain", []);
     if (code !== "provider/lane-not-found" || !create) throw thrown;
     await create();
     return send();

@@ -1,7 +1,9 @@
 /** What a document exchanges with the client's own database: the outbox, and a stored subscription to its lane. */
+
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
 import { type Edits, isRelayed } from "./edits.js";
@@ -108,7 +110,15 @@ export class OutboxCopy {
       for (const entry of replaced) await hub.remuda.dismiss(entry);
     } catch (thrown) {
       // The edits are stored, so a copy that is impossible now loses nothing.
-      if (!/outbox-full|no-key|closed/.test(RemudaError.from(thrown).code)) this.document.report(thrown);
+      if (
+        !hasCode(RemudaError.from(thrown), [
+          "store/outbox-full",
+          "encryption/no-key",
+          "client/closed",
+          "client/stream-deleted",
+        ])
+      )
+        this.document.report(thrown);
     }
   });
 }

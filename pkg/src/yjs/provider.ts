@@ -6,6 +6,7 @@ import type { TransitionItem } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { page } from "../documents/database.js";
 import { disputedError, documentError } from "../documents/error.js";
@@ -215,7 +216,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   get saveError(): RemudaError | null {
     const { journal, sender, pending, failure } = this.#document;
     // A client that started offline fails first at its access endpoint.
-    const stall = /^transport\/|access-unreachable/.test(this.#stall.error?.code ?? "") ? null : this.#stall.error;
+    const stall = hasCode(this.#stall.error, ["transport/*", "client/access-unreachable"]) ? null : this.#stall.error;
     const own = journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
     const disputed = this.remuda?.session.disputedLanes.has(this.#document.lane) ? DISPUTED : null;
     return own ?? disputed ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
@@ -232,7 +233,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const { replica, hub } = this.#document;
     if (hub && replica.end && replica.isExact && replica.end.checkpoint !== this.#durable?.checkpoint) {
       const { brokerEpoch, sequence, checkpoint } = replica.end;
-      this.#durable = { brokerEpoch, sequence, checkpoint, item: documentItem(hub.remuda.worker, replica.end) };
+      this.#durable = { brokerEpoch, sequence, checkpoint, item: documentItem(hub.remuda.port, replica.end) };
     }
     return this.#durable;
   }
@@ -368,7 +369,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#held.abort();
     this.#startup.run();
     for (const child of this.#children) child.connect();
-    if (this.#stall.error) this.remuda?.worker.online(false);
+    if (this.#stall.error) this.remuda?.port.online(false);
     this.#attach();
     this.#update();
   }

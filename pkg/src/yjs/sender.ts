@@ -1,6 +1,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import { type Edit, type Edits, isRelayed } from "./edits.js";
@@ -10,7 +11,7 @@ import { Alarm, backoffMs, type Limited, REPORTED_ATTEMPT, serialized } from "./
 import { merge } from "./updates.js";
 
 /** Only another grant or configuration can change these answers. */
-const REFUSALS = /^provider\/(verb-denied|lane-|message-too-large|stream-)/;
+const REFUSALS = ["provider/verb-denied", "provider/lane-*", "provider/message-too-large", "provider/stream-*"];
 const MIN_PART_BYTES = 500;
 /** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
 const WINDOW = 4;
@@ -57,7 +58,7 @@ export class Sender {
   }
 
   get refusal(): RemudaError | null {
-    return REFUSALS.test(this.error?.code ?? "") ? this.error : null;
+    return hasCode(this.error, REFUSALS) ? this.error : null;
   }
 
   /** Whether the lane is not created yet because of the grant's rate limit. */
@@ -156,7 +157,7 @@ export class Sender {
       return;
     }
     this.#attempts += 1;
-    if (REFUSALS.test(error.code) || this.#attempts >= REPORTED_ATTEMPT) this.error = error;
+    if (hasCode(error, REFUSALS) || this.#attempts >= REPORTED_ATTEMPT) this.error = error;
     this.#isWaiting = true;
     this.#alarm.postpone(backoffMs(this.#attempts));
   }

@@ -39,24 +39,24 @@ export interface StoreClient {
 }
 
 export function storeClient(remuda: Remuda): StoreClient {
-  const { worker } = remuda;
+  const { port } = remuda;
   return {
     get hasAuthors(): boolean {
-      return Boolean(worker.layer);
+      return Boolean(remuda.session.authors);
     },
-    permissions: (signal) => worker.call("permissions", [], signal),
-    bundle: (query, signal) => worker.call("getBundle", [query], signal),
-    heads: (query, answer, signal) => worker.call("heads", [query, answer], signal),
-    history: (lane, after, page, signal) => worker.call("history", [lane, after, page], signal),
-    dueLanes: () => worker.call("dueLanes", []),
-    getSnapshot: (lane) => worker.call("getSnapshot", [lane]),
-    putSnapshot: (...args) => worker.call("putSnapshot", args),
-    openSnapshot: (...args) => worker.call("openSnapshot", args),
-    sealSnapshot: (...args) => worker.call("sealSnapshot", args),
-    follow: (spec) => worker.call("subscribe", [spec]),
-    unfollow: (id) => worker.call("unsubscribe", [id]),
+    permissions: (signal) => port.call("permissions", [], signal),
+    bundle: (query, signal) => port.call("getBundle", [query], signal),
+    heads: (query, answer, signal) => port.call("heads", [query, answer], signal),
+    history: (lane, after, page, signal) => port.call("history", [lane, after, page], signal),
+    dueLanes: () => port.call("dueLanes", []),
+    getSnapshot: (lane) => port.call("getSnapshot", [lane]),
+    putSnapshot: (...args) => port.call("putSnapshot", args),
+    openSnapshot: (...args) => port.call("openSnapshot", args),
+    sealSnapshot: (...args) => port.call("sealSnapshot", args),
+    follow: (spec) => port.call("subscribe", [spec]),
+    unfollow: (id) => port.call("unsubscribe", [id]),
     replay: (options) => replay(remuda, options),
-    judge: (lanes, replayed) => worker.call("judgeLanes", [lanes, replayed?.links ?? [], replayed?.floor ?? ""]),
+    judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.links ?? [], replayed?.floor ?? ""]),
     wait: (ms) => remuda.wait(ms),
   };
 }

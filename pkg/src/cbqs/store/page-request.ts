@@ -1,13 +1,14 @@
 /** Signed requests from the page under a client's grant. They can be cancelled, and add nothing to the worker. */
 
 import { RemudaError } from "../../common/error.js";
+import { hasCode } from "../../common/failure.js";
 import { readBounded } from "../../common/http.js";
 import type { Remuda } from "../remuda.js";
 import { withProof } from "./http.js";
 import type { Permissions } from "./types.js";
 
 /** Failures of a call to the worker while the client starts, or changes its leader. */
-const STARTING = /^client\/(no-session|not-started|owner-|suspended|trap)/;
+const STARTING = ["client/no-session", "client/not-started", "client/owner-*", "client/suspended", "client/trap"];
 const START_WAITS_MS = [20, 50, 100, 200, 400, 800, 1_600];
 /** The rate of one request among three on a link of 24 kbit/s. */
 const SLOWEST_BYTES_PER_MS = 1;
@@ -36,8 +37,8 @@ const open = new WeakMap<Remuda, Set<AbortController>>();
 const renewableAtMs = new WeakMap<Remuda, number>();
 
 /** Why the client makes no more requests, or null while it does. */
-export function endOf({ status, worker }: Remuda): RemudaError | null {
-  if (worker.isClosed) return RemudaError.client("client/closed");
+export function endOf({ status, port }: Remuda): RemudaError | null {
+  if (port.isClosed) return RemudaError.client("client/closed");
   return status.halted ? RemudaError.fromFailure(status.halted) : null;
 }
 
@@ -45,25 +46,25 @@ export function endOf({ status, worker }: Remuda): RemudaError | null {
 export async function permissionsOf(remuda: Remuda, signal?: AbortSignal): Promise<Permissions> {
   for (const waitsMs = [...START_WAITS_MS]; ; ) {
     try {
-      return await remuda.worker.call("permissions", [], signal);
+      return await remuda.port.call("permissions", [], signal);
     } catch (thrown) {
       const waitMs = waitsMs.shift();
-      if (waitMs === undefined || !STARTING.test(RemudaError.from(thrown).code)) throw thrown;
-      await remuda.worker.call("wait", [waitMs], signal);
+      if (waitMs === undefined || !hasCode(RemudaError.from(thrown), STARTING)) throw thrown;
+      await remuda.port.call("wait", [waitMs], signal);
     }
   }
 }
 
 /** Makes the client read the chain, by which it learns the provider's time and a new key generation. */
 export function readChain(remuda: Remuda): void {
-  remuda.worker.call("readChain", []).catch((thrown: unknown) => {
-    if (!endOf(remuda) && !STARTING.test(RemudaError.from(thrown).code)) remuda.report(thrown);
+  remuda.port.call("readChain", []).catch((thrown: unknown) => {
+    if (!endOf(remuda) && !hasCode(RemudaError.from(thrown), STARTING)) remuda.report(thrown);
   });
 }
 
 /** Fetches a new grant and new data keys in the background, unless that was just done. */
 export function renew(remuda: Remuda): void {
-  if (!remuda.setup.options.renewsGrant || performance.now() < (renewableAtMs.get(remuda) ?? 0)) return;
+  if (!remuda.session.renewsGrant || performance.now() < (renewableAtMs.get(remuda) ?? 0)) return;
   renewableAtMs.set(remuda, Number.POSITIVE_INFINITY);
   remuda
     .renew()
@@ -74,7 +75,7 @@ export function renew(remuda: Remuda): void {
 /** Posts to a route under `/snapshots/STREAM`. Throws only the reason of `signal`, or the error that ended the client. */
 export async function post(remuda: Remuda, route: string, body: Uint8Array, limits: RequestLimits): Promise<Answer> {
   let answer = unanswered("the client has no `node`");
-  for (const node of remuda.setup.options.nodes) {
+  for (const node of remuda.session.nodes) {
     answer = await attempt(remuda, node.replace(/\/+$/, ""), route, body, limits);
     if (answer.status === 401) {
       readChain(remuda);
@@ -116,10 +117,10 @@ async function attempt(
   signal?.addEventListener("abort", abort);
   requests.add(end);
   try {
-    const path = `/snapshots/${remuda.setup.options.streamId}/${route}`;
+    const path = `/snapshots/${remuda.session.streamId}/${route}`;
     const prover = {
       grant: async () => (await permissionsOf(remuda, end.signal)).grant,
-      sign: (digest: Uint8Array) => sign(remuda, digest),
+      sign: (digest: Uint8Array) => remuda.session.sign(digest),
       nowMs: () => Date.now() + remuda.status.clockOffsetMs,
     };
     const init = { method: "POST", credentials: "omit", redirect: "manual", signal: end.signal } as const;
@@ -143,12 +144,6 @@ async function attempt(
 
 function unanswered(cause: string): Answer {
   return { status: 0, bytes: new Uint8Array(), cause };
-}
-
-async function sign({ setup }: Remuda, digest: Uint8Array): Promise<Uint8Array> {
-  const { key } = setup.options;
-  if (key) return new Uint8Array(await crypto.subtle.sign("Ed25519", key, new Uint8Array(digest)));
-  return (setup.methods.sign as (digest: Uint8Array) => Promise<Uint8Array>)(digest);
 }
 
 function requestsOf(remuda: Remuda): Set<AbortController> {

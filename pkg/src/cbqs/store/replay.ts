@@ -61,11 +61,11 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
       remuda.addEventListener("floor", takeFloor as EventListener, listening);
       remuda.addEventListener("status", () => settle(false), listening);
       signal?.addEventListener("abort", () => reject(signal.reason), listening);
-      remuda.worker.call("subscribe", [{ ...spec, id, after }]).catch(reject);
+      remuda.port.call("subscribe", [{ ...spec, id, after }]).catch(reject);
     });
   } finally {
     end.abort();
-    if (remuda.status.connection !== "closed") await remuda.worker.call("unsubscribe", [id]);
+    if (remuda.status.connection !== "closed") await remuda.port.call("unsubscribe", [id]);
   }
 }
 

@@ -5,7 +5,7 @@ import type { SnapshotStore } from "./types.js";
 /** The default store: the routes under `/snapshots` of the connection's node. Each request proves the current grant. */
 export function httpSnapshotStore(remuda: Remuda): SnapshotStore {
   return {
-    get: async (lane) => remuda.worker.call("getSnapshot", [toId(lane, "lane")]),
-    put: async (lane, snapshot) => remuda.worker.call("putSnapshot", [toId(lane, "lane"), snapshot]),
+    get: async (lane) => remuda.port.call("getSnapshot", [toId(lane, "lane")]),
+    put: async (lane, snapshot) => remuda.port.call("putSnapshot", [toId(lane, "lane"), snapshot]),
   };
 }

@@ -1,0 +1,58 @@
+/** The rules of `pkg/src` that an import check cannot see. */
+import { readdirSync, readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+
+const SOURCE = new URL("../src/", import.meta.url);
+const files = readdirSync(SOURCE, { recursive: true, encoding: "utf8" }).filter((name) => /\.tsx?$/.test(name));
+
+const RULES = [
+  {
+    rule: "only the storage modules open a database",
+    pattern: /new Database\(|openKeyStore\(|withVaultStore|indexedDB\.open\(/,
+    example: 'new Database("remuda-notes", "rows")',
+    // The journal of a feed's publisher and the owner's state belong to no user.
+    allowed:
+      /^(keys\/|common\/database|documents\/(database|table)|cbqs\/(session|setup)|watchtower\/journal|platform\/browser\/state)/,
+  },
+  {
+    rule: "only the user's store builds a user's prefix",
+    pattern: /JSON\.stringify\(\[[\w.]*database\b|`stream:/,
+    example: "JSON.stringify([options.database, user])",
+    allowed: /^keys\/(user-store|member-vault)/,
+  },
+  {
+    rule: 'only `isDurable` tests for "memory"',
+    pattern: /[!=]==? "memory"|"memory" [!=]==?|case "memory"/,
+    example: 'storage !== "memory"',
+    allowed: /^keys\/user-store/,
+  },
+  {
+    rule: "a feature uses `session` and `port`, not the client's `setup` and `worker`",
+    pattern:
+      /(?<!options|given|access|each)\??\.(setup|worker)\b(?!\.[jt]s)|\b(setup|worker)\b[\w, ]*\}(: Remuda| = [\w.#]*(emuda|lient)\b)/,
+    example: "const { status, worker } = this.remuda;",
+    // These are the facades themselves.
+    allowed: /^(cbqs\/(remuda|requests|subscription)|streaming\/mls\/client)\.ts/,
+  },
+  {
+    rule: "nothing replaces a method of a live object",
+    pattern:
+      /\b(\w+)\.(\w+)\.bind\(\1\)[\s\S]*\b\1\.\2 = |\b(remuda|port|worker|client|service)\.(?!on)\w+ = (async )?(\([^()]*\)|\w+) =>/,
+    example: "remuda.createLane = async (lane) => create(lane);",
+    // Node releases a folder's lock after the `close` of any protocol's client. The test kit stands in for `fetch`.
+    allowed: /^((streaming\/)?node\/open|testing\/network)\.ts/,
+  },
+  {
+    rule: "no regular expression matches an error code: use the remedy, or `hasCode`",
+    pattern: /\.test\([^;{]*?\bcode\b[^;{(]*\)|\bcode\??\.match\(/,
+    example: "/no-key/.test(RemudaError.from(thrown).code)",
+    // These are SQLite's codes.
+    allowed: /^node\/storage\/sqlite\.ts/,
+  },
+];
+
+test.each(RULES)("$rule", ({ pattern, example, allowed }) => {
+  expect(example).toMatch(pattern);
+  const breaks = (name) => !allowed.test(name) && pattern.test(readFileSync(new URL(name, SOURCE), "utf8"));
+  expect(files.filter(breaks)).toEqual([]);
+});
