@@ -6,7 +6,7 @@ use remuda_wire::audit::AuditItem;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
 use remuda_wire::request::SubscriptionSource;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes, Bytes32, Canonical};
+use remuda_wire::{Bytes, Bytes32};
 
 use crate::audit_details::File;
 use crate::claims::file;
