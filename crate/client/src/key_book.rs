@@ -45,6 +45,8 @@ pub struct KeyBook {
     first_key: Option<PublicKey>,
     /// With these, a read is the provider's claim. It is compared with them, and binds no later read.
     pub(crate) owner: Option<OwnerFacts>,
+    /// Only records from before this time can have expired. Zero if none can have, and `None` if the owner does not know.
+    pub(crate) expired_before_ms: Option<u64>,
     /// The newest key generation that the owner has activated.
     pub(crate) activated_generation: u64,
     /// Oldest read first.
@@ -62,6 +64,7 @@ impl KeyBook {
             latest: None,
             first_key: None,
             owner: None,
+            expired_before_ms: None,
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,
@@ -223,7 +226,6 @@ mod tests {
             delivery_class: stream.delivery_class,
             rotation_key: stream.rotation_key.map(|key| key.0),
             admin_keys: Some(alloc::vec![stream.admin_key.0]),
-            expired_before_ms: None,
         });
         book.activated_generation = 3;
         book

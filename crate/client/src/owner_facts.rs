@@ -9,7 +9,7 @@ use remuda_wire::{Bytes32, Remedy};
 
 use crate::failure::Failure;
 
-/// The owner's part of an access answer.
+/// The part of an access answer that never changes while a client is open.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnerFacts {
     /// The key that signs the stream's receipts.
@@ -20,9 +20,6 @@ pub struct OwnerFacts {
     pub rotation_key: Option<Bytes32>,
     /// Every admin key that the stream has had. `None` if the owner does not know the earlier ones.
     pub admin_keys: Option<Vec<Bytes32>>,
-    /// Only records from before this time can have expired. Zero if none can have, and `None` if the owner does not know.
-    /// Each answer of the owner replaces it.
-    pub expired_before_ms: Option<u64>,
 }
 
 impl OwnerFacts {

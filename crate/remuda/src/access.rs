@@ -87,6 +87,7 @@ impl Access {
         authors.into_iter().for_each(|authors| remuda.use_authors(authors));
         source.client.replace(Rc::downgrade(remuda.client()));
         source.add_data_keys(&answer)?;
+        remuda.client().commands.send(expiry(&answer));
         Ok(remuda)
     }
 }
@@ -148,7 +149,7 @@ impl Source {
         let answer =
             self.fetch_patiently(&[]).await.ok().filter(|it| it["user"].as_str().unwrap_or("default") == user)?;
         self.add_data_keys(&answer).ok()?;
-        self.client.borrow().upgrade()?.commands.send(Command::Expiry(answer["facts"]["expiredBeforeMs"].as_u64()));
+        self.client.borrow().upgrade()?.commands.send(expiry(&answer));
         if answer["authors"].is_object() {
             self.authors.replace(answer["authors"].clone());
         }
@@ -198,6 +199,10 @@ fn class(object: &Value) -> DeliveryClass {
 }
 
 /// An endpoint of a release before 0.4.0 states no facts.
+fn expiry(answer: &Value) -> Command {
+    Command::Expiry(answer["facts"]["expiredBeforeMs"].as_u64())
+}
+
 fn owner_facts(answer: &Value) -> Result<Option<OwnerFacts>, Failure> {
     let Some(facts) = answer.get("facts") else { return Ok(None) };
     let key = |key: &Value| decode(&json!({ "adminKeys": key }), "adminKeys");
@@ -206,7 +211,6 @@ fn owner_facts(answer: &Value) -> Result<Option<OwnerFacts>, Failure> {
         delivery_class: class(facts),
         rotation_key: facts["rotationKey"].as_str().map(|_| decode(facts, "rotationKey")).transpose()?,
         admin_keys: facts["adminKeys"].as_array().map(|keys| keys.iter().map(key).collect()).transpose()?,
-        expired_before_ms: facts["expiredBeforeMs"].as_u64(),
     }))
 }
 

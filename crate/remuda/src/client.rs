@@ -31,7 +31,7 @@ use vecmap::VecMap;
 use crate::config::{Config, Credentials, Storage};
 use crate::group_commit::GroupCommit;
 use crate::members::Members;
-use crate::publication::KeyBatch;
+use crate::publication::{KeyBatch, KeyTail};
 use crate::{closed, random};
 
 /// How far a subscription may be sent ahead: some batches of the default size.
@@ -259,8 +259,27 @@ impl Client {
     /// # Errors
     /// `misuse/argument`, an `encryption/…`, a `provider/…` or a `verify/…`.
     pub async fn publish_key_batch(&self, batch: KeyBatch) -> Result<KeyBatchReceipt, Failure> {
+        self.publish_key_batch_after(batch, None).await
+    }
+
+    /// Publishes a key batch after a known one. The default is the last that this client has read.
+    ///
+    /// # Errors
+    /// As [`Self::publish_key_batch`].
+    pub async fn publish_key_batch_after(
+        &self,
+        batch: KeyBatch,
+        after: Option<KeyTail>,
+    ) -> Result<KeyBatchReceipt, Failure> {
         let missing = || Failure::argument("Pass `keyStream` when connecting to publish key batches.");
-        self.members.as_ref().ok_or_else(missing)?.publish(batch).await
+        self.members.as_ref().ok_or_else(missing)?.publish(batch, after).await
+    }
+
+    /// Makes this client read no key batch, so that it only publishes. Call it before the network loop runs.
+    pub fn skip_key_batches(&self) {
+        if let Some(members) = &self.members {
+            members.only_publishes.set(true);
+        }
     }
 
     /// An id for one command.

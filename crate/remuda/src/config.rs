@@ -75,8 +75,6 @@ pub enum Storage {
 pub struct KeyStream {
     /// The grant of the key stream.
     pub credentials: Credentials,
-    /// The client publishes batches with [`crate::KeyBatch::after`], and reads none.
-    pub only_publishes: bool,
     /// The member's public key.
     pub member: HpkePublicKey,
     /// X25519 of the member's private key and the given public key.

@@ -22,7 +22,7 @@ pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Remuda, Ticket};
 pub use item::{Item, Record};
-pub use publication::KeyBatch;
+pub use publication::{KeyBatch, KeyTail};
 pub use remuda_client::{Failure, Keyring, OwnerFacts, StalePolicy, Start, SubscriptionSpec, VoidPolicy};
 pub use remuda_verify::authors::{AuthorVerifier, Authorship};
 pub use remuda_web::chain_nodes::ChainNodes;

@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 
 use crate::client::{Client, Notice, CREDIT};
 use crate::config::{Credentials, KeyStream};
-use crate::publication::{KeyBatch, Uploads};
+use crate::publication::{KeyBatch, KeyTail, Uploads};
 
 /// What is read of the key stream's rows at a time.
 const PAGE_BYTES: usize = 1024 * 1024;
@@ -42,7 +42,7 @@ pub struct Members {
     commands: Commands,
     inputs: RefCell<Option<Inputs>>,
     uploads: Uploads,
-    only_publishes: bool,
+    pub only_publishes: Cell<bool>,
     is_following: Cell<bool>,
     /// Something has changed since the rows were read last.
     has_changed: Cell<bool>,
@@ -50,10 +50,7 @@ pub struct Members {
 
 impl Members {
     /// `main` is the grant of the main stream.
-    pub fn open(
-        KeyStream { credentials, only_publishes, member, agree, load, keep }: KeyStream,
-        main: &StreamGrant,
-    ) -> Self {
+    pub fn open(KeyStream { credentials, member, agree, load, keep }: KeyStream, main: &StreamGrant) -> Self {
         let config = MemberKeyConfig { context: main.context.clone(), main_stream_id: main.stream_id, member };
         let (commands, inputs) = channel();
         Self {
@@ -67,7 +64,7 @@ impl Members {
             commands,
             inputs: RefCell::new(Some(inputs)),
             uploads: Uploads::default(),
-            only_publishes,
+            only_publishes: Cell::new(false),
             is_following: Cell::new(false),
             has_changed: Cell::new(false),
         }
@@ -100,7 +97,7 @@ impl Members {
             inputs,
         )
         .for_key_stream();
-        if !members.only_publishes {
+        if !members.only_publishes.get() {
             members.commands.send(Command::Subscribe(EVERYTHING));
         }
         let members = Rc::clone(members);
@@ -171,8 +168,8 @@ impl Members {
     ///
     /// # Errors
     /// Its own.
-    pub async fn publish(&self, batch: KeyBatch) -> Result<KeyBatchReceipt, Failure> {
-        self.uploads.publish(&self.keys, &self.commands, batch).await
+    pub async fn publish(&self, batch: KeyBatch, after: Option<KeyTail>) -> Result<KeyBatchReceipt, Failure> {
+        self.uploads.publish(&self.keys, &self.commands, batch, after).await
     }
 
     /// Closes the engine of the key stream.

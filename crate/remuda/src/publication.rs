@@ -16,14 +16,15 @@ use vecmap::VecMap;
 
 use crate::config::Signer;
 
+/// The digest of the last batch, and the earlier recipients of the generation.
+pub type KeyTail = (Bytes32, Vec<HpkePublicKey>);
+
 /// A data key to distribute to members (§9.3).
 pub struct KeyBatch {
     /// The active generation to add members, or the next one to replace them.
     pub generation: u64,
     /// The members' public keys.
     pub recipients: Vec<HpkePublicKey>,
-    /// The digest of the last batch, and the earlier recipients of the generation. The default is what the client has read.
-    pub after: Option<(Bytes32, Vec<HpkePublicKey>)>,
     /// The data key of the generation.
     pub data_key: SecretBytes,
     /// The stream's rotation key.
@@ -77,7 +78,8 @@ impl Uploads {
         &self,
         keys: &RefCell<MemberKeys>,
         commands: &Commands,
-        KeyBatch { generation, recipients, after, data_key, sign }: KeyBatch,
+        KeyBatch { generation, recipients, data_key, sign }: KeyBatch,
+        after: Option<KeyTail>,
     ) -> Result<KeyBatchReceipt, Failure> {
         let draft =
             compose(&position(&keys.borrow(), generation, after.as_ref())?, generation, &recipients, &data_key)?;
@@ -110,7 +112,7 @@ impl Uploads {
 fn position<'a>(
     keys: &'a MemberKeys,
     generation: u64,
-    after: Option<&'a (Bytes32, Vec<HpkePublicKey>)>,
+    after: Option<&'a KeyTail>,
 ) -> Result<KeyBatchPosition<'a>, Failure> {
     let read = keys.position(generation).ok_or_else(membership_unknown)?;
     Ok(match after {

@@ -165,7 +165,7 @@ pub enum Command {
     Hydrate(CommandId, SubscriptionSpec, Box<SnapshotGeneration>),
     /// Compose manifests of a replica at this item of a position.
     DraftSnapshots(CommandId, PositionKey, u64, Vec<StoredSnapshotPart>),
-    /// The owner's latest [`OwnerFacts::expired_before_ms`].
+    /// See [`Engine::handle_expiry`].
     Expiry(Option<u64>),
     /// Go on from the signed floor of a subscription.
     AcceptGap(PositionKey),

@@ -26,11 +26,9 @@ pub(crate) struct Doubt {
 }
 
 impl Engine {
-    /// Takes [`crate::OwnerFacts::expired_before_ms`] from a later answer of the owner.
+    /// Takes the owner's word that only records from before this time can have expired. `None` means that it is unknown.
     pub fn handle_expiry(&mut self, expired_before_ms: Option<u64>) {
-        if let Some(owner) = &mut self.keys.owner {
-            owner.expired_before_ms = expired_before_ms;
-        }
+        self.keys.expired_before_ms = expired_before_ms;
     }
 
     /// Continues after the provider refused a subscription's cursor with `failure`.
@@ -84,7 +82,7 @@ impl Engine {
 
     /// Whether the subscription's floor covers a record that is too young to have expired.
     fn is_unexplained(&self, key: &PositionKey) -> bool {
-        let Some(limit_ms) = self.keys.owner.as_ref().and_then(|owner| owner.expired_before_ms) else { return false };
+        let Some(limit_ms) = self.keys.expired_before_ms else { return false };
         // An internal subscription reports its gaps through its appends.
         let Some(it) = self.subscriptions.get(key).filter(|it| self.is_main() && !it.is_internal()) else {
             return false;

@@ -18,7 +18,7 @@ use remuda_wire::{Bytes32, Canonical};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
-use crate::config::{config, key_batch};
+use crate::config::{config, configure, key_batch};
 use crate::object::{Builder, ToJs};
 use crate::observer::Observer;
 use crate::options::{asked_for, data_key, digest, function, optional_text, text, AskedFor};
@@ -42,7 +42,9 @@ impl Client {
         let observer = Rc::new(Observer::new(function(&options, "onEvent")?));
         let observing = Rc::clone(&observer);
         let client = remuda::Client::open(config(&options)?, move |client, notice| observing.notify(client, notice));
-        Ok(Self(client.await.map_err(|failure| thrown(&failure))?, observer, RefCell::default()))
+        let client = client.await.map_err(|failure| thrown(&failure))?;
+        configure(&client, &options);
+        Ok(Self(client, observer, RefCell::default()))
     }
 
     /// Takes the data keys that were kept, by this database's owner or by another life of this tab.
@@ -405,7 +407,8 @@ impl Client {
     /// Throws `misuse/argument`; `encryption/membership-unknown`, another `encryption/…`; a `provider/…`; a `verify/…` of what it answered.
     #[wasm_bindgen(js_name = publishKeyBatch)]
     pub async fn publish_key_batch(&self, batch: JsValue) -> Result<JsValue, JsValue> {
-        let receipt = self.0.publish_key_batch(key_batch(&batch)?).await.map_err(|failure| thrown(&failure))?;
+        let (batch, after) = key_batch(&batch)?;
+        let receipt = self.0.publish_key_batch_after(batch, after).await.map_err(|failure| thrown(&failure))?;
         Ok(receipt.to_bytes()[..].to_js())
     }
 

@@ -3,7 +3,7 @@
 use std::future::Future;
 
 use js_sys::{Array, Function, Uint8Array};
-use remuda::{Addresses, Callback, ChainNodes, Config, Credentials, KeyBatch, KeyStream, Signer, Storage};
+use remuda::{Addresses, Callback, ChainNodes, Config, Credentials, KeyBatch, KeyStream, KeyTail, Signer, Storage};
 use remuda_client::{ChainAnswer, ChainReadError, OwnerFacts, StalePolicy, VoidPolicy};
 use remuda_session::{Transport, TransportError};
 use remuda_wasm_js::source::{dialable, plain};
@@ -47,8 +47,8 @@ pub fn config(options: &JsValue) -> Result<Config, JsValue> {
     })
 }
 
-/// `{ generation, recipients, dataKey, sign }`.
-pub fn key_batch(options: &JsValue) -> Result<KeyBatch, JsValue> {
+/// `{ generation, recipients, dataKey, sign, after }`.
+pub fn key_batch(options: &JsValue) -> Result<(KeyBatch, Option<KeyTail>), JsValue> {
     let wrong = |_| bad_argument("`recipients` must be a list of 32-byte public keys");
     let recipient = |key: JsValue| member_key(&key.dyn_into::<Uint8Array>().map_err(wrong)?.to_vec(), "recipients");
     let recipients = |of: &JsValue| -> Result<Vec<_>, JsValue> {
@@ -58,13 +58,13 @@ pub fn key_batch(options: &JsValue) -> Result<KeyBatch, JsValue> {
         Ok((Bytes32(fixed(&bytes(&after, "digest")?, "digest")?), recipients(&after)?))
     };
     let key = member(options, "dataKey").dyn_into().map_err(|_| bad_argument("`dataKey` must be a Uint8Array"))?;
-    Ok(KeyBatch {
+    let batch = KeyBatch {
         generation: unsigned(options, "generation")?,
         recipients: recipients(options)?,
-        after: optional(options, "after").map(after).transpose()?,
         data_key: data_key(&key)?,
         sign: signer(options)?,
-    })
+    };
+    Ok((batch, optional(options, "after").map(after).transpose()?))
 }
 
 fn member_key(key: &[u8], name: &str) -> Result<HpkePublicKey, JsValue> {
@@ -97,7 +97,6 @@ fn key_stream(options: &JsValue, sign: Signer) -> Result<KeyStream, JsValue> {
     Ok(KeyStream {
         member: member_key(&bytes(options, "publicKey")?, "publicKey")?,
         credentials: credentials(options, sign)?,
-        only_publishes: flag(options, "onlyPublishes"),
         agree: callback(function(options, "agree")?, async |agree, key: Bytes32| {
             promised_secret(&agree, &key.0[..].to_js()).await
         }),
@@ -124,6 +123,15 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
 }
 
+/// Applies the options that [`Config`] lacks.
+pub fn configure(client: &remuda::Client, options: &JsValue) {
+    if optional(options, "members").is_some_and(|keys| flag(&keys, "onlyPublishes")) {
+        client.skip_key_batches();
+    }
+    let expiry = optional(options, "facts").and_then(|facts| member(&facts, "expiredBeforeMs").as_f64());
+    client.commands.send(remuda::Command::Expiry(expiry.map(whole_ms)));
+}
+
 /// A time of JavaScript. A negative one is zero.
 #[allow(clippy::as_conversions, reason = "the cast saturates")]
 pub(crate) fn whole_ms(time_ms: f64) -> u64 {
@@ -137,7 +145,6 @@ fn owner_facts(facts: &JsValue) -> Result<OwnerFacts, JsValue> {
         delivery_class: if text(facts, "class")? == "fast" { DeliveryClass::Fast } else { DeliveryClass::Standard },
         rotation_key: optional_text(facts, "rotationKey")?.map(|key| digest(&key, "rotationKey")).transpose()?,
         admin_keys: optional(facts, "adminKeys").map(|_| admin_keys()).transpose()?,
-        expired_before_ms: optional(facts, "expiredBeforeMs").and_then(|time| time.as_f64()).map(whole_ms),
     })
 }
 
