@@ -1,5 +1,5 @@
 /** A page recovers without a reload from a deploy that removes its files, and from a dialog. */
-import type { BrowserContext, Dialog, Page } from "@playwright/test";
+import type { BrowserContext, Page } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
 import { freezeAndResume, removeFiles } from "../support/device-faults.js";
 import { startHosted } from "../support/hosted.js";
@@ -44,17 +44,4 @@ test("a start that lacked its files works once they are back", async ({ page, pr
     await page.unroute(files);
     expect(await start()).toBe("ok");
   }
-});
-
-test("a tab renews its grant while the owner's tab shows a dialog", async ({ context, programs }) => {
-  const team = await startHosted(programs, KIND);
-  const [owner, other] = [await tab(context, team.url), await tab(context, team.url)];
-  await write(other, "one");
-  const shown: Promise<Dialog> = owner.waitForEvent("dialog");
-  await owner.evaluate(() => void setTimeout(() => confirm("Delete this?")));
-  const dialog = await shown;
-  await team.admin.revokeGrants();
-  expect(await write(other, "two")).toBe("ok");
-  await dialog.dismiss();
-  expect(await write(owner, "three")).toBe("ok");
 });

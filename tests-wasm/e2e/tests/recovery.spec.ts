@@ -2,10 +2,10 @@
 import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
-import { createStream, openStream, readStream, recoverStream, streamSet } from "remuda/admin";
+import { createStream, openStream, readStream, streamSet } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
-import { expect, PRODUCTION, type Programs, REMUDA, test } from "../support/programs.js";
+import { expect, type Programs, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 type Team = Awaited<ReturnType<typeof startOwned>>;
@@ -153,40 +153,4 @@ test("the manual's commands restore 200 tenants", async ({ programs }) => {
     expect(await visit(name, "again")).toEqual(late.includes(name) ? ["again"] : [name, "again"]);
   const stored = (await team.run("stream usage")).json.map(({ name }) => name);
   expect(stored.filter((name) => !name || deleted.includes(name))).toEqual([]);
-});
-
-test("a browser that missed two recoveries returns its text, but only for the owner's signature", async ({
-  context,
-  programs,
-}) => {
-  const team = await startOwned(programs);
-  const before = await tab(context, team);
-  await before.evaluate(() => write("plan", "only in this browser"));
-  await before.close();
-  await team.host.end();
-  const listen = new URL(team.host.url).host;
-  await programs.start([PRODUCTION, "--data", "empty", "--listen", listen, "--origin", team.url]);
-  const options = { ...team.owner, confirm: () => true };
-  expect(await refusal(recoverStream(options))).toMatch(/^admin\/stream-lost.*--lost/);
-  expect(await refusal(createStream(team.owner))).toMatch(/^admin\/stream-lost/);
-  expect(await recoverStream({ ...options, lost: true })).toMatchObject({ members: ["alice"], documents: 0 });
-  team.admin = await createStream(team.owner);
-  await recoverStream(options);
-
-  await context.route("**/access", async (route) => {
-    const json = await (await route.fetch()).json();
-    json.redirection.issuedAtMs += 1;
-    await route.fulfill({ json });
-  });
-  const misled = await tab(context, team);
-  await misled.evaluate(() => write("plan", "", "whenArchived"));
-  expect(await team.newcomerText()).toBe("");
-  await misled.close();
-  await context.unroute("**/access");
-  await (await tab(context, team)).evaluate(() => write("plan", ""));
-  await expect.poll(() => team.newcomerText()).toBe("only in this browser");
-
-  rmSync(team.owner.state, { recursive: true });
-  team.admin = await createStream(team.owner);
-  expect(await refusal(team.join("anybody"))).toMatch(/admin\/stream-closed/);
 });

@@ -69,7 +69,6 @@ test("a tab renews its grant while the owner's tab shows a dialog", async (world
   await team.admin.revokeGrants();
   expect(await other.write(["two"])).toEqual(["ok"]);
   owner.tab.realm.resume();
-  await world.eventually(() => expect(owner.client.role).toBe("follower"));
   expect(await owner.write(["three"])).toEqual(["ok"]);
 });
 

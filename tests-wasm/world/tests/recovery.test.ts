@@ -1,7 +1,59 @@
-/** Recovery after a restore, and moving one document. */
+/** Recovery after a restore or a lost provider, and moving one document. */
+
+import { rmSync } from "node:fs";
+import type { Device } from "../support/device.js";
+import { Folder } from "../support/folder.js";
 import { startOwned } from "../support/owner.js";
-import { follow, put, refusal } from "../support/team.js";
+import { follow, openDocument, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
+
+/** A new tab of a device. */
+async function openTab(device: Device) {
+  const tab = device.open();
+  const [client, failures] = [await tab.imports.remuda.connect("/access"), []];
+  client.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+  async function write(name: string, text: string, until = "whenDurable"): Promise<void> {
+    const page = openDocument(tab.imports, client, name);
+    await page.whenLoaded;
+    await page.type(text)[until]();
+  }
+  return { client, failures, write, close: () => tab.close() };
+}
+
+test("a browser that missed two recoveries returns its text, but only for the owner's signature", async (world) => {
+  const team = await startOwned(world);
+  const { createStream, recoverStream } = team.server.imports.admin;
+  const alice = team.device("alice");
+  const before = await openTab(alice);
+  await before.write("plan", "only in this browser");
+  await before.close();
+  team.provider.restart(new Folder());
+  const options = { ...team.owner, confirm: () => true };
+  expect(await refusal(recoverStream(options))).toMatch(/^admin\/stream-lost.*--lost/);
+  expect(await refusal(createStream(team.owner))).toMatch(/^admin\/stream-lost/);
+  expect(await recoverStream({ ...options, lost: true })).toMatchObject({ members: ["alice"], documents: 0 });
+  team.admin = await createStream(team.owner);
+  await recoverStream(options);
+
+  const unwrap = world.network.wrap(team.url, (server) => ({
+    async fetch(request, from) {
+      const json = await (await server.fetch(request, from)).json();
+      if (from === alice.link) json.redirection.issuedAtMs += 1;
+      return Response.json(json);
+    },
+  }));
+  const misled = await openTab(alice);
+  await misled.write("plan", "", "whenArchived");
+  expect(await team.newcomerText()).toBe("");
+  await misled.close();
+  unwrap();
+  await (await openTab(alice)).write("plan", "");
+  await world.eventually(async () => expect(await team.newcomerText()).toBe("only in this browser"));
+
+  rmSync(team.owner.state, { recursive: true });
+  team.admin = await createStream(team.owner);
+  expect(await refusal(team.join("anybody"))).toMatch(/admin\/stream-closed/);
+});
 
 test("a provider that lost a removal admits nobody, and its recovery resumes after every failed write", async (world) => {
   const team = await startOwned(world, { class: "standard" });
