@@ -13,6 +13,9 @@ import type { Owner } from "./owner.js";
 import { requireArrived, requireInCharge } from "./standing.js";
 import type { StreamRecord } from "./types.js";
 
+const NOW_DELETES_HISTORY =
+  "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.";
+
 /**
  * The name that `RemudaProvider` was given, which stands for the document's lane and its presence lane.
  * `{ lane }` is the document's lane alone: its id, or eight or more first digits that no other lane has.
@@ -62,10 +65,7 @@ export async function deleteDocument(
     throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
   // A call that the provider would refuse must not leave a decision behind.
   if (now && keepsHistory("fast", Number(stream.config.retentionMs)))
-    throw adminError(
-      "admin/refused",
-      "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.",
-    );
+    throw adminError("admin/refused", NOW_DELETES_HISTORY);
   await owner.chain.registry();
   await settleDeletions(owner, await owner.state.load());
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));

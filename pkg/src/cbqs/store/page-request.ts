@@ -8,7 +8,7 @@ import { withProof } from "./http.js";
 import type { Permissions } from "./types.js";
 
 /** Failures of a call to the worker while the client starts, or changes its leader. */
-const STARTING = ["client/no-session", "client/not-started", "client/owner-*", "client/suspended", "client/trap"];
+const STARTING = ["client/no-session", "client/owner-*", "client/suspended", "client/trap"];
 const START_WAITS_MS = [20, 50, 100, 200, 400, 800, 1_600];
 /** The rate of one request among three on a link of 24 kbit/s. */
 const SLOWEST_BYTES_PER_MS = 1;
