@@ -66,7 +66,7 @@ test("an audit goes on when a worker cannot start or fails", () =>
 test("an abort ends the workers, and a wrong number of them is refused", async () => {
   const [stop, terminate] = [new AbortController(), vi.fn()];
   const spawn = () => ({ postMessage: () => setTimeout(() => stop.abort("stop")), terminate });
-  const chunks = precompute(pieces(2e6), { cores: 2, spawn }, { signal: stop.signal });
+  const chunks = precompute(pieces(2e6), { cores: 2, spawn, prepare() {} }, { signal: stop.signal });
   await expect(chunks.next()).rejects.toBe("stop");
   expect(terminate).toHaveBeenCalledTimes(2);
   for (const workers of [-1, 1.5, 1e6, "2"])

@@ -33,6 +33,7 @@ test("a page with a document, authors and presence downloads at most 580 kB of t
   expect(bytes).toBeLessThanOrEqual(580_000);
 });
 
-test("`remuda/verify` is at most 104 KB in all", async () => {
+// Audits of over 256 kB also load the SIMD kernels, which this does not count.
+test("`remuda/verify` downloads at most 104 kB for a receipt or a small audit", async () => {
   expect((await script("verify")) + wasm("verifier/remuda_verifier")).toBeLessThan(104_000);
 });

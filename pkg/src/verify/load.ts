@@ -13,8 +13,21 @@ import {
   verifySignature,
 } from "../../generated/verifier/remuda_verifier.js";
 import { lazily, type Use } from "../common/lazy.js";
-import { accelerate } from "../common/simd.js";
 import type { Verifier } from "./audit-glue.js";
+
+/** The SIMD kernels are loaded once the audited files add up to this. Less takes only milliseconds without them. */
+const KERNELS_FROM_BYTES = 256_000;
+
+let auditedBytes = 0;
+let kernels: Promise<unknown> | undefined;
+
+async function prepare(bytes: number): Promise<void> {
+  auditedBytes += bytes;
+  if (auditedBytes < KERNELS_FROM_BYTES) return;
+  // If the kernels cannot be loaded, the module computes the same results by itself.
+  kernels ??= Promise.allSettled([import("../common/simd.js").then(({ accelerate }) => accelerate(useKernels))]);
+  await kernels;
+}
 
 export const withVerifier: Use<Verifier> = lazily(async () => {
   const module = await compileWasm(
@@ -22,8 +35,7 @@ export const withVerifier: Use<Verifier> = lazily(async () => {
     () => new URL("../../generated/verifier/remuda_verifier_bg.wasm", import.meta.url),
   );
   initSync({ module });
-  await accelerate(useKernels);
-  const threads = { module, spawn, cores: cores() };
+  const threads = { module, spawn, cores: cores(), prepare };
   return {
     Audit,
     checkEvidence,

@@ -13,6 +13,8 @@ export interface AuditWorker {
 export interface Threads {
   cores: number;
   module: WebAssembly.Module;
+  /** Makes the auditor's own thread ready for this many more bytes. */
+  prepare(bytes: number): Promise<void>;
   spawn(onResults: (results: Uint8Array) => void, onError: (error: unknown) => void): AuditWorker;
 }
 
@@ -40,6 +42,7 @@ export async function* precompute(
       // A view would be posted with its whole buffer, and its source may reuse that.
       const chunk = new Uint8Array(view);
       bytes += chunk.length;
+      await threads.prepare(chunk.length);
       if (bytes <= SMALL_FILE_BYTES) {
         start.push(chunk);
         yield [chunk, EMPTY];

@@ -35,12 +35,11 @@ vitest(
   async () => {
     const trace = await new World(1).run(busyDay);
     setFlagsFromString("--expose-gc");
-    const pauses = setInterval(runInNewContext("() => gc()"), 100);
-    try {
-      expect(await new World(1).run(busyDay)).toBe(trace);
-    } finally {
-      clearInterval(pauses);
-    }
+    const [again, collect] = [new World(1), runInNewContext("gc")];
+    let tasks = 0;
+    again.clock.afterTask = () => ++tasks % 1_000 === 0 && collect();
+    expect(await again.run(busyDay)).toBe(trace);
+    expect(tasks).toBeGreaterThan(1_000);
     expect(await new World(2).run(busyDay)).not.toBe(trace);
   },
 );
