@@ -20,6 +20,10 @@ export interface Item {
   durableAtMs?: number;
   /** Of an edit: a checkpoint that covers it. */
   place?: Place;
+  /** The page that made it. */
+  page?: object;
+  /** Its page may not have known its user yet, and so may hold it apart from the outbox that tabs share. */
+  isHeld?: boolean;
   /** Its device may never send it: the user has signed out, or has lost a right. */
   mayStayUnsent?: boolean;
   /** The retention has passed since it was made. */

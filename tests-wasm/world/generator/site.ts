@@ -35,6 +35,8 @@ export class Site {
   readonly outages = new Map<string, number>();
   /** By machine and tenant: the endpoint's last answer. */
   readonly answers = new Map<string, AccessAnswer>();
+  /** By machine: when the endpoint last admitted it. */
+  readonly answeredAtMs = new Map<string, number>();
   /** The owner's calls that have not succeeded yet, with their last error. */
   readonly pending = new Map<string, string>();
   readonly commands = new Set<NodeProcess>();
@@ -203,6 +205,7 @@ export class Site {
     if (!response.ok) return response;
     const answer = await response.json();
     this.answers.set(from.name + new URL(request.url).pathname, answer);
+    this.answeredAtMs.set(from.name, this.world.now);
     return Response.json(answer, response);
   }
 }

@@ -51,7 +51,10 @@ export class Visit {
     [this.device, this.tab, this.openedAtMs] = [device.link.name, device.open(), stage.world.now];
     const { remuda, yjs, Y } = this.tab.imports;
     const usesToken = stage.features.has("tokens") || !device.cookie;
-    const connection = remuda.connect(`/${this.tenant.name}`, usesToken ? { token: this.user } : undefined);
+    // The manual tells an application with cookies to ask its user, who answers truthfully.
+    const isForeign = (it: Item): boolean => it.device === this.device && it.user !== this.user && !it.durableAtMs;
+    const onDisputed = (): boolean => !stage.model.of(this.tenant).some(isForeign);
+    const connection = remuda.connect(`/${this.tenant.name}`, usesToken ? { token: this.user } : { onDisputed });
     if (stage.features.has("fast")) {
       this.page = new yjs.RemudaProvider(connection, "page", new Y.Doc());
       this.page.on("connection-error", ({ code }) => this.failures.push(code));

@@ -21,7 +21,7 @@ export function checkDocument({ model }: Stage, visit: Visit): void {
     if (isSaved && visit.ownEdits.includes(item)) model.markDurable(item);
     if (item.place || isDeceived || tenant.rollback === "open") continue;
     if (page.durable && page.durableDoc.getMap().has(item.text)) item.place = visit.place;
-    else if (isSaved && item.device === device && !item.durableAtMs)
+    else if (isSaved && item.device === device && item.user === visit.user && !item.durableAtMs)
       model.report("assurances/saved-without-other-tab", `${visit} says "Saved" over unsent ${describe(item)}`);
   }
   if (lacking.length === 0 || tenant.rollback === "open") return;

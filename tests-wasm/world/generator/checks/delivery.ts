@@ -5,7 +5,9 @@ import type { Visit } from "../visit.js";
 
 /** Whether `first` must precede `second`: it was durable before the other was made, or the same outbox had it first. */
 function precedes(first: Item, second: Item): boolean {
-  const isSameOutbox = first.device === second.device && first.user === second.user;
+  const isSameOutbox = first.isHeld
+    ? first.page === second.page
+    : first.device === second.device && first.user === second.user;
   return first.durableAtMs < second.madeAtMs || (isSameOutbox && first.storedAtMs < second.madeAtMs);
 }
 
@@ -63,7 +65,10 @@ export function missingFrom(stage: Stage, visit: Visit, onlyDurable: boolean): I
   const { model } = stage;
   const { tenant, messages, edits, options } = visit;
   const shown = messages.flatMap(({ data }) => model.items.get(data) ?? []);
-  const isInView = (item: Item): boolean => options.from === "start" || item.user === "witness";
+  // A chat that opens at its last two messages lacks those before them.
+  const isInView = (item: Item): boolean =>
+    options.from === "start" ||
+    (item.user === "witness" && (shown.length < 2 || shown.some((it) => precedes(it, item))));
   const moved = Object.values(model.tenants).filter(({ documentMove: it }) => it?.doneAtMs && it.to === tenant);
   const all = [...model.of(tenant), ...(tenant.documentDeletion ? [] : moved.flatMap((it) => model.of(it, "edit")))];
   return all.filter((item) => {

@@ -28,7 +28,10 @@ const ifOpen =
 function make(stage: Stage, visit: Visit, kind: Item["kind"]): Item {
   const item = stage.model.add(kind, visit);
   // With a cookie, a page that has not connected may belong to the device's last user. Its changes may be set aside.
-  item.mayStayUnsent = !stage.features.has("tokens") && !visit.hasConnected && stage.model.happened.has("signIn");
+  const isConfirmed = visit.hasConnected && stage.site.answeredAtMs.get(visit.device) > visit.openedAtMs;
+  item.isHeld = !stage.features.has("tokens") && !isConfirmed;
+  item.mayStayUnsent = item.isHeld && stage.model.happened.has("signIn");
+  item.page = visit;
   return item;
 }
 
