@@ -74,7 +74,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
     if (more.hold) {
       const settling = { remuda, answer, cache: cacheOf(userOf(answer)), openOffline, report: reporter(remuda) };
-      const held = await holding?.HeldChanges.open(settling, more.hold, !usesCookie).catch(async (thrown) => {
+      const held = await holding?.HeldChanges.open(settling, more.hold, !hidesUser(answer)).catch(async (thrown) => {
         await remuda.close();
         throw RemudaError.from(thrown);
       });
@@ -86,6 +86,8 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const openOffline = (answer: AccessAnswer): Promise<Remuda> => open(answer, { readChain, isBackground: true });
   // Only a cookie hides from the page who is signed in. Node has none.
   const usesCookie = !options.token && !options.user && !profile && options.credentials !== "omit";
+  // An endpoint that names no user, such as that of `remuda dev`, has only one.
+  const hidesUser = ({ user }: AccessAnswer): boolean => usesCookie && user !== undefined;
 
   /** Moves what earlier streams and closed pages have left. */
   const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
@@ -104,7 +106,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   if (options.offline) {
     const { token } = options;
     if (cached && (await ownership(cached, typeof token === "function" ? null : token, options)) !== "foreign")
-      return follow(await open(cached, { readChain, hold: usesCookie ? newHold() : undefined }), cached, null);
+      return follow(await open(cached, { readChain, hold: hidesUser(cached) ? newHold() : undefined }), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
   const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached));

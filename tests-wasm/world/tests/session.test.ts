@@ -170,6 +170,22 @@ for (const isOwn of [true, undefined]) {
   });
 }
 
+test("an endpoint that names no user has only one, so a closed page's changes are sent without a question", async (world) => {
+  const { team, open, type, visit, syncedText } = await start(world, {});
+  world.network.wrap(team.url, (server) => ({
+    async fetch(request, from) {
+      const response = await server.fetch(request, from);
+      return response.ok ? Response.json({ ...(await response.json()), user: undefined }) : response;
+    },
+  }));
+  await visit("alice", "Online.");
+  team.portal = 503;
+  await (await type(open(), " Offline.", "whenStored")).tab.close();
+  team.portal = 0;
+  await open().whenDurable();
+  expect(await syncedText(null, { token: "carol", user: "carol" })).toBe("Online. Offline.");
+});
+
 test("a renewed token names its user, so its closed page's changes are sent without a question", async (world) => {
   const { team, open, type, visit, syncedText } = await start(world);
   team.userOf = subjectOf;
