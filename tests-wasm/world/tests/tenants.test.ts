@@ -1,5 +1,5 @@
 /** A tenant is a name, and the owner's record of it decides: through recoveries, migrations, restores and new keys. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { open as openAnswer } from "../lies/answers.js";
 import { runCommand } from "../support/command.js";
@@ -205,6 +205,19 @@ test("new keys keep the names, deletions and removals, and an earlier backup is 
     ["old"],
     expect.stringMatching(/removed/),
   ]);
+});
+
+test("the manual's program moves every tenant to a new root", async (world) => {
+  const site = startSite(world, { ...STANDARD, encrypted: true });
+  for (const name of ["acme", "deleted", "globex"]) await site.write(name, name);
+  await (await site.streams.get("deleted")).deleteStream();
+  const manual = readFileSync(new URL("../../../pkg/docs/secrets.md", import.meta.url), "utf8");
+  const program = /```js\nimport (.*) from "remuda\/admin";(.*?)```/s.exec(manual);
+  const body = `return (async () => { const ${program[1]} = admin; ${program[2]} return next; })()`;
+  const { keys } = await new Function("admin", "owner", body)(site.admin, site.owner);
+  expect(keys.root).not.toBe(site.owner.keys.root);
+  site.deploy({ keys });
+  expect([await site.read("acme"), await site.read("globex")]).toEqual([["acme"], ["globex"]]);
 });
 
 test("a backup from before a new admin key is recovered without the old seed", async (world) => {

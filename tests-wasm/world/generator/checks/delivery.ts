@@ -23,7 +23,6 @@ export function isExcused({ model }: Stage, visit: Visit, item: Item): boolean {
 
 export function checkChat(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
-  const isDeceived = model.deceived.has(visit.device);
   if (model.split.has(visit.device)) return;
   const isEntitled = !visit.tenant.restricted.has(visit.user) && !visit.tenant.rollback;
   if (isEntitled && model.deceived.size === 0 && visit.skipped.some(({ reason }) => reason === "sealed"))
@@ -42,8 +41,7 @@ export function checkChat(stage: Stage, visit: Visit): void {
     const overtaken = list.slice(at + 1).find((later) => precedes(later, item));
     if (overtaken) model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
   }
-  // On a standard stream, a new subscription takes the provider's word for its start.
-  const knowsStart = visit.options.from === "start" && (features.has("fast") || !isDeceived);
+  const knowsStart = visit.options.from === "start";
   for (const item of owed) {
     if (!item.durableAtMs || shown.includes(item) || isExcused(stage, visit, item)) continue;
     const isInside = (knowsStart || list.some((it) => precedes(it, item))) && list.some((it) => precedes(item, it));
