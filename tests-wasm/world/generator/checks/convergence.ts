@@ -8,9 +8,12 @@ import { missingFrom } from "./delivery.js";
 export function mayStop({ model, features }: Stage, visit: Visit): boolean {
   const { tenant, user, device, error, page, failures } = visit;
   if (!"ab".includes(device) || tenant.deletion || tenant.removals.has(user) || model.split.has(device)) return true;
+  // The cookie may now be that of a removed user.
+  const isSwitched = !features.has("tokens") && model.happened.has("signIn");
+  if (isSwitched && failures.includes("client/access-denied")) return tenant.restricted.size > 0;
   if (error === "client/access-denied") return tenant.restricted.has(user);
   if (error === "client/signed-out") return model.happened.has("signOut");
-  if (error === "client/user-changed") return !features.has("tokens") && model.happened.has("signIn");
+  if (error === "client/user-changed") return isSwitched;
   const isTold = Boolean(error ?? page?.error) || failures.some((code) => /^(verify|evidence|protocol)\//.test(code));
   return isTold && (model.deceived.has(device) || tenant.rollback !== undefined);
 }
