@@ -25,7 +25,11 @@ export function bearer(token: string | null | undefined): Record<string, string>
 }
 
 /** Reads a body. Returns null as soon as it exceeds `maxBytes`. `onBytes` is called as its parts arrive. */
-export async function readBounded({ body }: Body, maxBytes: number, onBytes?: () => void): Promise<Uint8Array | null> {
+export async function readBounded(
+  { body }: Pick<Body, "body">,
+  maxBytes: number,
+  onBytes?: () => void,
+): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   const reader = body?.getReader();
   let length = 0;

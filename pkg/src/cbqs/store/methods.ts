@@ -3,6 +3,7 @@ import type { Client } from "../../../generated/client/remuda_client.js";
 import { hexToBytes } from "../../common/hex.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { bind } from "../../runtime/rpc.js";
+import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import type { Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
@@ -48,9 +49,10 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     async putSnapshot(lane: string, file: Uint8Array): Promise<void> {
       await request(access, `${lane}/put`, file);
     },
-    openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
+    async openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
       checkSize(file.length - (512 << 10));
-      return client.openSnapshot(lane, file);
+      const opened: OpenedSnapshot = await client.openSnapshot(lane, file);
+      return { ...opened, content: await decompress(opened.content) };
     },
     /** Never encrypts under a generation before `generation`, because a removed member has that key. */
     async sealSnapshot(
@@ -60,11 +62,12 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       generation: number,
     ): Promise<Uint8Array> {
       checkSize(content.length);
+      const compressed = await compress(content);
       if ((await permissions()).generation < generation) {
         client.readChain();
         throw WorkerError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
       }
-      const { file, digest } = await client.sealSnapshot(lane, receipt, content);
+      const { file, digest } = await client.sealSnapshot(lane, receipt, compressed);
       file.set(await access.sign(digest), file.length - 64);
       return file;
     },
