@@ -1,10 +1,11 @@
 import { defineConfig } from "vite";
+import { precompress } from "./scripts/precompress.ts";
 import { offline } from "./shared/offline/plugin.ts";
 
 export default defineConfig({
   // The pages can be served from any folder.
   base: "./",
-  plugins: [offline()],
+  plugins: [offline(), precompress()],
   worker: { format: "es" },
   // The package finds its worker and its WebAssembly beside itself.
   optimizeDeps: { exclude: ["remuda"] },

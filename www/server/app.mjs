@@ -29,7 +29,7 @@ export function createApp(wiki) {
   });
   app.route("/app", createService(wiki));
   app.get("/", (c) => c.redirect("wiki.html"));
-  app.get("*", serveStatic({ root: PAGES }));
+  app.get("*", serveStatic({ root: PAGES, precompressed: true }));
   app.onError((error, c) => {
     if (error instanceof HTTPException) return error.res ?? c.text(error.message, error.status);
     logError(error);

@@ -7,8 +7,8 @@ import type { Plugin } from "vite";
 const TEMPLATE = new URL("./service-worker.js", import.meta.url);
 const NAME = "offline.js";
 
-/** Of other pages. */
-const LEFT_OUT = /^(?!(audit|chat|wiki)\.html$).*\.html$|^offline\.js$/;
+/** Other pages, and compressed copies. */
+const LEFT_OUT = /^(?!(audit|chat|wiki)\.html$).*\.html$|^offline\.js$|^assets.*\.(br|gz)$/;
 
 function files(folder: string, from = folder): string[] {
   return readdirSync(folder).flatMap((name) => {

@@ -9,7 +9,9 @@ const PATIENCE_MS = 5_000;
 
 // The chat's WebAssembly is large, so its files are stored only when that page asks.
 const CHAT = /\/chat[.-]|remuda_(mls|streaming)/;
-const requests = (isChat) => FILES.filter((file) => CHAT.test(file) === isChat).map((file) => new Request(file, { cache: "no-cache" }));
+// An asset has its content in its name, so the copy that the page has just downloaded is good.
+const request = (file) => new Request(file, { cache: file.startsWith("./assets/") ? "force-cache" : "no-cache" });
+const requests = (isChat) => FILES.filter((file) => CHAT.test(file) === isChat).map(request);
 
 self.addEventListener("message", (event) => {
   const stored = caches.open(CACHE).then(async (cache) => (await cache.match("./chat.html")) ?? cache.addAll(requests(true)));
