@@ -15,5 +15,5 @@ export type * from "./streaming/mls/types.js";
  * Throws `processor/identity-changed` if the database belongs to another identity.
  */
 export function openMls(options: MlsOptions): Promise<MlsClient> {
-  return openInWorker(open, options, ["streaming", "mls"], ({ topics }) => topics);
+  return openInWorker(open, options, ["streaming", "mls"]);
 }

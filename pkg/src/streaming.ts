@@ -15,5 +15,5 @@ export type { Topics, TopicsEvents } from "./streaming/topics.js";
  * `store/blocked` while another client uses the folder, or another `store/…` code when the database cannot be opened.
  */
 export function openTopics(options: TopicsOptions): Promise<Topics> {
-  return openInWorker(open, options, ["streaming"], (topics) => topics);
+  return openInWorker(open, options, ["streaming"]);
 }

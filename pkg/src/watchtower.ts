@@ -15,6 +15,6 @@ export type * from "./watchtower/types.js";
 export const { openFeed, feedPublisher, evidence, checkEvidence, deriveContentKey, contentKeyIdentity, wrappedDekAad } = watchtowerApi(
   load,
   (options) => openSource(Feed.open, options),
-  (of) => openFolder(of.storage, (profile) => Journal.open(profile, of)),
+  (of) => openFolder(of.storage, (profile, release) => Journal.open(profile, of, release)),
 );
 export type { CustomFeedOptions, FeedQuery, FeedReader } from "./watchtower/reader.js";

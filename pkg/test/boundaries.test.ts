@@ -27,6 +27,14 @@ const RULES = [
     allowed: /^keys\/user-store/,
   },
   {
+    rule: "no feature asks whether its storage is durable",
+    pattern: /\bisDurable\(\w|store\??\.isDurable|\bisDurable\b[\w, ]*\} = /,
+    example: "const tabs = store.isDurable ? new BroadcastChannel(name) : null;",
+    // These choose the storage, the keys and the worker's role, or report that choice.
+    allowed:
+      /^(keys\/user-store|documents\/|runtime\/|node\/|streaming\/|access\/connect|client\/api|cbqs\/(remuda|service))/,
+  },
+  {
     rule: "a feature uses `session` and `port`, not the client's `setup` and `worker`",
     pattern:
       /(?<!options|given|access|each)\??\.(setup|worker)\b(?!\.[jt]s)|\b(setup|worker)\b[\w, ]*\}(: Remuda| = [\w.#]*(emuda|lient)\b)/,
@@ -39,20 +47,18 @@ const RULES = [
     pattern:
       /\b(\w+)\.(\w+)\.bind\(\1\)[\s\S]*\b\1\.\2 = |\b(remuda|port|worker|client|service)\.(?!on)\w+ = (async )?(\([^()]*\)|\w+) =>/,
     example: "remuda.createLane = async (lane) => create(lane);",
-    // Node releases a folder's lock after the `close` of any protocol's client. The test kit stands in for `fetch`.
-    allowed: /^((streaming\/)?node\/open|testing\/network)\.ts/,
+    // The test kit stands in for `fetch`.
+    allowed: /^testing\/network\.ts/,
   },
   {
     rule: "no regular expression matches an error code: use the remedy, or `hasCode`",
     pattern: /\.test\([^;{]*?\bcode\b[^;{(]*\)|\bcode\??\.match\(/,
     example: "/no-key/.test(RemudaError.from(thrown).code)",
-    // These are SQLite's codes.
-    allowed: /^node\/storage\/sqlite\.ts/,
   },
 ];
 
 test.each(RULES)("$rule", ({ pattern, example, allowed }) => {
   expect(example).toMatch(pattern);
-  const breaks = (name) => !allowed.test(name) && pattern.test(readFileSync(new URL(name, SOURCE), "utf8"));
+  const breaks = (name) => !allowed?.test(name) && pattern.test(readFileSync(new URL(name, SOURCE), "utf8"));
   expect(files.filter(breaks)).toEqual([]);
 });

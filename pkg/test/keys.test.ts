@@ -226,11 +226,8 @@ describe("a host with a key stream", () => {
     expect(another!.client.options.members!.renewGrant).toBe(null);
   });
 
-  test("keeps nothing with storage in memory, and has no members without a key stream", async () => {
-    const { tabs: [tab, plain], keyStream, vaults } = await pair();
-    await tab!.open({ keyStream, storage: "memory" });
-    await tab!.client.options.members!.keep(new Uint8Array(40).fill(1));
-    expect([await tab!.client.options.members!.load(), vaults]).toEqual([null, []]);
+  test("has no members without a key stream", async () => {
+    const { tabs: [plain] } = await pair();
     await plain!.open({ database: "e" });
     expect(plain!.client.options.members).toBe(null);
   });

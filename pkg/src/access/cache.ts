@@ -28,6 +28,8 @@ export function partitionsOf(store: UserStore): Table {
 export class AccessCache {
   /** The pages that have held changes (`held-rows.ts`), by their ids. */
   readonly pages: Table;
+  /** The marks of `sign-ins.ts`. */
+  readonly signs: Table;
   readonly #answers: Table;
 
   constructor(
@@ -36,12 +38,13 @@ export class AccessCache {
   ) {
     this.#answers = store.table(`access:${url.href}:`);
     this.pages = store.table(`held:${url.href}\n`);
+    this.signs = store.table(`signs:${url.href}\n`);
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {
     const row = await this.#answers.get<Wrapped>(slot);
     if (!row) return null;
-    const key = await transferKey(this.store.profile);
+    const key = await transferKey(this.store.use);
     const bytes = await unwrap(key, row, this.#answers.entry(slot)).catch(async (thrown: unknown) => {
       await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
@@ -55,7 +58,7 @@ export class AccessCache {
 
   async put(slot: Slot, answer: AccessAnswer): Promise<void> {
     const bytes = new TextEncoder().encode(JSON.stringify(answer));
-    const wrapped = await wrap(await transferKey(this.store.profile), bytes, this.#answers.entry(slot));
+    const wrapped = await wrap(await transferKey(this.store.use), bytes, this.#answers.entry(slot));
     await this.#answers.put(slot, { version: 1, ...wrapped });
   }
 }

@@ -1,5 +1,6 @@
 /** Moves the unsent appends of an earlier stream into the outbox of its successor, and the ids of those that were sent. */
 
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -116,7 +117,7 @@ export async function carrySent(old: Remuda, remuda: Remuda, laneOf: LaneOf, mov
 }
 
 /** Null in a browser, which remembers no message ids. */
-function sentMethods({ session, port }: Remuda): SentMethods | null {
+function sentMethods({ session, port }: Pick<Remuda, "session"> & { port: Port<never> }): SentMethods | null {
   if (session.store.profile === globalThis) return null;
   return {
     listSent: (before) => port.call("listSent" as never, [before] as never),

@@ -1,4 +1,5 @@
 /** A subscription of a successor stream, which continues the one of the same lanes in an earlier stream. */
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { replay } from "../cbqs/store/replay.js";
 import type { Item } from "../cbqs/types.js";
@@ -175,13 +176,14 @@ export class CarriedSubscription {
     const lanes = spec.lanes === "all" ? "all" : await Promise.all(spec.lanes.map((it) => former.laneOf(old, it)));
     if (lanes !== "all" && lanes.includes(undefined)) return null;
     const oldSpec = { ...spec, lanes } as Spec;
-    const key = await old.port.call("key", [oldSpec]);
-    const boundary = await old.port.call("boundary", [key]);
+    const port: Port<"key" | "boundary" | "read" | "earlierKey" | "loadEarlier"> = old.port;
+    const key = await port.call("key", [oldSpec]);
+    const boundary = await port.call("boundary", [key]);
     const { earlier, start } = (await old.session.table("items").get<Row>(key)) ?? {};
     const first = -(earlier?.count ?? 0n);
     const through = after === null ? (start?.after ?? first) : after - former.base;
     if (!boundary || through > boundary.lastItem) return null;
-    const items = new StoredItems(old.port.call.bind(old.port), key, oldSpec, false);
+    const items = new StoredItems(port.call.bind(port), key, oldSpec, false);
     const position = await readPosition(items, boundary, former.moves, { first, through });
     for (const record of [...position.handled, ...position.lost]) record.item += former.base;
     position.hasGap ||= after === null && Boolean(start?.gap);

@@ -122,7 +122,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     answer,
     {
       renewGrant: renewed("grant"),
-      askUser: (changes) => options.onDisputed?.(changes),
+      askUser: (changes, otherwise) => (options.onDisputed ? options.onDisputed(changes) : otherwise),
       ...(answer.keyGrant &&
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
@@ -145,9 +145,9 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     remuda.addEventListener("failure", keep);
     renewal.attach(remuda);
     if (cache && answer !== cached) {
-      if (cached?.unconfirmed && cached.user !== answer.user)
-        await (await import("./follow.js"))
-          .setAside(cached, cacheOf(cached.user ?? keyName), openOffline)
+      if (cached && cached.user !== answer.user)
+        await import("./follow.js")
+          .then(({ setAside }) => setAside(cached, cacheOf(cached.user ?? keyName), openOffline), notLoaded)
           .catch(report);
       await setLastUser(storeOf(keyName), userOf(answer))
         .then(() => remember(cache, answer))

@@ -1,5 +1,7 @@
 /** Changes of pages that closed before the endpoint had confirmed their user. They are sent only once their author is known. */
+
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Changes } from "../cbqs/session.js";
 import { bytesToHex } from "../common/hex.js";
 import { disputedError } from "../documents/error.js";
 import { type Rescued, rescued } from "../documents/rescued-edits.js";
@@ -15,6 +17,7 @@ import {
   pageLock,
   recordOf,
 } from "./held-rows.js";
+import { noteSign } from "./sign-ins.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 /** The format of release 0.4.0: the answer under which the changes were made, and the appends. The edits stay among their documents' rows. */
@@ -30,9 +33,15 @@ const WITHDRAWAL_MS = 30_000;
 
 type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
 
-/** Release 0.4.0 stored unconfirmed changes among the user's own. This takes them out. An interrupted run is repeated at the next start. */
+/**
+ * Another user has signed in. Release 0.4.0 stored unconfirmed changes among the last user's own, so this takes them out.
+ * An interrupted run is repeated at the next start.
+ */
 export async function setAside(cached: AccessAnswer, cache: AccessCache, openOffline: OpenOffline): Promise<void> {
-  const { unconfirmed: [unconfirmedAtMs, lastEntry] = [0, 0], ...confirmed } = cached;
+  const { unconfirmed, ...confirmed } = cached;
+  if ((await cache.pages.names()).length > 0) await noteSign(cache, "sign-in");
+  if (!unconfirmed) return;
+  const [unconfirmedAtMs, lastEntry] = unconfirmed;
   const source = await openOffline(confirmed);
   try {
     const entries = (await unsentAppends(source)).filter((it) => it.payload && it.entry > lastEntry);
@@ -68,8 +77,8 @@ export interface Settling {
   report(thrown: unknown): void;
 }
 
-/** The changes of one closed page. */
-interface Left extends Pick<HeldPage, "sinceMs" | "isKnown"> {
+/** The changes of one page. */
+export interface Left extends Pick<HeldPage, "sinceMs" | "isKnown"> {
   /** The answer for their stream. */
   answer: AccessAnswer;
   /** Undefined for those of release 0.4.0. */
@@ -85,6 +94,32 @@ export async function settle(settling: Settling): Promise<string[]> {
   const { remuda, cache, report } = settling;
   const { askUser, disputedLanes, store } = remuda.session;
   const all = await findLeft(settling);
+  const { unknown, documents, changes } = await findUnknown(settling, all);
+  const isOwn = changes && (await askUser?.(changes));
+  const isDecided = typeof isOwn === "boolean";
+  await store.profile.navigator.locks.request(`remuda/settle/${remuda.identity}`, async () => {
+    for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
+      await withClient(settling, left, (client, rows) => release(client, rows, left, left.isKnown || isOwn === true));
+      if (left.page) await cache.pages.delete(left.page);
+    }
+    if (isDecided || unknown.every(({ page }) => page)) await cache.delete("disputed");
+  });
+  if (changes && !isDecided) {
+    for (const lane of documents) disputedLanes.add(lane);
+    report(disputedError());
+  }
+  return isOwn === true ? [] : unknown.flatMap(({ page }) => page ?? []);
+}
+
+interface Unknown {
+  /** The pages that have changes whose author is not known. */
+  unknown: Left[];
+  documents: Set<string>;
+  /** The question for the user, if there is one. */
+  changes: Changes | undefined;
+}
+
+export async function findUnknown(settling: Settling, all: Left[]): Promise<Unknown> {
   const unknown: Left[] = [];
   const [documents, appends] = [new Set<string>(), new Map<string, string>()];
   for (const left of all.filter(({ isKnown }) => !isKnown))
@@ -99,21 +134,9 @@ export async function settle(settling: Settling): Promise<string[]> {
     });
   // A document copies its offline edits to the outbox. They count as the document's.
   const count = [...appends.values()].filter((lane) => !documents.has(lane)).length;
-  const [first] = unknown;
-  const isOwn = first && (await askUser?.({ sinceMs: first.sinceMs, appends: count, documents: documents.size }));
-  const isDecided = typeof isOwn === "boolean";
-  await store.profile.navigator.locks.request(`remuda/settle/${remuda.identity}`, async () => {
-    for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
-      await withClient(settling, left, (client, rows) => release(client, rows, left, left.isKnown || isOwn === true));
-      if (left.page) await cache.pages.delete(left.page);
-    }
-    if (isDecided || unknown.every(({ page }) => page)) await cache.delete("disputed");
-  });
-  if (first && !isDecided) {
-    for (const lane of documents) disputedLanes.add(lane);
-    report(disputedError());
-  }
-  return isOwn === true ? [] : unknown.flatMap(({ page }) => page ?? []);
+  const sinceMs = Math.min(...unknown.map((left) => left.sinceMs));
+  const changes = unknown.length > 0 ? { sinceMs, appends: count, documents: documents.size } : undefined;
+  return { unknown, documents, changes };
 }
 
 /** Oldest first. */

@@ -1,4 +1,5 @@
 /** What `connect(url)` does after its endpoint has changed streams, or has not confirmed a user. It is loaded only then. */
+
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -11,6 +12,7 @@ import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
+import { noteSign } from "./sign-ins.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 export { setAside } from "./disputes.js";
@@ -42,7 +44,10 @@ export async function follow(following: Following): Promise<void> {
       await documents.carry(lane, derived).catch(following.report);
     }
   });
-  if (cache && !remuda.session.hold) await settle({ ...following, cache, report }).catch(report);
+  if (cache && !remuda.session.hold) {
+    await noteSign(cache, "page").catch(report);
+    await settle({ ...following, cache, report }).catch(report);
+  }
   const formers: Former[] = [];
   let base = await storedBase(remuda);
   const carryAll = async (previous: FormerAnswer | null): Promise<void> => {

@@ -2,8 +2,10 @@
  * A client that started from a cached answer, before the endpoint has confirmed who is signed in. All tabs send from one
  * outbox, so its appends wait outside it. This is loaded only for such a start.
  */
+
 import type { ClientEvent, Enqueued } from "../cbqs/events.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { LayerPort } from "../cbqs/port.js";
+import type { Remuda, RemudaEvents } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
 import type { AppendRecord, OutboxEntry, Status } from "../cbqs/types.js";
 import { toU64 } from "../common/arguments.js";
@@ -12,9 +14,10 @@ import { disputedError } from "../documents/error.js";
 import type { Row } from "../documents/row-store.js";
 import { hold as holdLock, type Locks, untilAborted } from "../runtime/locks.js";
 import type { Layer, Link } from "../runtime/supervisor.js";
-import { type Settling, settle } from "./disputes.js";
+import { findUnknown, type Left, type Settling, settle } from "./disputes.js";
 import { appendRow, FIRST_HELD_ENTRY, type HeldPage, HeldRows, heldRecord, pageLock, timeOf } from "./held-rows.js";
 import type { Confirmation } from "./renewal.js";
+import { isNamedByCookie, noteSign, readMarks, type Sign, signBetween } from "./sign-ins.js";
 
 /** The other calls that change something. Another tab of the cached user would make them under its own session. */
 const WRITES = /^(send|create|close|delete|update|put|redrive|decide|publish)/;
@@ -34,6 +37,8 @@ export class HeldChanges implements Layer, Confirmation {
   readonly #released = new Map<bigint, bigint>();
   #turn: Promise<unknown> = Promise.resolve();
   #status: Status;
+  /** Present once this page has seen a sign-in itself. */
+  #noted: Promise<void> | undefined;
 
   private constructor(
     private readonly settling: Settling,
@@ -43,13 +48,22 @@ export class HeldChanges implements Layer, Confirmation {
     this.#remuda = settling.remuda;
     this.#status = this.#remuda.status;
     this.#rows = new HeldRows(this.#remuda, hold.page);
-    this.#link = this.#remuda.port.use(this);
+    const port: LayerPort = this.#remuda.port;
+    this.#link = port.use(this);
     this.#remuda.addEventListener("status", ({ detail }) => detail.connection === "closed" && this.#ended.abort());
+    // Each failed request to the endpoint is a chance to see that the user has signed out, or that another has signed in.
+    const watchCookie = ({ detail }: RemudaEvents["failure"]): void => {
+      if (detail.failure.code === "client/access-denied" || isNamedByCookie(page.user) !== page.marks.isNamed)
+        this.#noted ??= noteSign(settling.cache, "sign-in").catch(settling.report);
+    };
+    if (!page.isKnown) this.#remuda.addEventListener("failure", watchCookie, { signal: this.#ended.signal });
   }
 
   static async open(settling: Settling, hold: Hold, isKnown: boolean): Promise<HeldChanges> {
     const { remuda, cache, answer } = settling;
-    const page = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), isKnown };
+    await noteSign(cache, "page");
+    const marks = await readMarks(cache, answer.user);
+    const page = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), isKnown, marks };
     const held = new HeldChanges(settling, hold, page);
     const locks = remuda.session.store.profile.navigator.locks as unknown as Locks;
     await holdLock(locks, pageLock(hold.page), {}, untilAborted(held.#ended.signal));
@@ -58,15 +72,19 @@ export class HeldChanges implements Layer, Confirmation {
     return held;
   }
 
-  /** Throws `client/changes-disputed` if this page's documents build on edits that stay set aside. */
+  /** Throws `client/changes-disputed` if this page has or shows changes that stay set aside, and `client/user-changed` if they are disowned. */
   async confirm(): Promise<void> {
     const { hold, settling } = this;
     if (this.#ended.signal.aborted) return;
     if (hold.isActive) {
       const unsent = await settle(settling);
       if (unsent.some((page) => hold.shown.has(page))) throw disputedError();
+      const isOwn = await this.#isOwn();
+      if (isOwn === false) throw RemudaError.client("client/user-changed", "the user has disowned this page's changes");
+      if (isOwn !== true) throw disputedError();
       await settling.cache.pages.put(hold.page, { version: 1, ...this.page, isKnown: true });
       hold.isActive = false;
+      this.#remuda.dispatchEvent(new Event("confirmed"));
     }
     await Promise.allSettled(hold.writes);
     await this.#rows.settleEdits(true);
@@ -74,9 +92,32 @@ export class HeldChanges implements Layer, Confirmation {
     this.#release().catch((thrown: unknown) => this.#ended.signal.aborted || this.#remuda.report(thrown));
   }
 
-  /** The endpoint has named another user, who has probably made the changes. */
+  /** Whether the confirmed user has made the changes that this page holds or shows. After a sign of a sign-in, only the user can say. */
+  async #isOwn(): Promise<unknown> {
+    const { hold, settling, page } = this;
+    const { cache, answer } = settling;
+    if (page.isKnown) return true;
+    await Promise.allSettled([...hold.writes, this.#turn, this.#noted]);
+    const now = await readMarks(cache, page.user);
+    const doubted: (Left & { sign: Sign })[] = [];
+    for (const id of new Set([hold.page, ...hold.shown])) {
+      const held = await cache.pages.get<HeldPage>(id);
+      const sign = id === hold.page && this.#noted ? "sign-in" : held && signBetween(held.marks, now);
+      if (held && sign) doubted.push({ ...held, answer, page: id, sign });
+    }
+    const { unknown, changes } = await findUnknown(settling, doubted);
+    // The page whose edits this one shows may have deleted them since.
+    const isTakenBack = hold.shown.size > 0 && now["sign-in"] !== page.marks["sign-in"];
+    if (!changes && !isTakenBack) return true;
+    const isCertain = isTakenBack || doubted.some((it) => it.sign === "sign-in" && unknown.includes(it));
+    const question = changes ?? { sinceMs: page.sinceMs, appends: 0, documents: 1 };
+    return this.#remuda.session.askUser?.(question, isCertain ? undefined : true);
+  }
+
+  /** The changes are probably another user's. */
   async takeBack(): Promise<void> {
     if (!this.hold.isActive) return;
+    await noteSign(this.settling.cache, "sign-in");
     await Promise.allSettled([...this.hold.writes, this.#turn]);
     await this.#rows.writeAppends([], this.#appends.splice(0));
     await this.#rows.settleEdits(false);

@@ -2,12 +2,14 @@
  * The stored changes of pages whose user the endpoint has not confirmed. They lie beside the user's documents, where no
  * sender looks. Each page has a row in `AccessCache.pages`, and holds a lock while it is open.
  */
+
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { jsonObject } from "../common/http.js";
 import { rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import type { Marks } from "./sign-ins.js";
 
 /** The row of one page. */
 export interface HeldPage {
@@ -17,6 +19,8 @@ export interface HeldPage {
   sinceMs: number;
   /** Whether a token, the application or the endpoint has said that the changes are that user's. */
   isKnown: boolean;
+  /** The marks at the page's start. */
+  marks: Marks;
 }
 
 /** An append as JSON. */

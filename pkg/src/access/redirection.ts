@@ -1,4 +1,5 @@
 /** The owner's signed statement that a stream succeeds others. */
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
@@ -35,9 +36,10 @@ export async function verifiedMoves(remuda: Remuda, old: AccessAnswer, now: Acce
   const digest = keccak256(
     concatenate([new TextEncoder().encode("cbqs/stream-grant/v1"), grant.subarray(0, -SIGNATURE_BYTES)]),
   );
+  const port: Port<"verifySignature"> = remuda.port;
   for (const { adminKey, signature } of redirection.signatures) {
     const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
-      remuda.port.call("verifySignature", [hexToBytes(adminKey), message, signed]);
+      port.call("verifySignature", [hexToBytes(adminKey), message, signed]);
     if (!(await verify(digest, grant.slice(-SIGNATURE_BYTES)))) continue;
     if (!(await verify(redirectionMessage(now, redirection), hexToBytes(signature)))) return null;
     const signed = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;

@@ -1,4 +1,5 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
+import { watchOutages } from "../cbqs/outages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -7,8 +8,6 @@ import type { AccessCache } from "./cache.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
-/** A client without a connection asks the endpoint after this long, and then at twice that interval. */
-const OUTAGE_MS = 20_000;
 /** The hexadecimal digits of a grant that hold its generation, and its holder key. */
 const GENERATION = [146, 162];
 const HOLDER = [226, 292];
@@ -82,7 +81,11 @@ export class Renewal {
       session.grant = hexToBytes(this.answer.grant);
       session.facts = this.answer.facts;
     };
-    this.#watchOutages(remuda);
+    watchOutages(remuda, async (signal) => {
+      // The outage is reported already, and the endpoint usually fails with it.
+      const error = this.#pending ? null : await this.#ask(remuda).then(() => null, RemudaError.from);
+      if (error && isFinal(error) && !signal.aborted) await this.#halt(remuda, error);
+    });
   }
 
   /** Concurrent calls share one request. It rejects only once the client has closed or halted. */
@@ -146,30 +149,5 @@ export class Renewal {
     if (error.code === "client/user-changed") await this.held?.takeBack().catch((thrown) => remuda.report(thrown));
     await remuda.halt(error);
     return error;
-  }
-
-  /** A provider that has lost or deleted the stream never refuses a grant, so only the endpoint can tell what happened. */
-  #watchOutages(remuda: Remuda): void {
-    let outage: AbortController | undefined;
-    const watch = async ({ signal }: AbortController): Promise<void> => {
-      for (let waitMs = OUTAGE_MS; !signal.aborted; waitMs = 2 * OUTAGE_MS) {
-        await remuda.wait(waitMs, { signal });
-        // The outage is reported already, and the endpoint usually fails with it.
-        const error = this.#pending ? null : await this.#ask(remuda).then(() => null, RemudaError.from);
-        if (error && isFinal(error) && !signal.aborted) await this.#halt(remuda, error);
-      }
-    };
-    remuda.addEventListener("status", ({ detail: { connection } }) => {
-      if (connection === "open" || connection === "closed") {
-        outage?.abort();
-        outage = undefined;
-      } else if (connection === "waiting" && !outage) {
-        const started = new AbortController();
-        outage = started;
-        watch(started).catch(
-          (thrown: unknown) => started.signal.aborted || remuda.port.isClosed || remuda.report(thrown),
-        );
-      }
-    });
   }
 }

@@ -2,15 +2,31 @@
  * Item numbers across a change of stream. Each stream's store counts from 1, but an application's `after` may be of an
  * earlier stream. A device that has followed a redirection therefore adds a base to every number, above all earlier ones.
  */
+
 import type { ClientEvent } from "../cbqs/events.js";
 import type { StreamMethods } from "../cbqs/methods.js";
 import type { AnySpec } from "../cbqs/options.js";
 import { unpack } from "../cbqs/page.js";
+import type { LayerPort, Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { toU64 } from "../common/arguments.js";
 import type { Layer } from "../runtime/supervisor.js";
 import { CarriedSubscription, type Former, generationOf } from "./carry-subscription.js";
-import { type Call, StoredItems } from "./stored-items.js";
+import { StoredItems } from "./stored-items.js";
+
+type Call = Port<
+  | "subscribe"
+  | "key"
+  | "lane"
+  | "earlierKey"
+  | "boundary"
+  | "draftSnapshots"
+  | "hydrate"
+  | "remove"
+  | "prune"
+  | "read"
+  | "loadEarlier"
+>["call"];
 
 type Overrides = {
   [Name in keyof StreamMethods]?: (
@@ -52,7 +68,8 @@ export class Renumbering implements Layer {
     private readonly base: bigint,
     private readonly formers: Former[] | null,
   ) {
-    const link = remuda.port.use(this);
+    const port: LayerPort = remuda.port;
+    const link = port.use(this);
     [this.#call, this.#deliver] = [link.call as Call, link.deliver];
   }
 
@@ -88,7 +105,8 @@ export class Renumbering implements Layer {
     draftSnapshots: (key, lastItem, parts) => this.#call("draftSnapshots", [key, this.#lowered(lastItem), parts]),
     hydrate: async (spec, generation) => {
       const hydrated = await this.#call("hydrate", [spec, generation]);
-      await this.#subscriptions.get(await this.remuda.port.call("key", [spec]))?.reset();
+      const port: Port<"key"> = this.remuda.port;
+      await this.#subscriptions.get(await port.call("key", [spec]))?.reset();
       return this.#raised(hydrated);
     },
     remove: async (key) => {

@@ -11,7 +11,7 @@ import { hold, untilAborted, userLocks } from "../runtime/locks.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { lastUser, partitionsOf } from "./cache.js";
-import { pageUser, setPageUser } from "./page-user.js";
+import { forgetPageUser, pageUser } from "./page-user.js";
 import type { AccessOptions } from "./types.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
@@ -32,7 +32,7 @@ export async function signOut(name: string | undefined, database: string, remove
   // Another user who has signed in since still needs the keys.
   if (user === keyName || (last ?? user) === user) await removeUser(keyName, database, removeRows);
   // The name stays while another user could be taken for this page's.
-  if (user === own && (last ?? user) === user) setPageUser(database, null);
+  if (user === own && (last ?? user) === user) forgetPageUser(database);
 }
 
 async function removeUser(user: string, database: string, removeRows: RemoveRows): Promise<void> {

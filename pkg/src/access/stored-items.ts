@@ -2,14 +2,14 @@
 
 import { unpack } from "../cbqs/page.js";
 import type { HistoryOptions } from "../cbqs/pager.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/port.js";
 import type { Item, RecordItem, StandardRecordItem, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
 import { PAGE_BYTES } from "../runtime/items.js";
 
 export type Spec = SubscriptionSpec & HistoryOptions;
-export type Call = Remuda["port"]["call"];
+type Call = Port<"read" | "earlierKey" | "loadEarlier">["call"];
 
 const EARLIER_PAGE = 128n;
 

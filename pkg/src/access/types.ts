@@ -23,7 +23,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    */
   unconfirmed?: "offline" | "show" | "hide";
   /**
-   * Called if changes were set aside, because a page with a cookie made them and closed before the endpoint had confirmed its user.
+   * Called if changes were set aside, because a page with a cookie made them before the endpoint had confirmed its user.
+   * That page has closed since, or somebody may have signed in meanwhile.
    * Ask the user. True restores and sends them, false deletes them, and any other result leaves them for the next start.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;

@@ -3,7 +3,7 @@
 import type { StoreClient } from "../cbqs/store/client.js";
 import type { Batch, Checkpoint, HistoryPage, LaneHead, OpenedSnapshot, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { isDamage } from "../common/failure.js";
 import { jsonObject } from "../common/http.js";
 import { earlier, later, NEVER } from "../common/place.js";
 import { entriesOf } from "../documents/content.js";
@@ -12,8 +12,6 @@ import { adminError } from "./error.js";
 
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
 const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
-/** Failures that lie in the snapshot itself. Any other failure may pass, so it is thrown. */
-const DAMAGED = ["decode/*", "verify/*", "admission/*", "client/author-rejected"];
 
 /** One kept snapshot, by the provider's unsigned word. */
 export interface SnapshotVersion {
@@ -64,7 +62,7 @@ export class LaneStore {
         return await this.client.openSnapshot(this.lane, file);
       } catch (thrown) {
         const error = RemudaError.from(thrown);
-        if (!hasCode(error, DAMAGED)) throw error;
+        if (!isDamage(error)) throw error;
         const waitMs = error.code === "admission/snapshot-signer" ? waitsMs.shift() : undefined;
         if (waitMs === undefined) return error;
         await this.client.wait(waitMs);

@@ -1,3 +1,4 @@
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { request } from "../cbqs/store/http.js";
 import { generateHolderKey } from "../keys/holder-key.js";
@@ -11,6 +12,7 @@ export async function storeRequest(owner: Owner, remuda: Remuda, route: string, 
     owner.chain.platform.client.generateMemberKey(),
   ]);
   const keys = { holderKey: publicKey, memberKey: member.publicKey };
+  const port: Port<"readChain"> = remuda.port;
   const access = {
     nodes: [owner.chain.node],
     streamId: owner.streamId,
@@ -18,7 +20,7 @@ export async function storeRequest(owner: Owner, remuda: Remuda, route: string, 
     sign: async (digest: Uint8Array) =>
       new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
     nowMs: () => Date.now() + remuda.status.clockOffsetMs,
-    relearnClock: () => void remuda.port.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
+    relearnClock: () => void port.call("readChain", []).catch((thrown: unknown) => remuda.report(thrown)),
   };
   return request(access, route, body);
 }

@@ -1,6 +1,7 @@
 /** A client's certificates. It fetches each one once, and again after a removal. */
 
 import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { certificateId, MAX_LOOKUP } from "./format.js";
@@ -96,7 +97,8 @@ export class Directory {
         continue;
       }
       try {
-        await port.call("checkAuthors", [{ authority, certificates: [certificate], earlier: [], subjects: [] }]);
+        const checker: Port<"checkAuthors"> = port;
+        await checker.call("checkAuthors", [{ authority, certificates: [certificate], earlier: [], subjects: [] }]);
       } catch (thrown) {
         if (RemudaError.from(thrown).code !== "client/access-invalid") throw thrown;
         this.remuda.report(thrown);

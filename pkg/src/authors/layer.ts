@@ -1,7 +1,9 @@
 /** Signs payloads on their way to a client's worker, and checks those that come from it. */
+
 import type { ClientEvent } from "../cbqs/events.js";
 import type { StreamMethods } from "../cbqs/methods.js";
 import { unpack } from "../cbqs/page.js";
+import type { LayerPort } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/types.js";
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
@@ -40,7 +42,8 @@ export class AuthorLayer implements Layer {
     source: CertificateSource,
     readonly identity: Identity,
   ) {
-    this.#link = remuda.port.use(this);
+    const port: LayerPort = remuda.port;
+    this.#link = port.use(this);
     this.#call = this.#link.call as Supervisor<StreamMethods>["send"];
     remuda.session.authors = this;
     this.#signer = new Signer(remuda, identity);

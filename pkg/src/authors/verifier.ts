@@ -1,6 +1,7 @@
 /** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
 
 import type { AuthorCheck, AuthorFields, AuthorSubject } from "../cbqs/author-types.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type CertificateSource, Directory } from "./directory.js";
 import { decodeEnvelope, OWNER_ID } from "./format.js";
@@ -41,7 +42,8 @@ export class Verifier {
     );
     const check = { authority, certificates, earlier, subjects };
     const isNeeded = subjects.length + earlier.length > 0;
-    const verdicts = (isNeeded ? await this.remuda.port.call("checkAuthors", [check]) : []).values();
+    const port: Port<"checkAuthors"> = this.remuda.port;
+    const verdicts = (isNeeded ? await port.call("checkAuthors", [check]) : []).values();
     return all.map(({ payload }, index): Verdict => {
       if (!payload) return { payload, author: null, authorship: "unchecked" };
       const [envelope, { author, authorship }] = [envelopes[index], verdicts.next().value as Verdict];

@@ -94,7 +94,7 @@ export class Publisher extends CohortSource<PublisherStatus> {
     // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
     const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named, hasToken: Boolean(authorization) };
     const publisher = await new Publisher(spawn, opening, { ...methods, ...(authorization && { authorization }) }).start(options);
-    publisher.#owner = await publisher.#worker.call("owner", []);
+    publisher.#owner = await publisher.#worker.call("owner", []).catch((thrown) => publisher.close().then(() => Promise.reject(thrown)));
     return publisher;
   }
 

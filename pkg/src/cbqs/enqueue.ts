@@ -1,7 +1,7 @@
 /** Stores an append across the end of a worker. */
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { restartsWorker } from "../common/failure.js";
 import { randomId } from "../common/hex.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { Enqueued } from "./events.js";
@@ -9,8 +9,6 @@ import type { StreamMethods } from "./methods.js";
 import type { AppendRecord } from "./types.js";
 
 const MAX_RETRIES = 2;
-/** Another worker follows these by itself. */
-const WORKER_ENDS = ["store/evicted", "store/fenced", "client/owner-replaced", "client/suspended"];
 
 /** The page chooses the message id. The next worker can then see whether the record was stored, and never stores it twice. */
 export async function enqueue(
@@ -23,7 +21,7 @@ export async function enqueue(
     try {
       return await worker.call("append", [{ ...given, messageId }, retries > 0], signal);
     } catch (thrown) {
-      if (retries === MAX_RETRIES || !hasCode(RemudaError.from(thrown), WORKER_ENDS)) throw thrown;
+      if (retries === MAX_RETRIES || !restartsWorker(RemudaError.from(thrown))) throw thrown;
     }
   }
 }

@@ -1,4 +1,5 @@
 /** Loaded at the first `acceptGap()`. It imports no code, because that would split the main bundle. */
+import type { Port } from "./port.js";
 import type { RemudaError } from "../common/error.js";
 import type { Remuda, RemudaEvents } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
@@ -8,8 +9,9 @@ const GAP_ATTEMPTS = 3;
 
 /** The body of `Subscription.acceptGap`. Each of `ends` ends the wait with its reason. */
 export async function acceptGap(client: Remuda, subscription: Subscription, key: string, ends: readonly (AbortSignal | undefined)[], errors: typeof RemudaError): Promise<void> {
+  const port: Port<"acceptGap"> = client.port;
   try {
-    await passFloor(client, key, () => client.port.call("acceptGap", [key]), ends.flatMap((one) => one ?? []), errors);
+    await passFloor(client, key, () => port.call("acceptGap", [key]), ends.flatMap((one) => one ?? []), errors);
   } catch (thrown) {
     // A first subscription accepts its floor by itself.
     const [first] = (thrown as RemudaError | null)?.code === "client/no-floor" ? await subscription.read(0, 1) : [];

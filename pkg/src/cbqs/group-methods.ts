@@ -2,7 +2,7 @@
 
 import type { Client } from "../../generated/client/remuda_client.js";
 import { toId } from "../common/arguments.js";
-import { hasCode } from "../common/failure.js";
+import { isInterruption } from "../common/failure.js";
 import { hexToBytes } from "../common/hex.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { GroupMutation, GroupName, GroupSettings, GroupStatus, NewGroup } from "./group-types.js";
@@ -22,11 +22,7 @@ async function retrying<T>(call: () => Promise<T>, delayMs = LAST_DELAY_MS / 64)
   try {
     return await call();
   } catch (thrown) {
-    if (
-      delayMs > LAST_DELAY_MS ||
-      !hasCode(WorkerError.from(thrown), ["client/no-session", "command/outcome-unknown", "session/outcome-unknown"])
-    )
-      throw thrown;
+    if (delayMs > LAST_DELAY_MS || !isInterruption(WorkerError.from(thrown))) throw thrown;
     await new Promise((resolve) => setTimeout(resolve, delayMs));
     return retrying(call, 2 * delayMs);
   }

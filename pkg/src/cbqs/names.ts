@@ -1,7 +1,6 @@
 /** Lanes and groups by name. A named lane is created by the first append that finds it missing. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import { isName } from "../common/arguments.js";
-import { isDurable } from "../keys/user-store.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { TabMessage } from "./events.js";
 import type { WorkerOptions } from "./options.js";
@@ -13,8 +12,7 @@ interface Target {
 }
 
 export class Names {
-  /** Whether the names of appended lanes are stored, for a leader that starts later. */
-  readonly #stores: boolean;
+  /** The names of appended lanes are stored, for a leader that starts later. */
   readonly #stored = new Set<string>();
   /** A burst of appends names one lane, and deriving its id takes three hashes. */
   #last: [name: string, id: string] | undefined;
@@ -24,9 +22,7 @@ export class Names {
     private readonly client: Client,
     private readonly context: ServiceContext,
     private readonly options: WorkerOptions,
-  ) {
-    this.#stores = options.laneNames && isDurable(options);
-  }
+  ) {}
 
   lane(lane: string): string {
     if (!this.options.laneNames || !isName(lane)) return lane;
@@ -47,7 +43,7 @@ export class Names {
 
   /** Runs `append` once every present and future leader can create the lane. Calls keep their order. */
   afterStoring<T>(lane: string, append: () => Promise<T>): Promise<T> {
-    if (!this.#stores) return append();
+    if (!this.options.laneNames) return append();
     const stored = this.#turn.then(async () => {
       if (!isName(lane) || this.#stored.has(lane)) return;
       await this.context.callPage("storeLaneName", lane);
@@ -59,6 +55,6 @@ export class Names {
   }
 
   async restore(): Promise<void> {
-    if (this.#stores) for (const name of await this.context.callPage<string[]>("laneNames")) this.lane(name);
+    if (this.options.laneNames) for (const name of await this.context.callPage<string[]>("laneNames")) this.lane(name);
   }
 }

@@ -1,7 +1,9 @@
 /** The part of a subscription's history that one `Subscription` gives: where it starts, and paging backwards from there. */
+
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
+import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
 
@@ -29,6 +31,7 @@ const MAX_COUNT = 10_000;
 const countRecords = (items: Item[]): number => items.filter((item) => "record" in item).length;
 
 export class Pager implements ItemSource {
+  readonly #port: Port<"acceptGap" | "boundary" | "earlierKey" | "loadEarlier">;
   /** The item that iterators start after. With `from: { last }` it is unknown until those records are stored. */
   #start: bigint | undefined;
   #isNew: boolean | undefined;
@@ -44,6 +47,7 @@ export class Pager implements ItemSource {
     private readonly onGap: HistoryOptions["onGap"] = "fail",
   ) {
     if (onGap !== "fail" && onGap !== "accept") throw invalid("onGap", '"fail" or "accept"', onGap);
+    this.#port = client.port;
   }
 
   acquire(): Promise<string> {
@@ -72,7 +76,7 @@ export class Pager implements ItemSource {
     const { state, floor = null, failure } = this.#status(key) ?? {};
     const hasExpired = state === "failed" && floor !== null && failure?.code === "provider/cursor-too-old";
     if (this.onGap === "fail" || !hasExpired || this.client.status.halted) return this.items.failure(key);
-    this.client.port.call("acceptGap", [key]).catch((thrown) => this.isClosed() || this.client.report(thrown));
+    this.#port.call("acceptGap", [key]).catch((thrown) => this.isClosed() || this.client.report(thrown));
     return null;
   }
 
@@ -115,7 +119,7 @@ export class Pager implements ItemSource {
     if (typeof from !== "object" || this.after) this.#start ??= BigInt(this.after);
     else if (this.#start === undefined) {
       const isComplete = this.#hasCaughtUp(key);
-      const boundary = await this.client.port.call("boundary", [key]);
+      const boundary = await this.#port.call("boundary", [key]);
       this.#isNew ??= !boundary;
       if (this.#isNew && !isComplete) return undefined;
       const end = (boundary?.lastItem ?? 0n) + 1n;
@@ -140,7 +144,7 @@ export class Pager implements ItemSource {
   /** Adds records from before the first own item. They are stored newest first, and their number 1 is item 0. */
   async #addEarlier(key: string, found: Item[], before: bigint, count: number, signal?: AbortSignal): Promise<void> {
     const { client } = this;
-    const earlier = await client.port.call("earlierKey", [key], signal);
+    const earlier = await this.#port.call("earlierKey", [key], signal);
     let after = before > 0n ? 0n : 1n - before;
     for (let missing = count - countRecords(found); missing > 0; ) {
       const part = await this.#between(earlier, after, after + BigInt(missing));
@@ -157,7 +161,7 @@ export class Pager implements ItemSource {
             hasPosition() || this.#hasCaughtUp(key) || client.status.connection === "waiting" || !!this.failure(key),
         );
         if (this.#status(key)?.caughtUp && !this.#status(key)?.boundary) return;
-        if (!(await client.port.call("loadEarlier", [this.spec, missing], signal))) return;
+        if (!(await this.#port.call("loadEarlier", [this.spec, missing], signal))) return;
       } catch (thrown) {
         if ((thrown as RemudaError).evidence) client.report(thrown);
         if (found.length > 0 && (thrown as RemudaError).remedy === "retry") return;

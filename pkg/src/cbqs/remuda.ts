@@ -36,7 +36,7 @@ import type { StreamMethods } from "./methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { unpack } from "./page.js";
-import type { Port } from "./port.js";
+import type { ClientPort } from "./port.js";
 import type { Session } from "./session.js";
 import { Setup } from "./setup.js";
 import type {
@@ -114,7 +114,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal What features know of the user, the grant, the keys and the storage. */
   readonly session: Session;
   /** @internal What features may ask of the worker. */
-  readonly port: Port;
+  readonly port: ClientPort;
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
@@ -168,7 +168,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         this.#holdings.wake();
       },
     });
-    this.port = this.worker as Supervisor as Port;
+    this.port = this.worker as Supervisor as ClientPort;
     this.#onVoid = onVoid;
     this.#holdings = new Holdings({
       subscribe: (spec) => this.worker.call("subscribe", [spec]),
@@ -439,9 +439,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * Throws nothing; closing twice is closing once.
    */
   async close(): Promise<void> {
-    if (this.worker.isClosed) return;
+    const { isClosed } = this.worker;
     const closing = this.worker.close();
-    this.#end(null);
+    if (!isClosed) this.#end(null);
     await closing;
   }
 

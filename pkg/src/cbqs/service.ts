@@ -55,7 +55,7 @@ export function streamService(environment: Environment): OpenService {
       onEvent: (event: ClientEvent) => service?.handleEvent(event),
     });
     service = new StreamService(client, context, options, environment, sign);
-    if (keyStream && isDurable(options)) {
+    if (keyStream) {
       vault = await environment.vault(vaultName(options, client.isAdopted), context);
       await client.restoreKeys();
     }

@@ -1,5 +1,4 @@
 /** A client's user, grant, keys and tables. Features read them here, and keep no copy. */
-import { openKeyStore } from "../keys/key-store.js";
 import { openVault, vaultName } from "../keys/member-vault.js";
 import { type Table, UserStore } from "../keys/user-store.js";
 import type { ChainReader } from "./chain-reader.js";
@@ -43,8 +42,8 @@ export class Session {
   readonly hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
-  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. */
-  readonly askUser: ((changes: Changes) => unknown) | undefined;
+  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. It returns `otherwise` if the application cannot ask. */
+  readonly askUser: ((changes: Changes, otherwise?: boolean) => unknown) | undefined;
   /** Signs and checks payloads, on a stream with authors. */
   authors: object | undefined;
   /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
@@ -132,9 +131,9 @@ export class Session {
   /** The contents of the vaults in which the worker stores keys from the key stream. The caller erases them. */
   async vaults(): Promise<Uint8Array[]> {
     const { options, store } = this;
-    if (!this.followsKeyStream || !store.isDurable) return [];
-    const load = async (isAdopted: boolean): Promise<Uint8Array | null> =>
-      (await openVault(vaultName(options, isAdopted), (name) => openKeyStore(name, store.profile))).load();
+    if (!this.followsKeyStream) return [];
+    const load = (isAdopted: boolean): Promise<Uint8Array | null> =>
+      store.use(async (keys) => (await openVault(vaultName(options, isAdopted), async () => keys)).load());
     return (await Promise.all([load(false), options.mayAdopt ? load(true) : null])).filter((it) => it !== null);
   }
 }

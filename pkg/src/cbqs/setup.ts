@@ -1,6 +1,6 @@
 import { invalid, isName, toBytes, toHex, toId, toPayload, toUrl } from "../common/arguments.js";
 import { holderOrigin } from "../keys/holder-key.js";
-import { transferKey, withVaultStore } from "../keys/member-vault.js";
+import { transferKey } from "../keys/member-vault.js";
 import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
 import { readBrokerState } from "./chain-reader.js";
@@ -17,7 +17,7 @@ export class Setup {
   readonly #renewGrant: ConnectOptions["renewGrant"];
 
   constructor(given: ConnectOptions, wasm: () => Promise<WebAssembly.Module>, onKey: (generation: bigint) => void) {
-    const { signer, renewGrant, keyStream, readChain, profile } = given;
+    const { signer, renewGrant, keyStream, readChain } = given;
     this.#class = given.class;
     this.#renewGrant = renewGrant;
     const key = typeof signer === "function" ? null : signer;
@@ -70,12 +70,13 @@ export class Setup {
     options.user += given.partition ?? "";
     this.session = new Session(options, user, given, onKey);
     const lanes = this.session.table("lane");
+    const { use } = this.session.store;
     this.methods = {
       wasm,
       facts: () => options.facts,
-      transferKey: () => transferKey(profile),
+      transferKey: () => transferKey(use),
       vault: (method: "get" | "put", name: string, value: unknown) =>
-        withVaultStore<unknown>((store) => store[method](name, value), profile),
+        use<unknown>((store) => store[method](name, value)),
       laneNames: lanes.names,
       storeLaneName: (name: string) => lanes.put(name, { version: 1 }),
       ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),

@@ -1,7 +1,6 @@
 /** Data keys between tabs. Only wrapped keys cross the BroadcastChannel. */
 
 import type { Client } from "../../generated/client/remuda_client.js";
-import { isDurable } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
 import type { ServiceContext } from "../runtime/service.js";
@@ -16,25 +15,21 @@ export class SharedKeys {
   readonly #client: Client;
   readonly #environment: Environment;
   readonly #context: ServiceContext;
-  readonly #isShared: boolean;
   readonly #keys: Map<bigint, Uint8Array>;
   #transferKey: Promise<CryptoKey> | undefined;
   /** Resolves once the keys that other tabs have sent so far are in use. */
   received: Promise<unknown> = Promise.resolve();
 
-  /** A client in memory shares nothing with other tabs. */
   constructor(client: Client, environment: Environment, context: ServiceContext, options: WorkerOptions) {
     this.#client = client;
     this.#environment = environment;
     this.#context = context;
-    this.#isShared = isDurable(options);
     this.#keys = new Map(options.dataKeys?.map(({ generation, key }) => [BigInt(generation), key]));
   }
 
   async share({ generation, key }: DataKey): Promise<void> {
     this.#keys.set(generation, key);
-    if (this.#isShared)
-      this.#context.broadcast({ type: "data-key", generation, wrapped: await this.wrap(key) } satisfies TabMessage);
+    this.#context.broadcast({ type: "data-key", generation, wrapped: await this.wrap(key) } satisfies TabMessage);
   }
 
   async shareAll(): Promise<void> {

@@ -16,6 +16,7 @@ import { page } from "../documents/database.js";
 import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
 import { setPageUser } from "../access/page-user.js";
 import { isDurable } from "../keys/user-store.js";
+import { haltIfDeleted, watchOutages } from "../cbqs/outages.js";
 import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
@@ -144,7 +145,9 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
   const { database, keyName, user, store } = remuda.session;
-  if (!isNode && !options.isBackground) setPageUser(database, [keyName, user], store.isDurable);
+  if (!isNode && !options.isBackground) setPageUser(database, [keyName, user], store);
+  // Only a client of an access endpoint has `keyName`. It asks there, because the stream may have a successor.
+  if (!options.keyName) watchOutages(remuda, () => haltIfDeleted(remuda));
   options.onCreated?.(remuda);
   try {
     if (options.delay) await options.delay();

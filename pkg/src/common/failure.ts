@@ -19,3 +19,18 @@ export function hasCode(error: { code?: unknown } | null | undefined, codes: rea
   const code = String(error?.code);
   return codes.some((it) => (it.endsWith("*") ? code.startsWith(it.slice(0, -1)) : code === it));
 }
+
+/** Whether a request failed only for now, or lost its answer. An idempotent one may be repeated. */
+export function isInterruption(error: Pick<Failure, "code" | "remedy">): boolean {
+  return error.remedy === "retry" || error.code.endsWith("/outcome-unknown") || error.code === "client/owner-lost";
+}
+
+/** Whether the verifier has refused the bytes that were read. */
+export function isDamage(error: Pick<Failure, "code">): boolean {
+  return hasCode(error, ["decode/*", "verify/*", "admission/*", "protocol/unexpected-*", "client/author-rejected"]);
+}
+
+/** Whether the error ends a worker, and a new one continues from the database. */
+export function restartsWorker(error: Pick<Failure, "code">): boolean {
+  return hasCode(error, ["store/evicted", "store/fenced", "client/owner-replaced", "client/suspended"]);
+}

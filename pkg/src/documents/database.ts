@@ -12,6 +12,12 @@ export const documents = new Database(DOCUMENTS, "rows");
 /** Once a page has asked for `storage: "memory"`, an unclaimed edit may be that client's, and must not reach the disk. */
 export const page = { usesMemory: false };
 
+/** Whether the edits for a client, or for the promise of one, may be stored in this browser. */
+export function mayUseDisk(client: object & { session?: { store: UserStore } }): boolean {
+  const isDurable = client.session?.store.isDurable ?? !page.usesMemory;
+  return isDurable && Boolean(globalThis.indexedDB && globalThis.navigator?.locks);
+}
+
 /** Whether two owners differ at most in their stream. */
 export function isSameUser(one: string, other: string): boolean {
   return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));

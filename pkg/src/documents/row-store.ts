@@ -180,7 +180,7 @@ export class RowStore {
     const { generation } = this.table;
     let cached = cachedKeys.get(this.table);
     if (cached?.generation !== generation) {
-      cached = { generation, key: transferKey(this.remuda?.session.store.profile) };
+      cached = { generation, key: transferKey(this.remuda?.session.store.use) };
       cachedKeys.set(this.table, cached);
       // The caller gets the error, and the next one tries again.
       cached.key.catch(() => cachedKeys.delete(this.table));

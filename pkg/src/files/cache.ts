@@ -5,8 +5,6 @@ import type { Change, RowKey } from "../documents/table.js";
 import { chunkIndexes, type FileId } from "./format.js";
 import type { LocalStore } from "./local.js";
 
-const MAX_DURABLE_BYTES = 256 << 20;
-const MAX_MEMORY_BYTES = 16 << 20;
 /** A small file counts as this much, which bounds the number of entries. */
 const MIN_ENTRY_BYTES = 64 << 10;
 
@@ -28,7 +26,7 @@ export class CachedFile {
     private readonly file: FileId,
     isWanted = true,
   ) {
-    this.#limit = local.remuda.session.store.isDurable ? MAX_DURABLE_BYTES : MAX_MEMORY_BYTES;
+    this.#limit = local.remuda.session.store.cacheBytes;
     this.#isUsed = isWanted && file.size <= this.#limit;
   }
 

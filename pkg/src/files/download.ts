@@ -1,6 +1,5 @@
 /** Reading a file. Each chunk is verified against the reference before any of its bytes is returned. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { endOf } from "../cbqs/store/page-request.js";
 import { CachedFile } from "./cache.js";
 import { ChunkCipher, chunkIndexes, type FileReference, Manifest, toReference } from "./format.js";
 import { LocalStore } from "./local.js";
@@ -40,7 +39,7 @@ export async function getFile(
       ahead.push(...waiting.splice(0, WINDOW - ahead.length).map(load));
       const bytes = await ahead.shift();
       transfer.signal.throwIfAborted();
-      const ended = endOf(remuda);
+      const ended = remuda.ended;
       if (ended) throw ended;
       if (!bytes?.length) return controller.close();
       loaded += bytes.length;

@@ -1,7 +1,6 @@
 /** Where a client stores cached files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
 
 import type { Remuda } from "../cbqs/remuda.js";
-import { endOf } from "../cbqs/store/page-request.js";
 import { describe } from "../common/common-error.js";
 import { RowStore } from "../documents/row-store.js";
 import { fileError } from "./error.js";
@@ -21,11 +20,11 @@ export class LocalStore {
 
   /** Resolves to undefined if the store fails. A client that has ended may be signed out, so it stores nothing. */
   async use<T>(task: (rows: RowStore) => Promise<T>): Promise<T | undefined> {
-    if (this.#hasFailed || endOf(this.remuda)) return undefined;
+    if (this.#hasFailed || this.remuda.ended) return undefined;
     try {
       return await task(this.#rows);
     } catch (thrown) {
-      if (!this.#hasFailed && !endOf(this.remuda))
+      if (!this.#hasFailed && !this.remuda.ended)
         this.remuda.report(fileError("client/file-cache", describe(thrown), thrown));
       this.#hasFailed = true;
       return undefined;

@@ -1,12 +1,12 @@
 /** Uploading a file. The data is read twice: once for the manifest, and once for the chunks that the provider lacks. */
 
 import { keccak256 } from "../access/keccak.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { endOf } from "../cbqs/store/page-request.js";
 import { invalid, isName, toBytes, toHex } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError } from "./error.js";
@@ -160,24 +160,16 @@ async function encrypt(transfer: Transfer, { size, read }: Source, key: string):
 /** Creates a named lane as its first append would. The request is idempotent, so it is repeated while the session opens. */
 async function createLane({ remuda, signal }: Transfer, name: string): Promise<void> {
   const digest = bytesToHex(keccak256(new TextEncoder().encode(`remuda/name/v1${name.normalize()}`)));
+  const port: Port<"createLane"> = remuda.port;
   for (let delayMs = 50; ; delayMs *= 2) {
     try {
       // `Remuda.createLane` would derive another nonce after a recovery.
-      await remuda.port.call("createLane", [{ laneNonce: digest, metadataHash: digest }], signal);
+      await port.call("createLane", [{ laneNonce: digest, metadataHash: digest }], signal);
       return;
     } catch (thrown) {
-      const { code, message } = RemudaError.from(thrown);
-      if (
-        !hasCode({ code }, [
-          "client/no-session",
-          "command/outcome-unknown",
-          "session/outcome-unknown",
-          "client/owner-*",
-          "provider/rate-limited",
-        ])
-      )
-        throw thrown;
-      if (delayMs > 5_000) throw fileError("client/file-unreachable", message, thrown);
+      const error = RemudaError.from(thrown);
+      if (!isInterruption(error)) throw thrown;
+      if (delayMs > 5_000) throw fileError("client/file-unreachable", error.message, thrown);
       await remuda.wait(delayMs, { signal });
     }
   }
@@ -188,5 +180,5 @@ async function discard(local: LocalStore, record: UploadRecord, { hash }: Manife
   const { remuda } = local;
   await record.delete();
   await uncache(local, hash);
-  deleteFile(remuda, { hash }).catch((thrown: unknown) => endOf(remuda) || remuda.report(thrown));
+  deleteFile(remuda, { hash }).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
 }

@@ -40,14 +40,17 @@ export function vaultName({ database, user, context, streamId }: Record<"databas
   return isAdopted ? `${database}:${streamId}` : `${JSON.stringify([database, user])}${context}:${streamId}`;
 }
 
+/** Runs a task with the rows of the vaults. */
+export type UseKeys = <T>(task: (store: KeyStore) => Promise<T>) => Promise<T>;
+
 export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, profile?: Profile): Promise<T> {
   const store = await openKeyStore(DATABASE, profile);
   return task(store).finally(store.close);
 }
 
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
-export async function transferKey(profile?: Profile): Promise<CryptoKey> {
-  const key = await withVaultStore((store) => wrappingKey(store, "wrapping"), profile);
+export async function transferKey(use: UseKeys = withVaultStore): Promise<CryptoKey> {
+  const key = await use((store) => wrappingKey(store, "wrapping"));
   if (!key) throw WorkerError.client("client/key-not-kept");
   return key;
 }

@@ -1,7 +1,6 @@
 /** What one user stores on this device, beside the records. Only this module knows the names, and which storage is memory. */
 import type { Profile } from "../common/profile.js";
-import type { KeyStore } from "./key-store.js";
-import { withVaultStore } from "./member-vault.js";
+import { type UseKeys, withVaultStore } from "./member-vault.js";
 
 /** Small rows by name. */
 export interface Table {
@@ -44,11 +43,11 @@ export class UserStore {
   table(name = ""): Table {
     const entry = (row: string): string => `stream:${this.id}${name}${row}`;
     return {
-      get: <T>(row: string) => this.#use((store) => store.get(entry(row))) as Promise<T | undefined>,
-      put: (row, value) => this.#use((store) => store.put(entry(row), value)),
-      add: (row, value) => this.#use((store) => store.add(entry(row), value)),
-      delete: (row) => this.#use((store) => store.delete(entry(row))),
-      names: () => this.#use((store) => store.names(entry(""))),
+      get: <T>(row: string) => this.use((store) => store.get(entry(row))) as Promise<T | undefined>,
+      put: (row, value) => this.use((store) => store.put(entry(row), value)),
+      add: (row, value) => this.use((store) => store.add(entry(row), value)),
+      delete: (row) => this.use((store) => store.delete(entry(row))),
+      names: () => this.use((store) => store.names(entry(""))),
       entry,
     };
   }
@@ -60,7 +59,22 @@ export class UserStore {
     await withVaultStore((store) => Promise.all(names.map(store.delete)), this.profile);
   }
 
-  #use<T>(task: (store: Omit<KeyStore, "close">) => Promise<T>): Promise<T> {
+  /** Reaches this user's other tabs. Null if they cannot see this client's data. */
+  channel(name: string): BroadcastChannel | null {
+    return this.isDurable ? new BroadcastChannel(name) : null;
+  }
+
+  /** Stores a note for this tab's next page, unless nothing may be stored. */
+  noteForTab(name: string, note: string): void {
+    withTabStorage((storage) => (this.isDurable ? storage.setItem(name, note) : storage.removeItem(name)));
+  }
+
+  /** The limit of the cache of files. */
+  get cacheBytes(): number {
+    return (this.isDurable ? 256 : 16) << 20;
+  }
+
+  readonly use: UseKeys = (task) => {
     if (this.isDurable) return withVaultStore(task, this.profile);
     const rows = this.#memory;
     return task({
@@ -69,6 +83,17 @@ export class UserStore {
       add: async (name, value) => void (rows.has(name) || rows.set(name, value)),
       delete: async (name) => void rows.delete(name as string),
       names: async (prefix) => [...rows.keys()].flatMap((it) => (it.startsWith(prefix) ? it.slice(prefix.length) : [])),
+      close: () => undefined,
     });
+  };
+}
+
+/** Runs `use` with the storage that this tab's pages share. */
+export function withTabStorage<T>(use: (storage: Storage) => T): T | undefined {
+  try {
+    return globalThis.window && use(sessionStorage);
+  } catch {
+    // A page may be denied it, and it may be full. Its notes then last only as long as the page.
+    return undefined;
   }
 }

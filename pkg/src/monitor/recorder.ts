@@ -1,6 +1,8 @@
 /** Records one subscription of an in-memory client, from a chosen receipt on and in consecutive parts. */
+
 import type { AnySpec } from "../cbqs/options.js";
 import { unpack } from "../cbqs/page.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
 import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
@@ -15,7 +17,10 @@ const MAX_RECORDING_BYTES = 320 << 20;
 /** In effect no limit, because the group's `maxInFlight` applies too. */
 const MAX_LEASES = 2 ** 30;
 
+type Subscribing = "subscribe" | "unsubscribe" | "hydrate" | "want" | "acceptGap" | "read" | "prune" | "remove";
+
 export class Recorder {
+  readonly #port: Port<Subscribing | "startRecording" | "stopRecording">;
   #isSubscribed = false;
 
   constructor(
@@ -23,7 +28,9 @@ export class Recorder {
     readonly verifier: Verifier,
     readonly spec: AnySpec,
     readonly key: string,
-  ) {}
+  ) {
+    this.#port = remuda.port;
+  }
 
   get status(): SubscriptionStatus | undefined {
     return this.#isSubscribed ? this.remuda.status.subscriptions.find(({ key }) => key === this.key) : undefined;
@@ -31,7 +38,7 @@ export class Recorder {
 
   /** Starts after a receipt, or where the provider starts a new subscriber. */
   async start(after: Uint8Array | undefined): Promise<void> {
-    const { port } = this.remuda;
+    const port = this.#port;
     const snapshot = after && (await this.#emptySnapshot(after));
     await port.call("remove", [this.key]);
     // Recording starts first, so that it misses no frame.
@@ -45,30 +52,30 @@ export class Recorder {
 
   /** Ends one part and starts the next in one step. */
   rotate(): Promise<Recording | null> {
-    return this.remuda.port.call("startRecording", [this.key, MAX_RECORDING_BYTES]);
+    return this.#port.call("startRecording", [this.key, MAX_RECORDING_BYTES]);
   }
 
   async stop(): Promise<Recording | null> {
     if (!this.#isSubscribed) return null;
     this.#isSubscribed = false;
-    await this.remuda.port.call("unsubscribe", [this.key]);
-    return this.remuda.port.call("stopRecording", []);
+    await this.#port.call("unsubscribe", [this.key]);
+    return this.#port.call("stopRecording", []);
   }
 
   /** Whether the subscription started at a signed retention floor, and not merely at the head. */
   async startsAtFloor(): Promise<boolean> {
-    const [first] = unpack(await this.remuda.port.call("read", [this.key, 0n, 1]));
+    const [first] = unpack(await this.#port.call("read", [this.key, 0n, 1]));
     return first?.kind === "gap" && first.assurance === "retention-anchor";
   }
 
   acceptGap(): Promise<void> {
-    return this.remuda.port.call("acceptGap", [this.key]);
+    return this.#port.call("acceptGap", [this.key]);
   }
 
   /** Deletes the client's copy of the verified records, and returns its size in bytes. */
   async prune(): Promise<number> {
     const { bytes } = await this.remuda.usage();
-    if (bytes > 0) await this.remuda.port.call("prune", [this.key, { maxBytes: 0 }]);
+    if (bytes > 0) await this.#port.call("prune", [this.key, { maxBytes: 0 }]);
     return bytes;
   }
 

@@ -1,6 +1,7 @@
 /** Verifies a stream continuously, and hands over what it received as audit files. */
 
 import type { AnySpec } from "../cbqs/options.js";
+import type { Port } from "../cbqs/port.js";
 import type { FailureEvent, Recording } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
@@ -48,7 +49,8 @@ export async function watch(
           verification: group.deadLetters ? "dead-letters" : "group",
         }
       : stream.spec;
-    const subscription = await remuda.port.call("key", [spec]);
+    const port: Port<"key"> = remuda.port;
+    const subscription = await port.call("key", [spec]);
     const position = new Position(verifier, { stream: stream.stream, subscription, providerKey }, options.state);
     await position.load();
     return await new Watch(stream, new Recorder(remuda, verifier, spec, subscription), position, options).run();

@@ -2,60 +2,37 @@
 
 import type { Profile, StoragePath } from "../common/profile.js";
 import { isDurable } from "../keys/user-store.js";
-import type { WorkerLike } from "../runtime/supervisor.js";
+import type { Holdable, WorkerLike } from "../runtime/supervisor.js";
 import { spawn } from "./spawn.js";
 import { Folder } from "./storage/folder.js";
 
 /** Where a client stores its data and runs. */
 export interface Placement {
   storage: "durable" | "memory";
-  spawn(feeds?: WebAssembly.Module): WorkerLike;
+  spawn: ((feeds?: WebAssembly.Module) => WorkerLike) & Holdable;
   /** Absent in memory. */
-  durable?: { profile: Profile; path: string };
-}
-
-interface Closable {
-  close(): Promise<void>;
-}
-
-function placementOf({ thread, profile, location }: Folder): Required<Placement> {
-  return { storage: "durable", spawn: thread.spawn, durable: { profile, path: location.folder } };
+  durable?: { profile: Profile; path: string } & Required<Holdable>;
 }
 
 /** Opens a client in memory, unless `storage` says otherwise. */
-export function openClient<Client extends Closable>(
+export function openClient<Client>(
   storage: "durable" | "memory" | StoragePath | undefined,
   open: (placement: Placement) => Promise<Client>,
 ): Promise<Client> {
-  return storage != null && isDurable({ storage }) ? openInFolder(storage, open) : open({ storage: "memory", spawn });
+  return storage != null && isDurable({ storage }) ? withFolder(storage, open) : open({ storage: "memory", spawn });
 }
 
-/** Opens a client. Its `close()` resolves after the folder is unlocked, if it was the folder's last client. */
-export async function openInFolder<Client extends Closable>(
-  storage: unknown,
-  open: (placement: Required<Placement>) => Promise<Client>,
-): Promise<Client> {
-  const { folder, release } = Folder.open(storage);
-  try {
-    const client = await open(placementOf(folder));
-    const close = client.close.bind(client);
-    let closing: Promise<void> | undefined;
-    client.close = () => (closing ??= close().finally(release));
-    return client;
-  } catch (thrown) {
-    await release();
-    throw thrown;
-  }
-}
-
-/** Runs `task` with the folder locked. */
+/** Runs `task` with the folder locked. A client that it opens holds the lock for longer. */
 export async function withFolder<T>(
   storage: unknown,
   task: (placement: Required<Placement>) => Promise<T>,
 ): Promise<T> {
-  const { folder, release } = Folder.open(storage);
+  const folder = Folder.at(storage);
+  const release = folder.hold();
   try {
-    return await task(placementOf(folder));
+    const { thread, profile, location, hold } = folder;
+    const durable = { profile, path: location.folder, hold };
+    return await task({ storage: "durable", spawn: Object.assign(thread.spawn, { hold }), durable });
   } finally {
     await release();
   }

@@ -1,6 +1,6 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
 import type { AuthorLayer } from "../authors/layer.js";
-import { endOf, permissionsOf } from "../cbqs/store/page-request.js";
+import { permissionsOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { encode } from "./codec.js";
@@ -50,7 +50,7 @@ export class Announcer {
     this.#end.abort();
     this.#json = null;
     await this.#sending;
-    if (!endOf(this.poller.remuda)) await this.#send();
+    if (!this.poller.remuda.ended) await this.#send();
   }
 
   #schedule(): void {
@@ -63,7 +63,7 @@ export class Announcer {
     const { signal } = this.#end;
     // States that are set in one turn share a request.
     await Promise.resolve();
-    for (let failures = 0; this.#isDue && !signal.aborted && !endOf(remuda); ) {
+    for (let failures = 0; this.#isDue && !signal.aborted && !remuda.ended; ) {
       this.#isDue = false;
       const error = await this.#send().then(() => null, RemudaError.from);
       if (error) this.#isDue = true;

@@ -1,4 +1,5 @@
 /** Carries presence requests on the client's WebSocket, whichever tab holds it. `spec/PRESENCE.md` has the format. */
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type Answer, post, type RequestLimits, renew } from "../cbqs/store/page-request.js";
 import { jsonObject } from "../common/http.js";
@@ -21,6 +22,7 @@ interface Socket {
 const links = new WeakMap<Remuda, Link>();
 
 export class Link {
+  readonly #port: Port<"announce">;
   #socket: Socket | null = null;
   #silent = 0;
   /** All tabs get all replies, so each starts at a random id. */
@@ -34,6 +36,7 @@ export class Link {
   }
 
   private constructor(private readonly remuda: Remuda) {
+    this.#port = remuda.port;
     remuda.addEventListener("status", () => this.#follow());
     remuda.addEventListener("presence", (event) => this.#receive((event as CustomEvent).detail.bytes));
     this.#follow();
@@ -61,7 +64,7 @@ export class Link {
         resolve(answer);
       };
       const send = (message: object): void =>
-        void this.remuda.port
+        void this.#port
           .call("announce", [JSON.stringify({ id, ...message })])
           .catch((thrown: unknown) => settle(unanswered(String(thrown))));
       const cancel = (): void => {
@@ -76,7 +79,8 @@ export class Link {
       const timer = setTimeout(expire, socket.hasReplied ? timeoutMs : TIMEOUT_MS);
       signal?.addEventListener("abort", cancel);
       this.#pending.set(id, settle);
-      send({ [kind]: body });
+      // A held poll in a quiet room would look like a connection that carries no presence.
+      send({ [kind]: kind === "poll" && !socket.hasReplied ? { ...body, waitMs: 0 } : body });
     });
     signal?.throwIfAborted();
     if (answer.status === 401) renew(this.remuda);

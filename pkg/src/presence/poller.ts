@@ -1,6 +1,5 @@
 /** One long poll for all the lanes that a client watches. It is also the heartbeat of the client's own states. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { endOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { hold, lockName, untilAborted } from "../runtime/locks.js";
@@ -97,11 +96,11 @@ export class Poller {
         failures = 0;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
-        if (!round.signal.aborted && !endOf(remuda)) for (const watcher of watchers) watcher.fail(error);
+        if (!round.signal.aborted && !remuda.ended) for (const watcher of watchers) watcher.fail(error);
         delayMs = delayAfter(error, ++failures);
       }
       await pause(remuda, delayMs, round.signal);
-      const ended = endOf(remuda);
+      const ended = remuda.ended;
       if (ended) for (const watcher of [...this.#watchers.keys()]) watcher.end(ended);
     }
     this.#round = null;

@@ -1,5 +1,7 @@
 /** The worker's side of the runtime. A host opens one service, routes the page's calls to it, and joins its leader election. */
+
 import { isTrap } from "../common/common-error.js";
+import { restartsWorker } from "../common/failure.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
 import { isDurable } from "../keys/user-store.js";
 import { batching } from "./batching.js";
@@ -22,8 +24,6 @@ import { EVICTED } from "./service.js";
 
 /** How long the network gets to close. */
 const CLOSE_MS = 1_000;
-/** Errors after which a new worker continues from the database. */
-const RESTARTS: readonly string[] = ["store/evicted", "store/fenced", "client/owner-replaced"];
 /** How many heartbeats the page may miss while the leader waits for it. */
 const MAX_SILENT_BEATS = 3;
 
@@ -103,7 +103,7 @@ export class Host implements ServiceContext {
 
   recover(thrown: unknown): boolean {
     const { code } = WorkerError.from(thrown);
-    if (isTrap(thrown) || RESTARTS.includes(code)) this.abandon(thrown);
+    if (isTrap(thrown) || restartsWorker({ code })) this.abandon(thrown);
     // A dead connection may abort every transaction without another sign.
     else if (code === "store/aborted") this.abandon(EVICTED);
     return this.#isBroken;

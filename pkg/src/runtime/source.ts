@@ -153,9 +153,9 @@ export class Source<Status extends CommonStatus, Events extends SourceEvents<Sta
    * over. Throws nothing; closing twice is closing once.
    */
   async close(): Promise<void> {
-    if (this.supervisor.isClosed) return;
+    const { isClosed } = this.supervisor;
     const closing = this.supervisor.close();
-    this.#setStatus({ ...this.#status, state: "closed" });
+    if (!isClosed) this.#setStatus({ ...this.#status, state: "closed" });
     await closing;
   }
 

@@ -24,7 +24,12 @@ export interface WorkerLike {
  * `isCustom` says that the script is the application's, so it may never start to serve.
  * `factory` is the function that this one wraps. Clients with the same factory share their retained files.
  */
-export type Spawn = (() => WorkerLike) & { isCustom?: boolean; factory?: object };
+export type Spawn = (() => WorkerLike) & Holdable & { isCustom?: boolean; factory?: object & Holdable };
+
+/** In Node, a client keeps its folder locked from `open` until its worker has ended. `hold` returns the function that unlocks. */
+export interface Holdable {
+  hold?(): () => Promise<void>;
+}
 
 /** What a supervisor needs of the public class in front of it. */
 export interface Facade {
@@ -107,6 +112,8 @@ export class Supervisor<Table extends Methods = Methods> {
   /** Present once a worker has asked for it. */
   #session: SessionMark | undefined;
   #startedAtMs = 0;
+  #release: (() => Promise<void>) | undefined;
+  #closing: Promise<void> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(spawn: Spawn, facade: Facade) {
@@ -122,6 +129,8 @@ export class Supervisor<Table extends Methods = Methods> {
 
   /** Starts the first worker. */
   async open(): Promise<void> {
+    this.#end.signal.throwIfAborted();
+    this.#release = (this.#spawn.factory ?? this.#spawn).hold?.();
     await this.#start();
     followPage(this, this.#end.signal);
   }
@@ -185,14 +194,19 @@ export class Supervisor<Table extends Methods = Methods> {
   }
 
   /** Rejects unanswered calls with `client/closed`, and resolves once the worker has ended. */
-  async close(): Promise<void> {
-    if (this.isClosed) return;
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     this.isClosed = true;
     const closed = RemudaError.client("client/closed");
     this.#finish(closed);
     // A worker that breaks while closing has ended too.
     if (this.#isOpen) await Promise.allSettled([this.#calls.call("close", [])]);
     this.#terminate(closed);
+    await this.#release?.();
   }
 
   /** Starts a worker from its URL, or else from the retained script. */

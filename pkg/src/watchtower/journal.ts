@@ -18,14 +18,20 @@ export class Journal {
     private readonly database: Database,
     private readonly profile: Profile,
     private readonly stream: IDBValidKey,
+    private readonly release: () => Promise<void>,
   ) {}
 
-  static async open(profile: Profile, { stream, headSequence }: FeedPublisherOptions): Promise<Journal> {
+  static async open(
+    profile: Profile,
+    { stream, headSequence }: FeedPublisherOptions,
+    release: () => Promise<void>,
+  ): Promise<Journal> {
     const head = toU64(headSequence, "headSequence");
     const journal = new Journal(
       new Database("remuda-feed-messages", "signed", profile),
       profile,
       stream as IDBValidKey,
+      release,
     );
     const later = journal.#range(head + 1n, 2n ** 64n);
     const rows: Published[] = (await journal.#transact("readonly", (store) => store.getAll(later))).result;
@@ -49,9 +55,10 @@ export class Journal {
     return this.#transact("readwrite", (store) => void store.delete(this.#range(sequence, 2n ** 64n)));
   }
 
-  /** Closes the connection after its transactions. */
-  async close(): Promise<void> {
+  /** Closes the connection after its transactions, and unlocks the folder. */
+  close(): Promise<void> {
     this.database.close();
+    return this.release();
   }
 
   #key(sequence: bigint): IDBValidKey {

@@ -2,7 +2,7 @@ import * as Y from "yjs";
 import type { StoreClient } from "../cbqs/store/client.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { hasCode, isDamage } from "../common/failure.js";
 import { later } from "../common/place.js";
 import { unpack } from "../documents/content.js";
 import { follows } from "../documents/coverage.js";
@@ -224,16 +224,7 @@ export class History {
       return null;
     } catch (thrown) {
       const error = RemudaError.from(thrown);
-      if (
-        hasCode(error, [
-          "decode/*",
-          "verify/*",
-          "admission/*",
-          "client/unexpected",
-          "protocol/unexpected-*",
-          "client/author-rejected",
-        ])
-      ) {
+      if (isDamage(error) || error.code === "client/unexpected") {
         publisher.replace();
         // A signer is also unknown until the chain has been read for an earlier admin key.
         if (error.code !== "admission/snapshot-signer") this.document.report(error);

@@ -74,9 +74,7 @@ export class Hub {
 
   /** Why the client has ended, if it has. */
   get ended(): RemudaError | null {
-    const { status, port } = this.remuda;
-    if (status.halted) return RemudaError.fromFailure(status.halted);
-    return port.isClosed ? RemudaError.client("client/closed") : null;
+    return this.remuda.ended;
   }
 
   attach(document: Document): void {

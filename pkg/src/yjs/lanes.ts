@@ -1,3 +1,4 @@
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
 import type { AppendRecord } from "../cbqs/types.js";
@@ -44,8 +45,9 @@ export async function sendTo(
     return await send();
   } catch (thrown) {
     const { code } = RemudaError.from(thrown);
+    const port: Port<"readChain"> = remuda.port;
     // The next attempt is then encrypted under the active key.
-    if (hasCode({ code }, ["encryption/*", "provider/encryption-*"])) await remuda.port.call("readChain", []);
+    if (hasCode({ code }, ["encryption/*", "provider/encryption-*"])) await port.call("readChain", []);
     if (code !== "provider/lane-not-found" || !create) throw thrown;
     await create();
     return send();

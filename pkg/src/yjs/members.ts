@@ -2,7 +2,7 @@ import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { hasCode, isInterruption } from "../common/failure.js";
 import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
@@ -19,10 +19,7 @@ const GREETING = 1;
 /** With more documents open, an empty presence creates no lane: the rate limit is needed for the documents' own lanes. */
 const FEW_DOCUMENTS = 8;
 /** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
-const EXPECTED = [
-  ...["provider/*", "transport/*", "command/*", "encryption/*", "session/*"],
-  ...["client/no-session", "client/closed", "client/owner-*", "client/suspended"],
-];
+const EXPECTED = ["provider/*", "transport/*", "command/*", "encryption/*", "session/*", "client/closed"];
 
 /** A confirmed tab ignores the edits of an unconfirmed one. It would send them as its own user's. */
 type TabMessage = Uint8Array | { unconfirmed: Uint8Array; page: string };
@@ -60,7 +57,7 @@ export class Members {
     const [{ remuda }, { signal }] = [hub, this.#end];
     const { store, streamId, hold } = remuda.session;
     const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
-    this.#tabs = store.isDurable ? new BroadcastChannel(name) : null;
+    this.#tabs = store.channel(name);
     this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
       if (!("unconfirmed" in data)) this.hear(data, true);
       else if (hold?.isActive) {
@@ -78,12 +75,16 @@ export class Members {
     });
     const leave = (): void => {
       const lane = document.awarenessLane;
-      if (lane && this.#usesLane && store.isDurable) noteDeparture(lane, this.#shared.own());
+      if (lane && this.#usesLane) noteDeparture(store, lane, this.#shared.own());
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
-    // The edits from before the connection. Another tab would otherwise show them as a stranger's, and call them saved.
-    for (const edit of document.edits.own) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
+    // The edits from before the connection or its confirmation. Another tab would otherwise show them as a stranger's, and call them saved.
+    const shareEarlier = (): void => {
+      for (const edit of document.edits.unsaved) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
+    };
+    shareEarlier();
+    remuda.addEventListener("confirmed", shareEarlier, { signal });
     if (document.awarenessLane) this.#renew().catch(this.#report);
   }
 
@@ -232,6 +233,6 @@ export class Members {
 
   readonly #report = (thrown: unknown): void => {
     const error = RemudaError.from(thrown);
-    if (!this.#end.signal.aborted && error.remedy !== "retry" && !hasCode(error, EXPECTED)) this.document.report(error);
+    if (!this.#end.signal.aborted && !isInterruption(error) && !hasCode(error, EXPECTED)) this.document.report(error);
   };
 }

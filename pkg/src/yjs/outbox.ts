@@ -16,7 +16,7 @@ const COPY_MS = 250;
 const readings = new WeakMap<Remuda, Promise<OutboxEntry[]>>();
 
 export interface OutboxOwner {
-  readonly hub: { readonly remuda: Pick<Remuda, "append" | "dismiss">; readonly isOpen: boolean } | null;
+  readonly hub: { readonly remuda: Pick<Remuda, "append" | "dismiss" | "ended">; readonly isOpen: boolean } | null;
   readonly signal: AbortSignal;
   readonly lane: string;
   readonly edits: Edits;
@@ -110,14 +110,7 @@ export class OutboxCopy {
       for (const entry of replaced) await hub.remuda.dismiss(entry);
     } catch (thrown) {
       // The edits are stored, so a copy that is impossible now loses nothing.
-      if (
-        !hasCode(RemudaError.from(thrown), [
-          "store/outbox-full",
-          "encryption/no-key",
-          "client/closed",
-          "client/stream-deleted",
-        ])
-      )
+      if (!hub.remuda.ended && !hasCode(RemudaError.from(thrown), ["store/outbox-full", "encryption/no-key"]))
         this.document.report(thrown);
     }
   });

@@ -8,7 +8,7 @@ import { invalid } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
-import { page } from "../documents/database.js";
+import { mayUseDisk } from "../documents/database.js";
 import { disputedError, documentError } from "../documents/error.js";
 import { Announcer } from "./announcer.js";
 import { clear } from "./clear.js";
@@ -120,9 +120,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       error: (error) => this.#events.emit("connection-error", error, this),
     });
     this.#document = document;
-    const isMemory = "session" in remuda ? !remuda.session.store.isDurable : page.usesMemory;
-    const usesDisk = globalThis.indexedDB && globalThis.navigator?.locks && !isMemory;
-    this.#safetyNet = usesDisk ? new SafetyNet(document, room, typistOf(remuda)) : null;
+    this.#safetyNet = mayUseDisk(remuda) ? new SafetyNet(document, room, typistOf(remuda)) : null;
     this.#preview = new Preview(remuda, room);
     const preview = (): void => this.#preview.run(document, () => this.shouldConnect, this.#safetyNet !== null);
     this.#held.signal.addEventListener("abort", preview);

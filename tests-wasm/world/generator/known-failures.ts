@@ -27,21 +27,6 @@ export const KNOWN_FAILURES: KnownFailure[] = [
     after: [/^skip retention/, /^fork pruned/, /^split/],
   },
   {
-    title: '"Saved" shows over an edit that an unconfirmed page holds',
-    symptom: "assurances/saved-without-other-tab",
-    seed: 1030,
-    setup: "fast",
-    steps: [
-      "edit b1 +106",
-      "send a2 +79",
-      "endpointDown a always +2911",
-      "delay a 45000 +1055",
-      "open a1 acme last +7255",
-      "edit a1 +4",
-    ],
-    after: [/^endpointDown/],
-  },
-  {
     title: "an editor repeats another member's message under a new date",
     symptom: "access/wrong-date",
     seed: 31,

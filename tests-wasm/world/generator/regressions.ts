@@ -101,6 +101,20 @@ export const REGRESSIONS: Failure[] = [
     steps: ["edit b1 +1204", "edit b2 +1118"],
   },
   {
+    title: '"Saved" shows over an edit that an unconfirmed page holds',
+    symptom: "assurances/saved-without-other-tab",
+    seed: 1030,
+    setup: "fast",
+    steps: [
+      "edit b1 +106",
+      "send a2 +79",
+      "endpointDown a always +2911",
+      "delay a 45000 +1055",
+      "open a1 acme last +7255",
+      "edit a1 +4",
+    ],
+  },
+  {
     title: "a tab that comes back after a key rotation has the old keys",
     symptom: "delivery/sealed",
     seed: 200,

@@ -13,6 +13,8 @@ import { webGlobals } from "./web.js";
 export class Device {
   /** The `Cookie` header of requests to the device's origin. */
   cookie = "";
+  /** Whether scripts can read it. */
+  isCookieReadable = false;
   skewMs = 0;
   readonly tabs = new Set<Tab>();
   /** The running workers, each with the page that started it. */
@@ -111,6 +113,7 @@ export class Tab {
     readonly realm: Realm,
   ) {
     Object.assign(realm.scope, { window: realm.scope, document: this.#document, localStorage: device.localStorage });
+    Object.defineProperty(this.#document, "cookie", { get: () => (device.isCookieReadable ? device.cookie : "") });
     realm.scope.sessionStorage = new Storage();
     this.imports = SCRIPTS.page(realm);
   }

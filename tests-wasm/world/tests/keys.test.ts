@@ -91,3 +91,14 @@ test("a browser without X25519 keeps a wrapped key, and opens envelopes all the 
   await tab.close();
   expect((await oldBrowserTab().imports.remuda.memberKey()).publicKey).toEqual(publicKey);
 });
+
+test("a member in memory stores no key from the key stream", async (world) => {
+  const tab = world.device().open();
+  const user = await startDemo(world, ...STANDARD, "--encrypted").open(tab, { ...MEMBER, storage: "memory" });
+  user.follow([], { lanes: "all" });
+  await user.publishKey(0);
+  await world.eventually(() => expect(user.keyEvents).toEqual(["opened 0"]));
+  await user.put("sealed");
+  const names = (await tab.realm.scope.indexedDB.databases()).map(({ name }) => name);
+  expect(names.filter((name) => /^remuda(-data-keys)?$/.test(name))).toEqual([]);
+});

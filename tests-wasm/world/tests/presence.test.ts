@@ -200,6 +200,21 @@ test("members whose keys come only from the key stream meet", async (world) => {
   await sees(world, rooms[1], 0);
 });
 
+test("a watcher of a quiet room stays on the WebSocket after a reconnect", async (world) => {
+  const team = await startTeam(world);
+  const device = team.device("alice");
+  const { imports } = device.open();
+  const room = imports.presence.presence(await imports.remuda.connect("/access"), CHAT);
+  await world.eventually(() => expect(room.isConnected).toBe(true));
+  await world.sleep(1_000);
+  await team.admin.revokeGrants();
+  await world.sleep(5_000);
+  const before = world.network.requests.length;
+  await world.sleep(60_000);
+  const polls = world.network.requests.slice(before).filter(({ line }) => /presence/.test(line));
+  expect([polls, room.isConnected]).toEqual([[], true]);
+});
+
 test("an idle client makes no HTTP request, and stays listed", async (world) => {
   const team = await startTeam(world, { class: "standard" });
   const { presence } = team.node.imports.presence;

@@ -170,6 +170,83 @@ for (const isOwn of [true, undefined]) {
   });
 }
 
+/** What an open page can notice of Alice's return to a device on which Bob has typed into her cached copy. */
+const RETURNS = {
+  "a readable cookie": async ({ device }, _, world) => {
+    device.cookie = "user=alice";
+    // A request with Bob's cookie may be on its way.
+    await world.sleep(1_000);
+  },
+  "a refusal between the two sessions": async ({ team, device }, page) => {
+    [team.portal, device.cookie] = [0, ""];
+    while ((await nextFailure(page.remuda)) !== "client/access-denied");
+    device.cookie = "user=alice";
+  },
+  "a page of Bob's that was confirmed": async ({ team, device, visit }, page, world) => {
+    await page.tab.leave();
+    await world.sleep(1_000);
+    team.portal = 0;
+    await visit("bob", " Confirmed.");
+    device.cookie = "user=alice";
+    page.tab.back();
+  },
+  "Alice's new page": async ({ newTab }) => {
+    await newTab("alice").imports.remuda.connect("/access");
+  },
+};
+
+for (const [sign, comeBack] of Object.entries(RETURNS))
+  for (const isOwn of sign === "Alice's new page" ? [false, true] : [undefined, false]) {
+    test(`after ${sign}, an open page's changes follow the user's answer: ${isOwn}`, async (world) => {
+      const scene = await start(world);
+      const { team, device, open, type, visit, halts, syncedText } = scene;
+      device.isCookieReadable = sign === "a readable cookie";
+      await visit("alice", "Alice.");
+      team.portal = 503;
+      const asked = [];
+      const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
+      const page = await type(open("bob", isOwn === undefined ? {} : { onDisputed }), " Unknown.", "whenStored");
+      void outcome((await page.remuda.append({ lane: "chat", payload: "unknown" })).durable);
+      await comeBack(scene, page, world);
+      team.portal = 0;
+      await (isOwn
+        ? page.whenDurable()
+        : halts(page, isOwn === false ? "client/user-changed" : "client/changes-disputed"));
+      expect(asked).toEqual(isOwn === undefined ? [] : [[1, 1]]);
+      await world.sleep(20_000);
+      await page.tab.close();
+      await put((await type(open(), " Again.")).remuda, "last");
+      expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Unknown")).toBe(isOwn === true);
+      const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+      await world.eventually(() => expect(texts).toEqual(isOwn ? ["unknown", "last"] : ["last"]));
+    });
+  }
+
+test("a later page does not send the edits that it shows of an open page of another user", async (world) => {
+  const { team, device, open, type, visit, halts, shows, syncedText } = await start(world);
+  device.isCookieReadable = true;
+  await visit("alice", "Alice.");
+  team.portal = 503;
+  const bob = await type(open("bob"), " Bob.", "whenStored");
+  await bob.tab.leave();
+  const alice = open("alice");
+  await shows(alice, "Alice. Bob.");
+  team.portal = 0;
+  await halts(alice, "client/changes-disputed");
+  expect(await syncedText(null, { token: "carol", user: "carol" })).toBe("Alice.");
+});
+
+test("two unconfirmed tabs of one user send their edits without `onDisputed`", async (world) => {
+  const { team, device, open, type, visit, shows } = await start(world);
+  device.isCookieReadable = true;
+  await visit("alice", "Alice.");
+  team.portal = 503;
+  const pages = [await type(open(), " One.", "whenStored"), await type(open(), " Two.", "whenStored")];
+  team.portal = 0;
+  await Promise.all(pages.map((page) => page.whenDurable()));
+  await shows(team.open(team.join("carol")), "Alice. One. Two.");
+});
+
 test("an endpoint that names no user has only one, so a closed page's changes are sent without a question", async (world) => {
   const { team, open, type, visit, syncedText } = await start(world, {});
   world.network.wrap(team.url, (server) => ({

@@ -1,4 +1,5 @@
 /** The part of a client that documents and copies read lanes through. */
+import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
 import { type Replay, type Replayed, replay } from "./replay.js";
 import type {
@@ -38,8 +39,12 @@ export interface StoreClient {
   wait(ms: number): Promise<void>;
 }
 
+type Reads =
+  "permissions" | "getBundle" | "heads" | "history" | "dueLanes" | "subscribe" | "unsubscribe" | "judgeLanes";
+type Snapshots = `${"get" | "put" | "open" | "seal"}Snapshot`;
+
 export function storeClient(remuda: Remuda): StoreClient {
-  const { port } = remuda;
+  const port: Port<Reads | Snapshots> = remuda.port;
   return {
     get hasAuthors(): boolean {
       return Boolean(remuda.session.authors);

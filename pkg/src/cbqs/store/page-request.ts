@@ -1,14 +1,13 @@
 /** Signed requests from the page under a client's grant. They can be cancelled, and add nothing to the worker. */
 
 import { RemudaError } from "../../common/error.js";
-import { hasCode } from "../../common/failure.js";
+import { isInterruption } from "../../common/failure.js";
 import { readBounded } from "../../common/http.js";
+import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
 import { withProof } from "./http.js";
 import type { Permissions } from "./types.js";
 
-/** Failures of a call to the worker while the client starts, or changes its leader. */
-const STARTING = ["client/no-session", "client/owner-*", "client/suspended", "client/trap"];
 const START_WAITS_MS = [20, 50, 100, 200, 400, 800, 1_600];
 /** The rate of one request among three on a link of 24 kbit/s. */
 const SLOWEST_BYTES_PER_MS = 1;
@@ -36,29 +35,25 @@ export interface Answer {
 const open = new WeakMap<Remuda, Set<AbortController>>();
 const renewableAtMs = new WeakMap<Remuda, number>();
 
-/** Why the client makes no more requests, or null while it does. */
-export function endOf({ status, port }: Remuda): RemudaError | null {
-  if (port.isClosed) return RemudaError.client("client/closed");
-  return status.halted ? RemudaError.fromFailure(status.halted) : null;
-}
-
 /** The leader's grant. It waits about three seconds for a client that is starting. */
 export async function permissionsOf(remuda: Remuda, signal?: AbortSignal): Promise<Permissions> {
+  const port: Port<"permissions" | "wait"> = remuda.port;
   for (const waitsMs = [...START_WAITS_MS]; ; ) {
     try {
-      return await remuda.port.call("permissions", [], signal);
+      return await port.call("permissions", [], signal);
     } catch (thrown) {
       const waitMs = waitsMs.shift();
-      if (waitMs === undefined || !hasCode(RemudaError.from(thrown), STARTING)) throw thrown;
-      await remuda.port.call("wait", [waitMs], signal);
+      if (waitMs === undefined || !isInterruption(RemudaError.from(thrown))) throw thrown;
+      await port.call("wait", [waitMs], signal);
     }
   }
 }
 
 /** Makes the client read the chain, by which it learns the provider's time and a new key generation. */
 export function readChain(remuda: Remuda): void {
-  remuda.port.call("readChain", []).catch((thrown: unknown) => {
-    if (!endOf(remuda) && !hasCode(RemudaError.from(thrown), STARTING)) remuda.report(thrown);
+  const port: Port<"readChain"> = remuda.port;
+  port.call("readChain", []).catch((thrown: unknown) => {
+    if (!remuda.ended && !isInterruption(RemudaError.from(thrown))) remuda.report(thrown);
   });
 }
 
@@ -68,7 +63,7 @@ export function renew(remuda: Remuda): void {
   renewableAtMs.set(remuda, Number.POSITIVE_INFINITY);
   remuda
     .renew()
-    .catch((thrown: unknown) => endOf(remuda) || remuda.report(thrown))
+    .catch((thrown: unknown) => remuda.ended || remuda.report(thrown))
     .finally(() => renewableAtMs.set(remuda, performance.now() + RENEWAL_PAUSE_MS));
 }
 
@@ -96,7 +91,7 @@ async function attempt(
 ): Promise<Answer> {
   const check = (): void => {
     signal?.throwIfAborted();
-    const ended = endOf(remuda);
+    const ended = remuda.ended;
     if (ended) throw ended;
   };
   check();
@@ -152,7 +147,7 @@ function requestsOf(remuda: Remuda): Set<AbortController> {
   const requests = new Set<AbortController>();
   open.set(remuda, requests);
   remuda.addEventListener("status", () => {
-    if (endOf(remuda)) for (const request of requests) request.abort();
+    if (remuda.ended) for (const request of requests) request.abort();
   });
   return requests;
 }

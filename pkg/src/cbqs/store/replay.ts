@@ -3,6 +3,7 @@
 import { RemudaError } from "../../common/error.js";
 import { randomId } from "../../common/hex.js";
 import { later } from "../../common/place.js";
+import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
 import type { SubscriptionSpec } from "../types.js";
 import type { FloorEvent, FollowedEvent, FollowSpec, PlaceKey } from "./types.js";
@@ -29,6 +30,7 @@ export interface Replayed {
 export async function replay(remuda: Remuda, options: Replay): Promise<Replayed> {
   const { lanes, after, through, signal, onBatch, isDone } = options;
   signal?.throwIfAborted();
+  const port: Port<"subscribe" | "unsubscribe"> = remuda.port;
   const id = randomId();
   const verification = lanes === "all" ? "full-stream" : "scoped-proofs";
   const spec = { lanes, verification, from: "start" } as SubscriptionSpec;
@@ -61,11 +63,11 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
       remuda.addEventListener("floor", takeFloor as EventListener, listening);
       remuda.addEventListener("status", () => settle(false), listening);
       signal?.addEventListener("abort", () => reject(signal.reason), listening);
-      remuda.port.call("subscribe", [{ ...spec, id, after }]).catch(reject);
+      port.call("subscribe", [{ ...spec, id, after }]).catch(reject);
     });
   } finally {
     end.abort();
-    if (remuda.status.connection !== "closed") await remuda.port.call("unsubscribe", [id]);
+    if (remuda.status.connection !== "closed") await port.call("unsubscribe", [id]);
   }
 }
 

@@ -22,14 +22,11 @@ export class Folder {
 
   private constructor(readonly location: Location) {
     this.thread = new ClientThread(location);
-    this.#factory = new SqliteFactory(location, () => this.#hold());
+    this.#factory = new SqliteFactory(location, this.hold);
   }
 
-  /**
-   * Locks the folder that `storage` names, until `release` is called.
-   * Throws `client/invalid-argument`, `store/unavailable`, `store/blocked` or `store/corrupt`.
-   */
-  static open(storage: unknown): { folder: Folder; release(): Promise<void> } {
+  /** The folder that `storage` names. Throws `client/invalid-argument` or `store/unavailable`. */
+  static at(storage: unknown): Folder {
     if (typeof storage !== "object" || storage === null)
       throw invalid("storage", '`{ path }` or "memory" in Node', storage);
     const { path } = storage as StoragePath;
@@ -38,7 +35,7 @@ export class Folder {
     const real = prepareFolder(path);
     const folder = folders.get(real) ?? new Folder({ folder: real, driver });
     folders.set(real, folder);
-    return { folder, release: folder.#hold() };
+    return folder;
   }
 
   /** A new object after each unlock, because anything that was cached for the last one may be out of date. */
@@ -52,12 +49,13 @@ export class Folder {
     return this.#profile;
   }
 
-  #hold(): () => Promise<void> {
+  /** Locks the folder until the result is called. Throws `store/unavailable`, `store/blocked` or `store/corrupt`. */
+  readonly hold = (): (() => Promise<void>) => {
     this.#unlock ??= lockFolder(this.location);
     this.#holders += 1;
     let released: Promise<void> | undefined;
     return () => (released ??= this.#release());
-  }
+  };
 
   async #release(): Promise<void> {
     if (--this.#holders > 0) return;

@@ -1,9 +1,11 @@
 /// <reference types="node" />
 /** Finds the optional SQLite driver, and opens files with the settings that durability needs. */
+
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type Sqlite from "better-sqlite3";
 import { RemudaError } from "../../common/error.js";
+import { hasCode } from "../../common/failure.js";
 import { requireBases, requireFrom } from "../require.js";
 
 const DRIVER = "better-sqlite3";
@@ -97,7 +99,7 @@ export function openDurable(location: Location, name: string, schema: string): S
 export function toDomException(thrown: unknown): DOMException {
   if (thrown instanceof DOMException) return thrown;
   const { code = "", message } = thrown as NodeJS.ErrnoException;
-  if (/^(SQLITE_FULL|ENOSPC|EDQUOT)/.test(code)) return new DOMException(message, "QuotaExceededError");
-  if (/^SQLITE_(CORRUPT|NOTADB)/.test(code)) return new DOMException(message, "NotReadableError");
+  if (hasCode({ code }, ["SQLITE_FULL", "ENOSPC", "EDQUOT"])) return new DOMException(message, "QuotaExceededError");
+  if (hasCode({ code }, ["SQLITE_CORRUPT*", "SQLITE_NOTADB"])) return new DOMException(message, "NotReadableError");
   return new DOMException(message, code.startsWith("SQLITE_CONSTRAINT") ? "ConstraintError" : "UnknownError");
 }

@@ -4,16 +4,16 @@ import type { Profile, StoragePath } from "../../common/profile.js";
 import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
-export function openSource<Options extends StorageOptions, Source extends { close(): Promise<void> }>(
+export function openSource<Options extends StorageOptions, Source>(
   open: (options: Options, spawn?: Spawn) => Promise<Source>,
   options: Options,
 ): Promise<Source> {
   return open(options);
 }
 
-export async function openFolder<Client extends { close(): Promise<void> }>(
+export async function openFolder<Client>(
   storage: unknown,
-  _open: (profile: Profile) => Promise<Client>,
+  _open: (profile: Profile, release: () => Promise<void>) => Promise<Client>,
 ): Promise<Client> {
   throw invalid("storage", "left out in a browser", storage);
 }

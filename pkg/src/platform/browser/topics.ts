@@ -1,11 +1,10 @@
 import type { TopicsOptions } from "../../streaming/types.js";
 
-/** Opens topics in the application's worker, which fetches its own WebAssembly. Node needs the other arguments. */
+/** Opens topics in the application's worker, which fetches its own WebAssembly. Node needs the last argument. */
 export function openInWorker<Options extends TopicsOptions, Client>(
   open: (options: Options) => Promise<Client>,
   options: Options,
   _modules: ("streaming" | "mls")[],
-  _topicsOf: (client: Client) => { close(): Promise<void> },
 ): Promise<Client> {
   return open(options);
 }

@@ -3,7 +3,7 @@ import { invalid, toOptions } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { SharedModule } from "../../common/shared-module.js";
 import { readWasm } from "../../node/files.js";
-import { openClient, openInFolder, withFolder } from "../../node/open.js";
+import { openClient, withFolder } from "../../node/open.js";
 import type * as Browser from "../browser/storage.js";
 
 const wasm = new SharedModule(() => readWasm("feeds"));
@@ -11,12 +11,20 @@ const wasm = new SharedModule(() => readWasm("feeds"));
 export const openSource: typeof Browser.openSource = async (open, options) => {
   const given = toOptions(options);
   const module = await wasm.load().catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
-  return openClient(given.storage, ({ storage, spawn }) => open({ ...given, storage }, () => spawn(module)));
+  return openClient(given.storage, ({ storage, spawn }) =>
+    open(
+      { ...given, storage },
+      Object.assign(() => spawn(module), spawn),
+    ),
+  );
 };
 
-/** The folder stays locked until the client closes. */
+/** The folder stays locked until the client calls `release`. */
 export const openFolder: typeof Browser.openFolder = (storage, open) =>
-  openInFolder(storage, ({ durable }) => open(durable.profile));
+  withFolder(storage, async ({ durable }) => {
+    const release = durable.hold();
+    return open(durable.profile, release).catch((thrown: unknown) => release().then(() => Promise.reject(thrown)));
+  });
 
 export const withProfile: typeof Browser.withProfile = async (storage, task) => {
   if (typeof storage !== "object")

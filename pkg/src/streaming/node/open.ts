@@ -22,27 +22,23 @@ export async function openInNode<Options extends TopicsOptions, Client>(
   open: (options: Options) => Promise<Client>,
   options: Options,
   modules: (keyof typeof MODULES)[],
-  topicsOf: (client: Client) => { close(): Promise<void> },
 ): Promise<Client> {
   const { worker, storage = "memory" } = toOptions(options);
   if (typeof worker !== "function") throw invalid("worker", "a function that returns a new Worker", worker);
   const location = isDurable({ storage }) ? locate(storage) : null;
   const threads = new Threads(worker, location);
-  const spawn = Object.assign(() => threads.spawn(), { isThread: true });
+  let unlock: (() => void) | undefined;
+  let released: Promise<void> | undefined;
+  const release = (): Promise<void> => (released ??= threads.ended.then(unlock));
+  const spawn = Object.assign(() => threads.spawn(), { isThread: true, hold: () => release });
   // A thread cannot fetch a file, so it finds its modules where a restarted worker would.
   for (const name of modules) {
     const module = await MODULES[name].load().catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
     RetainedFiles.of(spawn).module(name, module);
   }
-  const unlock = location && lock(location);
-  const release = (): Promise<void> => threads.ended.then(unlock);
+  if (location) unlock = lock(location);
   try {
-    const client = await open({ ...options, worker: spawn, storage: location ? "durable" : "memory" });
-    const topics = topicsOf(client);
-    const close = topics.close.bind(topics);
-    let closing: Promise<void> | undefined;
-    topics.close = () => (closing ??= close().finally(release));
-    return client;
+    return await open({ ...options, worker: spawn, storage: location ? "durable" : "memory" });
   } catch (thrown) {
     await release();
     throw thrown;
