@@ -14,6 +14,14 @@ export function documentError(code: DocumentCode, details = ""): RemudaError {
   return new RemudaError({ code, remedy: "surface", meaning: MEANINGS[code], details });
 }
 
+/** The provider refuses a document's subscription with this code if the stream is a standard one. */
+export const WRONG_CLASS = "provider/verification-mode-incompatible";
+
+export function wrongClassError(): RemudaError {
+  const meaning = 'Documents need a fast stream, and this one is standard. Create a stream with `class: "fast"`.';
+  return new RemudaError({ code: WRONG_CLASS, remedy: "fix-request", meaning });
+}
+
 export function disputedError(): RemudaError {
   const [code, meaning] = [
     "client/changes-disputed",

@@ -4,6 +4,7 @@ import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
+import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
@@ -89,7 +90,7 @@ export class Hub {
 
   detach(document: Document, failure: RemudaError | null = null): void {
     document.isAttached = false;
-    document.failure ??= failure;
+    document.failure ??= failure?.code === WRONG_CLASS ? wrongClassError() : failure;
     this.documents.delete(document);
     for (const follower of this.#followers) follower.remove(document);
     document.history.reset();

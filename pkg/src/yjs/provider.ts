@@ -9,7 +9,7 @@ import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { mayUseDisk } from "../documents/database.js";
-import { disputedError, documentError } from "../documents/error.js";
+import { disputedError, documentError, WRONG_CLASS } from "../documents/error.js";
 import { Announcer } from "./announcer.js";
 import { clear } from "./clear.js";
 import { Diagnosis } from "./diagnosis.js";
@@ -160,12 +160,15 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /**
    * Resolves when `synced` first becomes true.
-   * Rejects with a startup error that retrying cannot fix, or with the error that halted the client.
+   * Rejects with a startup error that retrying cannot fix, on a standard stream, or with the error that halted the client.
    */
   get whenSynced(): Promise<void> {
     this.#whenSynced ??= this.#when(
       () => this.#hasSynced || this.synced,
-      () => this.#startup.failure ?? (this.remuda?.status.halted && this.#document.hub?.ended),
+      () =>
+        this.#document.failure?.code === WRONG_CLASS
+          ? this.#document.failure
+          : (this.#startup.failure ?? (this.remuda?.status.halted && this.#document.hub?.ended)),
     );
     return this.#whenSynced;
   }
