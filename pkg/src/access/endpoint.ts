@@ -2,7 +2,7 @@
 import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
-import { bearer, jsonObject, readBounded } from "../common/http.js";
+import { bearer, isLoopback, isRedirect, jsonObject, readBounded } from "../common/http.js";
 import { credentialOf } from "./credential.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -35,17 +35,32 @@ export async function requestAccess(
   let response: Response;
   let body: Record<string, unknown> | null;
   let sent: string | null | undefined;
+  let redirect: Response | undefined;
+  const signIn = (): RemudaError =>
+    RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, redirect);
   try {
     sent = typeof token === "function" ? await abortable({ signal }, token) : token;
     const headers = { "content-type": "application/json", ...bearer(sent) };
     onToken?.(sent);
-    response = await fetch(url.href, { method: "POST", headers, body: JSON.stringify(keys), credentials, signal });
+    const init = { method: "POST", headers, body: JSON.stringify(keys), credentials, signal };
+    // A page that follows a redirect to another site sees only a network error.
+    response = await fetch(url.href, { ...init, redirect: "manual" });
+    if (isRedirect(response)) {
+      redirect = response;
+      await response.body?.cancel();
+      response = await fetch(url.href, init);
+    }
     body = jsonObject(await readBounded(response, MAX_ANSWER_BYTES));
   } catch (thrown) {
     if (RemudaError.is(thrown)) throw thrown;
+    if (redirect && !signal.aborted) throw signIn();
     throw RemudaError.client("client/access-unreachable", `${place}: ${describe(thrown)}`, thrown);
   }
   const { status, ok, headers } = response;
+  // An endpoint that has moved still answers with a grant or a code.
+  if (redirect && status < 500 && !body?.grant && !body?.code) throw signIn();
+  if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))
+    throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
   const details = `${place}: HTTP ${status}${typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : ""}`;
   // A 403 page of HTML comes from a proxy, and says nothing about the user.
   const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));

@@ -5,6 +5,7 @@ import { jsonObject, readBounded } from "../common/http.js";
 import { type Admission, checkAuthorIds } from "./access.js";
 import { adminError } from "./error.js";
 import { publicKeyHex } from "./keys.js";
+import { originMatcher } from "./origins.js";
 import { isDeletion, requireNotDeleted } from "./standing.js";
 import type { StreamAdmin } from "./stream.js";
 
@@ -27,7 +28,7 @@ export interface AccessHandlerOptions {
    * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
    */
   authorize(request: Request): Decision | Promise<Decision>;
-  /** Other origins whose pages may call the endpoint, with cookies. */
+  /** Other origins whose pages may call the endpoint, with cookies. `https://*.example.com` allows every subdomain. */
   origins?: readonly string[];
   /** Receives failures of the server. The caller sees only their code. Defaults to `console.error`. */
   onError?(error: unknown): void;
@@ -39,16 +40,14 @@ type Reply = [status: number, body: object];
 export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
   const { origins = [], onError = console.error } = options;
   if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
-  if (!Array.isArray(origins) || !origins.every((it) => URL.canParse(it)))
-    throw invalid("origins", "a list of URLs", origins);
-  const allowed = origins.map((it) => new URL(it).origin);
+  const isAllowed = originMatcher(origins);
   const served: Served = new Map();
   return async (request) => {
     const origin = request.headers.get("origin") ?? "";
     const headers = {
       "cache-control": "no-store",
       vary: "origin",
-      ...(allowed.includes(origin) && {
+      ...(isAllowed(origin) && {
         "access-control-allow-origin": origin,
         "access-control-allow-credentials": "true",
         "access-control-allow-headers": "authorization, content-type",

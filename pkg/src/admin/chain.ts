@@ -4,7 +4,7 @@ import { MAX_BROKER_STATE_BYTES, readBrokerState } from "../cbqs/chain-reader.js
 import { toHex, toId } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import type { RemudaError } from "../common/error.js";
-import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
+import { bearer, isRedirect, jsonObject, readBounded, secureUrl } from "../common/http.js";
 import { adminError } from "./error.js";
 import { sha256Hex } from "./keys.js";
 import type { Platform } from "./platform.js";
@@ -24,7 +24,7 @@ export type Submit = (
 
 /** How `remuda/admin` reaches a provider or chain node, and which provider it accepts. */
 export interface ChainOptions {
-  /** The public base URL of the provider or chain node. Clients are sent to it too. */
+  /** The base URL of the provider or chain node. Clients are sent to it too, unless the provider has a `--url`. */
   node: string | URL;
   /** The operator token of a self-hosted provider. */
   token?: string | undefined;
@@ -44,12 +44,16 @@ interface Registry {
   providerKey: string;
 }
 
+const endpointPath = ({ stream }: BrokerState): string => `/streams/${stream.streamId}/cbqs`;
+
 export class Chain {
   readonly node: string;
   /** How far the clock of Remuda's provider was behind ours at the last chain read. Zero for a small difference. */
   providerLagMs = 0;
   readonly #options: ChainOptions;
   #context: string | undefined;
+  /** The provider's `--url` at the last chain read. It is unsigned, and chooses only where clients connect. */
+  #publicUrl: string | null = null;
   /** Pinned by the caller, or else by the first read. */
   #providerKey: string | undefined;
 
@@ -144,9 +148,20 @@ export class Chain {
     throw this.#refusal(status, body);
   }
 
-  /** A chain record names only TLS endpoints. A provider on plain loopback serves the same path without TLS. */
-  plainEndpoint({ provider }: BrokerState): string | undefined {
-    const registered = provider.endpoints.find(({ transport }) => transport === "long-poll");
+  /** Where other machines reach the stream. Call it after a chain read. */
+  publicAddress(state: BrokerState): { node: string; endpoint: string | undefined } {
+    if (!this.#publicUrl) return { node: this.node, endpoint: this.ownEndpoint(state) };
+    const node = secureUrl(this.#publicUrl, "the provider's --url").href.replace(/\/+$/, "");
+    return { node, endpoint: node.startsWith("http:") ? node + endpointPath(state) : undefined };
+  }
+
+  /**
+   * The endpoint for this process, if the registered one does not serve it.
+   * A chain record names only public TLS endpoints. A provider on plain loopback serves the same path without TLS.
+   */
+  ownEndpoint(state: BrokerState): string | undefined {
+    if (this.#publicUrl) return this.node + endpointPath(state);
+    const registered = state.provider.endpoints.find(({ transport }) => transport === "long-poll");
     return registered && this.node.startsWith("http:")
       ? new URL(new URL(registered.uri).pathname, this.node).href
       : undefined;
@@ -183,8 +198,13 @@ export class Chain {
       signal: AbortSignal.timeout(timeoutMs),
     }).catch(unreachable);
     const providerMs = Number(response.headers.get("remuda-time"));
-    if (providerMs > 0) this.providerLagMs = Date.now() - providerMs > NOTABLE_LAG_MS ? Date.now() - providerMs : 0;
+    if (providerMs > 0) {
+      this.providerLagMs = Date.now() - providerMs > NOTABLE_LAG_MS ? Date.now() - providerMs : 0;
+      this.#publicUrl = response.headers.get("remuda-url");
+    }
     const body = (await readBounded(response, maxBytes).catch(unreachable)) ?? unreachable("the answer is too large");
+    if (isRedirect(response))
+      unreachable("it redirects, perhaps to a sign-in page; use an address that reaches the provider directly");
     return { status: response.status, body };
   }
 

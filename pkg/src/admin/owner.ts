@@ -245,7 +245,7 @@ export class Owner {
       const isLocked = !isOwner && !follower && (await this.state.load()).migration;
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, isOwner);
     };
-    const endpoint = chain.plainEndpoint(state);
+    const endpoint = chain.ownEndpoint(state);
     const own = await this.state.load();
     const { authors } = own;
     // A client waits while the provider lacks its newest key. A rotation or a recovery must work on a restored provider.

@@ -6,7 +6,7 @@ import { invalid, toUrl } from "./arguments.js";
 import { concatenate } from "./concatenate.js";
 
 export function isLoopback(hostname: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
+  return /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
 }
 
 /** Accepts HTTPS anywhere, and plain HTTP on this machine only. */
@@ -15,6 +15,11 @@ export function secureUrl(value: string | URL, name: string): URL {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.protocol === "https:" || (url?.protocol === "http:" && isLoopback(url.hostname))) return url;
   throw invalid(name, "an https:// URL, or an http:// URL on localhost", text);
+}
+
+/** For the answer to a request with `redirect: "manual"`. A browser hides its status and its target. */
+export function isRedirect({ type, status }: Response): boolean {
+  return type === "opaqueredirect" || (status > 300 && status < 400);
 }
 
 export function bearer(token: string | null | undefined): Record<string, string> {
