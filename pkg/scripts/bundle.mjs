@@ -5,6 +5,7 @@ import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
+import { writeCommonJs } from "./commonjs.mjs";
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
@@ -17,7 +18,7 @@ async function bundle(path, postBanner = "") {
 /** Returns a WebAssembly file as gzipped base64. A server's compression cannot find the repeats in plain base64. */
 const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9, memLevel: 9 }).toString("base64");
 
-/** @type {(file: string, parts: Record<string, string>) => void} */
+/** @type {(file: string, parts: Record<string, unknown>) => void} */
 function embed(file, parts) {
   const lines = Object.entries(parts).map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};\n`);
   writeFileSync(at(`generated/inline/${file}`), lines.join(""));
@@ -43,4 +44,7 @@ embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });
 const external = ["bufferutil", "utf-8-validate"];
 const thread = await rolldown({ input: at("dist/client/node-thread.js"), platform: "node", external, logLevel: "warn" });
 const { output } = await thread.generate({ format: "cjs", minify: true, codeSplitting: false });
-embed("node.js", { ADMIN_WASM: packed("admin/remuda_admin"), THREAD: output[0].code });
+const MODULES = Object.fromEntries(["admin", "feeds", "verifier"].map((name) => [name, packed(`${name}/remuda_${name}`)]));
+embed("node.js", { MODULES, THREAD: output[0].code });
+
+await writeCommonJs(at("dist"));

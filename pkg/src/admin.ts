@@ -10,11 +10,8 @@ import * as client from "./index.js";
 export * from "./admin/exports.js";
 
 const use = lazily(async () => {
-  await wasm.default({
-    module_or_path: await compileWasm(
-      "admin",
-      () => new URL("../generated/admin/remuda_admin_bg.wasm", import.meta.url),
-    ),
+  wasm.initSync({
+    module: await compileWasm("admin", () => new URL("../generated/admin/remuda_admin_bg.wasm", import.meta.url)),
   });
   return wasm;
 }, RemudaError.from);

@@ -1,72 +1,58 @@
-// Deploys an access endpoint without node_modules/remuda, then admits and removes a member through it.
+// Runs one server as CommonJS, and as bundles that are deployed without node_modules. Its state is in PostgreSQL.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { generateKeyPairSync, randomBytes } from "node:crypto";
-import { once } from "node:events";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
+import { freePort, Shell } from "./guide-runner.mjs";
+import { withPostgres } from "./postgres.mjs";
 
 /** @typedef {(name: string, args: string[]) => Promise<void>} Tool */
 
-/** @type {(folder: string, tool: Tool) => Promise<void>} */
-export async function bundledServer(folder, tool) {
-  await tool("esbuild", ["standalone/plain.js", "--bundle", "--platform=node", "--outfile=standalone/dist/server.cjs"]);
-  await deploy(join(folder, "standalone/dist"), "server.cjs");
-}
+const ESBUILD = ["server/main.cjs", "--bundle", "--platform=node"];
+/** An ES module has no `require`, which pg needs for Node's own modules. */
+const BANNER = '--banner:js=const require = (await import("node:module")).createRequire(import.meta.url);';
+/** The command that writes each bundle into a folder. @type {Record<string, (out: string) => [string, string[]]>} */
+const BUNDLES = {
+  "esbuild.cjs": (out) => ["esbuild", [...ESBUILD, `--outfile=${out}/esbuild.cjs`]],
+  "esbuild.mjs": (out) => ["esbuild", [...ESBUILD, "--format=esm", BANNER, `--outfile=${out}/esbuild.mjs`]],
+  "main.js": (out) => ["webpack", ["./server/main.cjs", "--target=node", "--mode=none", `--output-path=${out}`]],
+};
 
-/** @type {(folder: string, tool: Tool) => Promise<void>} */
-export async function standaloneServer(folder, tool) {
-  await tool("next", ["build", "standalone"]);
-  await deploy(join(folder, "standalone/.next/standalone"), "standalone/server.js");
-}
-
-/** @type {(built: string, main: string) => Promise<void>} */
-async function deploy(built, main) {
+/** @type {(folder: string, tool: Tool, auditFile: string) => Promise<void>} */
+export async function bundledServer(folder, tool, auditFile) {
   const cwd = mkdtempSync(join(tmpdir(), "remuda-deployed-"));
-  cpSync(built, cwd, { recursive: true, verbatimSymlinks: true });
-  /** @type {import("node:child_process").ChildProcess[]} */
-  const children = [];
-  /** @type {(command: string[], env: object, ready: RegExp) => Promise<string>} */
-  const start = ([file, ...args], env, ready) =>
-    new Promise((resolve, reject) => {
-      const child = spawn(file, args, { cwd, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "inherit"] });
-      children.push(
-        child.once("error", reject).once("exit", (code) => reject(new Error(`${file} ended with ${code}`))),
-      );
-      child.stdout.on("data", (text) => ready.test(text) && resolve(ready.exec(text)[0]));
-    });
+  const address = `127.0.0.1:${await freePort()}`;
+  const env = { REMUDA_URL: `http://${address}`, REMUDA_OPERATOR_TOKEN: randomUUID() };
+  const shell = new Shell(cwd, env);
+  /** @type {(main: string, STATE: string) => Promise<void>} */
+  const check = async (main, STATE) => {
+    const options = { cwd, env: { ...env, STATE }, timeout: 120_000 };
+    const printed = await promisify(execFile)(process.execPath, [main, auditFile], options);
+    assert.deepEqual({ main, ...printed }, { main, stdout: "Hello consistent client/access-denied\n", stderr: "" });
+  };
+  /** @type {(state: string) => Promise<void>} */
+  const checkBundles = async (state) => {
+    for (const [name, command] of Object.entries(BUNDLES)) {
+      await tool(...command(cwd));
+      await check(name, state);
+    }
+  };
+  const [pg, hidden] = [join(folder, "node_modules/pg"), join(folder, "node_modules/.pg")];
   try {
-    const [token, root, adminSeed, owner] = [32, 32, 32, 20].map((bytes) => randomBytes(bytes).toString("hex"));
-    const host = [process.env.REMUDA_DEV_PROVIDER, "host", "--data", "data", "--listen", "127.0.0.1:0"];
-    const node = await start(host, { REMUDA_OPERATOR_TOKEN: token, RUST_LOG: "warn" }, /http:\/\/[\d.:]+/);
-    const options = { node, token, keys: { root, adminSeed, owner }, name: "team", encrypted: true, state: "state" };
-    const port = await freePort();
-    await start(
-      [process.execPath, main],
-      { OWNER: JSON.stringify(options), HOSTNAME: "127.0.0.1", PORT: port },
-      /Ready/,
-    );
-    const [holderKey, memberKey] = ["ed25519", "x25519"].map((type) =>
-      generateKeyPairSync(type).publicKey.export({ format: "der", type: "spki" }).toString("hex", 12),
-    );
-    const init = { headers: { "content-type": "application/json" }, body: JSON.stringify({ holderKey, memberKey }) };
-    const statuses = [];
-    for (const method of ["POST", "DELETE", "POST"])
-      statuses.push((await fetch(`http://127.0.0.1:${port}/access`, { ...init, method })).status);
-    assert.deepEqual(statuses, [200, 204, 403]);
+    await shell.type(`"$REMUDA_DEV_PROVIDER" host --data data --listen ${address} &`);
+    await withPostgres(async (url) => {
+      await check(join(folder, "server/main.cjs"), url);
+      await checkBundles(url);
+    });
+    // pg is optional, so a server without it must still build.
+    renameSync(pg, hidden);
+    await checkBundles("state").finally(() => renameSync(hidden, pg));
+    await assert.rejects(check("esbuild.cjs", "postgres://app@127.0.0.1/app"), /admin\/state.*postgresStore/);
   } finally {
-    for (const child of children) child.kill("SIGKILL");
+    await shell.close();
     rmSync(cwd, { recursive: true, maxRetries: 5 });
   }
-}
-
-/** @returns {Promise<number>} */
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return port;
 }

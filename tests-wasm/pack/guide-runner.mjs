@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 const DONE = "[block done]\n";
 const PATIENCE_MS = 300_000;
@@ -91,8 +91,10 @@ export async function follow(markdown, cwd, { setUp, stopAfter, visit } = {}) {
   /** @type {{ commands: string, output?: string }[]} */
   const steps = [];
   for (const [, name, language, code] of page.matchAll(/^(?:`(\S+)`:\n\n)?```(\w*)\n(.*?)^```/gms)) {
-    if (name) writeFileSync(join(cwd, name), code);
-    else if (language === "sh") steps.push({ commands: code });
+    if (name) {
+      mkdirSync(dirname(join(cwd, name)), { recursive: true });
+      writeFileSync(join(cwd, name), code);
+    } else if (language === "sh") steps.push({ commands: code });
     else if (language === "text") steps.at(-1).output = code;
     else assert.fail(`This block is neither a named file, nor commands, nor their output:\n${code}`);
   }

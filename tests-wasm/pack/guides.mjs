@@ -1,7 +1,7 @@
 // Runs the guides of the manual from the tarballs, outside the checkout.
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,6 +11,7 @@ import { chromium } from "playwright-core";
 import { FULL, SHELL_OPTIONS } from "../support/machine.mjs";
 import { backupStory } from "./backup-story.mjs";
 import { follow } from "./guide-runner.mjs";
+import { withPostgres } from "./postgres.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
 const NODE_GUIDES = ["messages", "roles", "tenants", "files", "groups", "bot", "monitoring", "testing"];
@@ -122,4 +123,29 @@ export function pageGuide(name, ...tarballs) {
       await browser.close();
     }
   });
+}
+
+/**
+ * The guide to Next.js. Its output is moved out of the project before it starts, so that it finds no other files.
+ * @type {(...tarballs: string[]) => Promise<void>}
+ */
+export function nextGuide(...tarballs) {
+  return inEmptyFolder((root) =>
+    withPostgres(async (database) => {
+      const [cwd, deployed] = [join(root, "project"), join(root, "deployed")];
+      mkdirSync(cwd);
+      for (const tarball of tarballs) cpSync(tarball, join(cwd, basename(tarball)));
+      await follow(readPage(tarballs[0], "nextjs"), cwd, {
+        setUp: `export DATABASE_URL=${database} NEXT_TELEMETRY_DISABLED=1`,
+        stopAfter: 2,
+        async visit({ shell, next }) {
+          assert.doesNotMatch(shell.output, /Turbopack build encountered/);
+          renameSync(join(cwd, ".next/standalone"), deployed);
+          symlinkSync(deployed, join(cwd, ".next/standalone"));
+          await next();
+          await next();
+        },
+      });
+    }),
+  );
 }

@@ -10,9 +10,9 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
-import { bundledServer, standaloneServer } from "./bundled-server.mjs";
+import { bundledServer } from "./bundled-server.mjs";
 import { deploy } from "./deploy.mjs";
-import { nodeGuides, pageGuide } from "./guides.mjs";
+import { nextGuide, nodeGuides, pageGuide } from "./guides.mjs";
 import { init } from "./init.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
@@ -37,6 +37,7 @@ const projects = {
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),
   tiptap: () => pageGuide("tiptap", tarball),
   react: () => pageGuide("react", tarball),
+  nextjs: () => nextGuide(tarball, platformTarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
   types: () => tool("attw", [tarball, "--profile", "esm-only", "--exclude-entrypoints", ...wasmEntries()]),
@@ -103,8 +104,11 @@ const projects = {
     // Its pages begin with scripts inline.
     await inPage(join(folder, "next/out"), { policy: "script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; worker-src 'self'" });
   },
-  "bundled-server": () => bundledServer(folder, tool),
-  "next-standalone": () => standaloneServer(folder, tool),
+  "bundled-server": () => bundledServer(folder, tool, SAMPLE),
+  workerd: async () => {
+    await tool("esbuild", ["workerd/main.js", "--bundle", "--format=esm", "--conditions=workerd,worker,browser", "--outdir=workerd/dist"]);
+    await tool("workerd", ["test", "workerd/config.capnp"]);
+  },
   "service-worker": async () => {
     for (const name of ["index.html", "main.js", "worker.js"]) cpSync(join(folder, "service-worker", name), join(folder, name));
     cpSync(SAMPLE, join(folder, "sample.audit"));

@@ -12,8 +12,8 @@ declare module "*/generated/inline/kernels.js" {
 }
 
 declare module "*/generated/inline/node.js" {
-  /** The WebAssembly of `remuda/admin`, gzipped, in base64. */
-  export const ADMIN_WASM: string;
+  /** The WebAssembly of the other entries that servers use, by name, gzipped, in base64. */
+  export const MODULES: Record<string, string>;
   /** The thread of Node clients as one CommonJS script. */
   export const THREAD: string;
 }

@@ -5,6 +5,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
+import { CommonError } from "../common/common-error.js";
+import { refuseEdgeRuntime } from "../common/edge-runtime.js";
 
 export function packagePath(path: string): string {
   return join(fileURLToPath(import.meta.url), "../../..", path);
@@ -18,16 +20,23 @@ export function installedPath(path: string): string | null {
 
 /** `url` finds the copy that a server's bundler made. */
 export async function readWasm(module: string, url?: () => URL): Promise<WebAssembly.Module> {
+  refuseEdgeRuntime();
   const path = `generated/${module}/remuda_${module}_bg.wasm`;
   const installed = installedPath(path);
   const embedded = installed ? null : await embeddedWasm(module);
-  return WebAssembly.compile(
-    embedded ? gunzipSync(Buffer.from(embedded, "base64")) : await readFile(installed ?? url?.() ?? packagePath(path)),
-  );
+  if (embedded) return WebAssembly.compile(gunzipSync(Buffer.from(embedded, "base64")));
+  const read = async (): Promise<Uint8Array<ArrayBuffer>> => readFile(installed ?? url?.() ?? packagePath(path));
+  const bytes = await read().catch((thrown: unknown) => {
+    if (installed) throw thrown;
+    const details = `this bundle lacks ${path}; mark remuda as external, and install it beside the server`;
+    throw CommonError.client("client/wasm-missing", details, thrown);
+  });
+  return WebAssembly.compile(bytes);
 }
 
 /** A bundler follows these imports. */
-async function embeddedWasm(module: string): Promise<string | null> {
-  if (module === "admin") return (await import("../../generated/inline/node.js")).ADMIN_WASM;
-  return module === "client" ? (await import("../../generated/inline/parts.js")).WASM : null;
+async function embeddedWasm(module: string): Promise<string | undefined> {
+  if (module === "client") return (await import("../../generated/inline/parts.js")).WASM;
+  const modules: Record<string, string> = (await import("../../generated/inline/node.js")).MODULES;
+  return modules[module];
 }

@@ -1,6 +1,7 @@
 /** The page's side of the runtime. It calls one worker, and replaces it when it breaks or the page was suspended. */
 import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
+import { refuseEdgeRuntime } from "../common/edge-runtime.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { isDurable } from "../keys/user-store.js";
@@ -77,6 +78,7 @@ const PATIENT_CALLS = /^(read|replay|standing|boundary|(un)?subscribe|key|lane|l
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
+  refuseEdgeRuntime();
   if (typeof Worker === "undefined") throw RemudaError.client("client/no-worker");
   if (!globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
 }

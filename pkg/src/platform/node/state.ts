@@ -7,7 +7,7 @@ import { type PostgresPool, postgresStore } from "../../admin/postgres-store.js"
 import type { StateStore } from "../../admin/state.js";
 import { describe } from "../../common/common-error.js";
 import { type Connection, connectionsOf } from "../../node/postgres-url.js";
-import { requireBases, requireFrom } from "../../node/require.js";
+import { requireBases, requireFrom, resolveFrom } from "../../node/require.js";
 
 type Store = Required<Omit<StateStore, "set">>;
 
@@ -26,15 +26,27 @@ const stores = new Map<string, Store>();
 
 export function stateStore(location: string): Store {
   if (!/^postgres(ql)?:\/\//i.test(location)) return folderStore(location);
-  const store = stores.get(location) ?? postgresStore(openPool(location));
+  const store = stores.get(location) ?? postgresStore(lazyPool(parseUrl(location)));
   stores.set(location, store);
   return store;
 }
 
+function lazyPool(connections: Connection[]): PostgresPool {
+  let pool: PostgresPool | undefined;
+  return {
+    async query(text, values) {
+      if (!pool) {
+        const driver = await loadDriver();
+        pool ??= openPool(driver, connections);
+      }
+      return pool.query(text, values);
+    },
+  };
+}
+
 /** Each statement goes to the first host that accepts writes, by the first way that `sslmode` permits. */
-function openPool(url: string): PostgresPool {
-  const { Pool } = loadDriver();
-  const ways = parseUrl(url).map((connection) => {
+function openPool({ Pool }: Driver, connections: Connection[]): PostgresPool {
+  const ways = connections.map((connection) => {
     const pool = new Pool({ ...connection, allowExitOnIdle: true, query_timeout: 30_000 });
     // Without a listener, a database restart would end the process. The pool replaces the connection.
     pool.on("error", ({ message }: Error) => process.emitWarning(`An idle PostgreSQL connection ended: ${message}`));
@@ -89,14 +101,17 @@ function parseUrl(url: string): Connection[] {
   }
 }
 
-function loadDriver(): Driver {
-  let cause: unknown;
+/** An installed driver comes first, because some bundlers break this CommonJS package. */
+async function loadDriver(): Promise<Driver> {
   for (const base of requireBases()) {
-    try {
-      return requireFrom(base)("pg") as Driver;
-    } catch (thrown) {
-      cause ??= thrown;
-    }
+    const path = resolveFrom(base, "pg");
+    if (path) return requireFrom(base)(path) as Driver;
   }
-  throw adminError("admin/state", "a postgres:// URL needs the package pg; run `npm install pg`", cause);
+  try {
+    // A bundler follows this import, and lets it fail inside `try`.
+    return ((await import(/* turbopackOptional: true */ "pg" as string)) as { default: Driver }).default;
+  } catch (cause) {
+    const fix = "run `npm install pg`, or in a bundle that lacks it pass `postgresStore(new pg.Pool(…))` as `state`";
+    throw new Error(`a postgres:// URL needs the package pg; ${fix} (${describe(cause)})`, { cause });
+  }
 }
