@@ -12,6 +12,7 @@ const stream = await createStream({
   name: "team",
   encrypted: true,
   authors: true,
+  config: { retentionMs: Infinity },
 });
 
 // Replace these one-run tokens with your application's own sign-in.
