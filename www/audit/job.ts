@@ -1,5 +1,6 @@
 /** The page's side of the worker: one worker for each file, ended with it. */
 import type { Answer, Calls, Name, Progress } from "./protocol.js";
+import { spawn } from "./spawn.js";
 
 export class JobFailure extends Error {
   constructor(
@@ -17,7 +18,7 @@ interface Waiting {
 }
 
 export class Job {
-  readonly #worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+  readonly #worker = spawn();
   readonly #waiting = new Map<number, Waiting>();
   #last = 0;
   #hasEnded = false;

@@ -16,7 +16,13 @@ pub const PAGES: &str = "www/dist";
 pub fn build_package(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<NodeTools> {
     artefacts::build(workspace, setup, modules)?;
     let node = setup.node()?;
-    npm_build(workspace, &node, "pkg", &["pkg"])?;
+    // The package holds the auditor, which is made of the pages' sources.
+    npm_build(
+        workspace,
+        &node,
+        "pkg",
+        &["pkg", "www/audit", "www/audit.html", "www/lanes", "www/public", "www/shared"],
+    )?;
     Ok(node)
 }
 

@@ -1,0 +1,97 @@
+/** The auditor's page: takes files and pasted objects, and shows one result at a time. */
+import { decodeFile, HEADLINES, verifyReceipt } from "remuda/verify";
+import { byTestId, say } from "../shared/dom.js";
+import { AuditView, type Opened } from "./audit-view.js";
+import { onFiles } from "./files.js";
+import { button, field, onSubmit, setUpForms, trustRoot } from "./forms.js";
+import { notice, reason } from "./notice.js";
+import { drawPasted } from "./pasted.js";
+import { drawStory, drawVerdict } from "./verdict.js";
+import { counted } from "./words.js";
+
+/** What is shown or being checked. `repeat` checks it again under a changed trust root. */
+let current: { cancel(): void; repeat(): Promise<void> } | null = null;
+
+const again = (): HTMLElement =>
+  button("again", "Check something else", () => {
+    begin(null);
+    byTestId("file").focus();
+  });
+
+function begin(next: typeof current): void {
+  current?.cancel();
+  current = next;
+  notice(null);
+  showStart();
+}
+
+function showStart(): void {
+  byTestId("open").hidden = false;
+  byTestId("progress").hidden = true;
+  byTestId("result").hidden = true;
+  delete byTestId("result").dataset.state;
+  for (const id of ["story", "side", "jump"]) byTestId(id).replaceChildren();
+}
+
+export async function open(opened: Opened): Promise<void> {
+  if (opened.files.length === 0) return showEmpty(opened);
+  const view = new AuditView(opened);
+  const task = { cancel: () => view.job.cancel(), repeat: () => open(opened) };
+  begin(task);
+  byTestId("open").hidden = true;
+  try {
+    await view.run(trustRoot(), again());
+  } catch (thrown) {
+    if (current !== task) return;
+    showStart();
+    const isCancelled = thrown instanceof DOMException && thrown.name === "AbortError";
+    notice(
+      isCancelled ? `Cancelled: ${view.name} was not audited.` : `Could not audit ${view.name}: ${reason(thrown)}`,
+    );
+  }
+}
+
+function showEmpty({ fault }: Opened): void {
+  begin(null);
+  const words = fault ?? {
+    tone: "wait",
+    title: HEADLINES["nothing-verified"],
+    lead: "No signed object was recorded. Record for longer, or while someone writes to the stream.",
+  };
+  drawVerdict({
+    ...words,
+    name: "Empty recording",
+    data: { result: fault ? "violations" : "nothing-verified" },
+    actions: [again()],
+  });
+  drawStory([], []);
+}
+
+async function checkPasted(): Promise<void> {
+  const text = field("paste-text") ?? "";
+  const blob = new Blob([text]);
+  if ((await decodeFile(blob)).format !== "unknown") return open({ files: [{ name: "Pasted file", blob }] });
+  const end = new AbortController();
+  begin({ cancel: () => end.abort(), repeat: checkPasted });
+  try {
+    const trust = { ...trustRoot(), applicationKey: field("trust-application") };
+    drawPasted(await verifyReceipt(text, trust, { signal: end.signal }), again());
+  } catch (thrown) {
+    if (!end.signal.aborted) notice(`Could not check the text: ${reason(thrown)}`);
+  }
+}
+
+setUpForms();
+onSubmit("paste", checkPasted);
+onSubmit("trust-form", () => {
+  const set = ["key", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
+  say(byTestId("trust-state"), set.join(", ") || "not set");
+  byTestId<HTMLDetailsElement>("trust").open = false;
+  void current?.repeat();
+});
+onFiles((files, skipped) => {
+  void open({ files });
+  if (skipped.length > 0)
+    notice(`Skipped ${counted(skipped.length, "file")} of another kind: ${skipped.slice(0, 10).join(", ")}`);
+});
+byTestId("cancel").addEventListener("click", () => current?.cancel());
