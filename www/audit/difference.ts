@@ -1,29 +1,21 @@
 /** Where two signed statements of one kind differ: field by field, in the names of the specification. */
 import type { Description } from "remuda/inspect";
 import { digest, element } from "../shared/dom.js";
+import { fieldsOf } from "./fields.js";
 
 export interface Difference {
   field: string;
   values: [string, string];
 }
 
-const FIELD = /^ *(\w+): (.*?),?$/;
-
-/** The fields that differ; null where the two are not of one kind, or not shaped alike. */
+/** The fields that differ; null where the two are not of one kind. */
 export function differences(a: string, b: string): Difference[] | null {
-  const [left, right] = [a.split("\n"), b.split("\n")];
-  if (left[0] !== right[0] || left.length !== right.length) return null;
-  let field = "";
-  const found: Difference[] = [];
-  for (const [index, line] of left.entries()) {
-    const other = right[index]!;
-    const named = FIELD.exec(line);
-    if (named) field = named[1]!;
-    if (line === other) continue;
-    const value = (text: string) => FIELD.exec(text)?.[2] ?? text.trim().replace(/,$/, "");
-    found.push({ field, values: [value(line), value(other)] });
-  }
-  return found;
+  if (a.split("\n", 1)[0] !== b.split("\n", 1)[0]) return null;
+  const byPath = (text: string) => new Map(fieldsOf(text).map(({ path, value }) => [path.join("."), value]));
+  const [left, right] = [byPath(a), byPath(b)];
+  return [...new Set([...left.keys(), ...right.keys()])]
+    .map((field): Difference => ({ field, values: [left.get(field) ?? "none", right.get(field) ?? "none"] }))
+    .filter(({ values }) => values[0] !== values[1]);
 }
 
 /** Those of the first two objects, one of each item, that are of one kind and not one and the same. */

@@ -1,6 +1,7 @@
 /** One item: where it is, what it says field by field, and its bytes beside that. */
 import type { Child } from "../shared/dom.js";
 import { element } from "../shared/dom.js";
+import { fieldLines } from "./fields.js";
 import type { ShownItem } from "./protocol.js";
 import { KINDS, size } from "./words.js";
 
@@ -19,11 +20,6 @@ export function hexRows(bytes: Uint8Array, from: number, rows: number): string {
     lines.push(`${(from + at).toString(16).padStart(8, "0")}  ${halves.join("  ").padEnd(BYTES_PER_ROW * 3)}  ${text}`);
   }
   return lines.join("\n");
-}
-
-/** Nested fields, indented by as little as still shows what is in what. */
-function narrow(text: string): string {
-  return text.replace(/^ +/gm, (indent) => indent.slice(indent.length / 2));
 }
 
 /** A block of text that scrolls, also by the keyboard. */
@@ -56,7 +52,7 @@ export function itemView({ row, bytes, described }: ShownItem): HTMLElement {
     element(
       "div",
       { class: "beside" },
-      element("div", {}, element("h4", {}, "What it says"), scrolled(`Fields of item ${row.item}`, narrow(described?.text ?? "It cannot be read."))),
+      element("div", {}, element("h4", {}, "What it says"), scrolled(`Fields of item ${row.item}`, described ? fieldLines(described.text) : "It cannot be read.")),
       element("div", {}, element("h4", {}, `Its bytes${cut}`), dump, more),
     ),
   );

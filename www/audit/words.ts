@@ -22,6 +22,7 @@ export function records({ assurance, records: all }: AuditReport): { proven: num
 
 export const TONES: Record<AuditResult, Tone> = { verified: "good", incomplete: "wait", unconfirmed: "wait", "nothing-verified": "wait", violations: "bad" };
 
+export const ATTRIBUTED = "Only the provider could have signed this, and anybody can check it.";
 export const UNATTRIBUTED = "The provider, or anyone who held this file, could have caused this.";
 
 type Trusted = Pick<AuditAssessment, "trust"> | undefined;
@@ -39,7 +40,7 @@ const signer = (report: Trusted): string => (report?.trust.confirmed_by.length ?
 
 export const signedBy = (report: Trusted): string =>
   report?.trust.confirmed_by.length
-    ? "Only the provider could have signed this, and anybody can check it."
+    ? ATTRIBUTED
     : "Only the holder of the file’s key could have signed this. Nothing confirms that it is your provider’s key.";
 
 export const findingWords = ({ code, rule, detail }: AuditFinding): string => plain(rule === "trust root" ? "" : code, detail);
@@ -119,6 +120,22 @@ const PLAIN: Record<string, string> = {
   "protocol/coverage-missing": "A lane has no proof in a checkpoint.",
   "protocol/transition-mid-batch": "A restart came while records still waited for their checkpoint.",
   "protocol/anchor-missing": "The provider said that a position is gone, and showed no signed floor for it.",
+  "protocol/coverage-extraneous": "A checkpoint came with a proof for a lane that was not asked for.",
+  "protocol/coverage-order": "The lane proofs of a checkpoint are out of order.",
+  "protocol/credit-exceeded": "More records came than the reader had asked for.",
+  "protocol/stale-lineage": "Something from before a restart came after that restart.",
+  "protocol/watermark-anchor": "A subscription’s starting point contradicts its own checkpoint.",
+  "verify/anchor-scope": "A signed retention floor is for another lane, group or epoch than the one asked for.",
+  "verify/delivery-lifecycle": "A record in a group changed to a state that cannot follow its previous one.",
+  "verify/derived-id": "The id of a lane, delivery or lease is not the one that its contents give.",
+  "verify/envelope-root": "The keys that were delivered are not those that the receipt was signed for.",
+  "verify/final-append-receipt": "A checkpoint names another last record than the one that was served.",
+  "verify/group-lifecycle": "A group changed before it was created or after it was deleted, or was created twice.",
+  "verify/holder": "A lease was issued to another reader.",
+  "verify/queue-sequence": "A record’s place in a group’s queue changed, or was given twice.",
+  "verify/result-binding": "An answer does not describe the request that it answers.",
+  "verify/served-at-mismatch": "An object names two different chains.",
+  "verify/snapshot-receipt-binding": "The snapshot’s receipt is for another chain or stream.",
   "verify/signature": "A signature was not made by the key that it should be of.",
   "verify/key-unresolved": "The file has no chain read that says which key signed this.",
   "verify/chain-inconsistent": "Two chain reads in the file contradict each other.",
@@ -181,8 +198,17 @@ const SECTIONS: Record<string, string> = {
   "bps contradiction": "SWIP-74: client rules",
 };
 
+/** For the rarer codes, whose own meanings use the protocol's field names. */
+const BY_FAMILY: Record<string, string> = {
+  decode: "An object is malformed.",
+  protocol: "Something was sent that the protocol does not allow at that point.",
+  verify: "An object does not match what was signed.",
+  evidence: "Two signed objects contradict each other.",
+};
+
 export function plain(code: string, detail = ""): string {
-  return PLAIN[code] ?? (detail === "" ? "A rule of the protocol is broken." : `${detail.charAt(0).toUpperCase()}${detail.slice(1)}.`);
+  const general = /[_A-Z]/.test(detail) ? BY_FAMILY[code.split("/")[0]!] : undefined;
+  return PLAIN[code] ?? general ?? (detail === "" ? "A rule of the protocol is broken." : `${detail.charAt(0).toUpperCase()}${detail.slice(1)}.`);
 }
 
 export const ruleOf = (code: string): string => SECTIONS[code] ?? "–";

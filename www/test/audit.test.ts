@@ -81,6 +81,7 @@ describe("the verdict in words", () => {
 
   test("has a sentence for a code that it does not know", () => {
     expect(plain("verify/new", "something is odd")).toBe("Something is odd.");
+    expect(plain("decode/new", "lane_id is zero")).toBe("An object is malformed.");
     expect(plain("verify/new")).toBe("A rule of the protocol is broken.");
   });
 });

@@ -97,7 +97,8 @@ test("a finding has its item's bytes beside what they say, and what came later i
   await expect(finding).toHaveAttribute("data-code", "verify/lane-count");
   const shown = finding.getByTestId("shown-item");
   await expect(shown).toHaveAttribute("data-item", (await finding.getAttribute("data-item"))!);
-  await expect(shown).toContainText("CheckpointFrame");
+  await expect(shown).toContainText("last sequence: ");
+  await expect(shown.getByRole("region", { name: /Fields of item/ })).not.toContainText(/[{}()]|None/);
   await expect(shown.getByRole("region", { name: /Bytes of item/ })).toContainText(/^[0-9a-f]{8} {2}02 00 00/);
   await expect(part(page, "timeline")).toContainText("perhaps not judged");
   await expect(part(page, "map"), "the map is of the batch that fails").toHaveAttribute("data-item", (await finding.getAttribute("data-item"))!);
