@@ -11,9 +11,14 @@ const MAX_RECORDING_BYTES = 256 << 20;
 const LIES = /^(verify|protocol|evidence)\/(?!key-unresolved|challenge-expired)/;
 
 /** Adds the subscription's stored items up to `end` to `coverage`. */
-async function count(subscription: Subscription, end: bigint, pages: Set<string>, coverage: Coverage): Promise<void> {
+async function count(
+  subscription: Subscription,
+  end: bigint,
+  request: AuditRequest,
+  coverage: Coverage,
+): Promise<void> {
   if (end === 0n) return;
-  const edited = new Set<string>();
+  const [pages, empty, edited] = [new Set(request.pages), new Set(request.emptyPages), new Set<string>()];
   for await (const item of subscription) {
     if (item.kind === "gap" && item.assurance === "none")
       coverage.shortfall ??= "The provider skipped records without signing that they had expired.";
@@ -21,6 +26,7 @@ async function count(subscription: Subscription, end: bigint, pages: Set<string>
     if ("lane" in item && item.record === "application" && pages.has(item.lane)) {
       coverage.edits++;
       coverage.editedPages = edited.add(item.lane).size;
+      if (empty.delete(item.lane)) coverage.emptyPages--;
       coverage.sinceMs ??= Number(item.createdAtMs);
     }
     if (item.item >= end) return;
@@ -30,8 +36,8 @@ async function count(subscription: Subscription, end: bigint, pages: Set<string>
 async function record(remuda: Remuda, request: AuditRequest, signal: AbortSignal): Promise<Opened> {
   const { checkpointExchange } = await import("remuda/monitor");
   const exchange = checkpointExchange(remuda);
-  const pages = new Set(request.pages);
-  const coverage: Coverage = { pages: pages.size, editedPages: 0, edits: 0, hasExpired: false };
+  const [pages, emptyPages] = [request.pages.length, request.emptyPages.length];
+  const coverage: Coverage = { pages, emptyPages, editedPages: 0, edits: 0, hasExpired: false };
   const failed = new AbortController();
   let fault: VerdictWords | undefined;
   remuda.addEventListener("failure", ({ detail: { failure } }) => {
@@ -49,7 +55,7 @@ async function record(remuda: Remuda, request: AuditRequest, signal: AbortSignal
   try {
     if (!(await subscription.caughtUp({ signal: AbortSignal.any([signal, failed.signal]) })))
       coverage.shortfall = "The provider does not say where its history ends.";
-    await count(subscription, (await subscription.boundary())?.lastItem ?? 0n, pages, coverage);
+    await count(subscription, (await subscription.boundary())?.lastItem ?? 0n, request, coverage);
   } catch (thrown) {
     coverage.shortfall = signal.aborted ? "It was stopped before the end." : `It ended early: ${reason(thrown)}`;
   }

@@ -6,7 +6,9 @@ export interface Coverage {
   pages: number;
   /** The pages that have a record in the recording. */
   editedPages: number;
-  /** The records of those pages. */
+  /** The pages that have neither a record nor any text. */
+  emptyPages: number;
+  /** The records of the edited pages. */
   edits: number;
   /** The time of the oldest of them, by the provider's clock. */
   sinceMs?: number;
@@ -19,6 +21,21 @@ export interface Coverage {
 
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
+/** Says why the other pages have no record. */
+function otherPages({ pages, editedPages, emptyPages, hasExpired }: Coverage): string {
+  const unaudited = pages - editedPages - emptyPages;
+  const cause = hasExpired
+    ? "The text is older than the retained history, or its author has not sent it yet."
+    : "The provider served no edit there. The author may not have sent the text yet.";
+  return [
+    emptyPages > 0 &&
+      `${counted(emptyPages, "other page has", "other pages have")} no text, so there is nothing to audit.`,
+    unaudited > 0 && `${counted(unaudited, "other page is", "other pages are")} not audited. ${cause}`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
 /** `isServerKey` is false if the person has replaced the trust root that the wiki server named. */
 export function wikiVerdict(words: VerdictWords, coverage: Coverage, isServerKey: boolean): VerdictWords {
   const { pages, editedPages, edits, sinceMs, hasExpired, matchesWiki, shortfall } = coverage;
@@ -30,6 +47,7 @@ export function wikiVerdict(words: VerdictWords, coverage: Coverage, isServerKey
         edits > 0
           ? `This audit covers the history that the provider retains: ${counted(edits, "record")} of edits to ${share}${since}.`
           : "The history that the provider retains has no edit to a page.",
+        edits > 0 && otherPages(coverage),
         hasExpired &&
           "Older records have expired. Their text rests on members’ snapshots, which this audit does not cover.",
         matchesWiki && "It is the same history that your wiki has verified.",

@@ -11,6 +11,8 @@ export interface AuditRequest {
   context: string;
   /** The lanes of the wiki's pages. */
   pages: string[];
+  /** The lanes of those that have no text. */
+  emptyPages: string[];
   /** The newest checkpoint that the wiki has verified, as a code for `checkpointExchange`. */
   checkpoint: string | null;
 }

@@ -3,11 +3,17 @@ import { expect, it } from "vitest";
 import { type Coverage, wikiVerdict } from "../audit/wiki-verdict.js";
 
 const GOOD = { tone: "good", title: "Verified", lead: "" } as const;
-const COVERAGE: Coverage = { pages: 5, editedPages: 2, edits: 9, sinceMs: 0, hasExpired: false };
+const COVERAGE: Coverage = { pages: 5, emptyPages: 1, editedPages: 2, edits: 9, sinceMs: 0, hasExpired: false };
 
 it.each([
   [{}, "good", "2 of 5 pages is verified", "9 records of edits"],
   [{ hasExpired: true }, "good", "retained history", "Older records have expired"],
+  [
+    {},
+    "good",
+    "2 of 5 pages",
+    "1 other page has no text, so there is nothing to audit. 2 other pages are not audited.",
+  ],
   [{ edits: 0, editedPages: 0 }, "wait", "No page was audited", "no edit to a page"],
   [{ shortfall: "It was stopped." }, "wait", "incomplete", "only a part"],
 ])("with %j it is %s", (change, tone, title, lead) => {

@@ -6,7 +6,7 @@ import type { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
 import { plain } from "../audit/words.js";
 import { byTestId, digest, element, facts, say } from "../shared/dom.js";
-import { isDismissed, showAlarm } from "./alarm.js";
+import { Alarm } from "./alarm.js";
 import { auditWiki } from "./audit.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
@@ -30,19 +30,19 @@ const NEW_PAGE_STALL_MS = 60_000 + STALL_MS;
 const CAUGHT: SaveState = {
   tone: "bad",
   label: "Check failed",
-  detail: "The provider contradicted its own signature.",
+  detail: "Something that the provider sent failed verification.",
 };
 
 export interface Shown {
   provider: RemudaProvider;
   editor: Editor;
+  isMissing: boolean;
 }
 
 export class Assurance {
   #shown: Shown | null = null;
   #remuda: Remuda | null = null;
   #isCaught = false;
-  #hasEvidence = false;
   #isMarking = false;
   #isDue = false;
   #verified = 0;
@@ -53,8 +53,10 @@ export class Assurance {
   #markTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #sheet = byTestId("assurance");
   readonly #badge = byTestId("badge");
+  readonly #alarm: Alarm;
 
   constructor(private readonly workspace: Workspace) {
+    this.#alarm = new Alarm(workspace.membership.remembered);
     this.#badge.addEventListener("click", () => {
       this.#toggle(this.#sheet.hidden);
       byTestId("confirm").focus();
@@ -79,13 +81,7 @@ export class Assurance {
     this.#remuda = remuda;
     remuda.addEventListener("status", this.#update);
     remuda.addEventListener("failure", ({ detail }) => this.#failed(detail.failure));
-    remuda.evidence().then(
-      (kept) => {
-        const earlier = kept.find(({ atMs }) => !isDismissed(atMs));
-        if (earlier && !this.#isCaught) showAlarm(earlier.code, plain(earlier.code, earlier.meaning), earlier.evidence);
-      },
-      (thrown) => console.warn("The stored evidence was not read.", thrown),
-    );
+    this.#alarm.restore(remuda).catch((thrown: unknown) => console.warn("The stored evidence was not read.", thrown));
     const exchange = checkpointExchange(remuda, {
       state: { get: (key) => localStorage.getItem(key), set: (key, value) => localStorage.setItem(key, value) },
     });
@@ -93,7 +89,9 @@ export class Assurance {
       console.warn("A checkpoint was not kept for comparison.", detail),
     );
     const compared = ({ evidence, code, message }: Comparison): void => {
-      if (evidence && code) this.#caught(code, message, evidence);
+      if (!evidence || !code) return;
+      this.#caught();
+      this.#alarm.addConflict({ code, explanation: message, atMs: Date.now(), evidence });
     };
     exchange.addEventListener("comparison", ({ detail }) => compared(detail));
     const compare = (): Promise<void> => openCompare(exchange, compared);
@@ -104,6 +102,7 @@ export class Assurance {
         action("Audit this wiki", { class: "plain", "data-testid": "audit" }, audit),
       );
     }
+    byTestId("confirm").parentElement?.append(this.#alarm.reopen);
     this.#update();
   }
 
@@ -112,15 +111,15 @@ export class Assurance {
     this.#update();
   }
 
-  #failed({ code, meaning, evidence }: Failure): void {
-    const isNews = evidence ? !this.#hasEvidence : !this.#isCaught;
-    if (PROVIDER_FAULTS.test(code) && isNews) this.#caught(code, plain(code, meaning), evidence);
+  #failed({ code, meaning, evidence, atMs }: Failure): void {
+    if (!PROVIDER_FAULTS.test(code)) return;
+    this.#caught();
+    this.#alarm.add({ code, explanation: plain(code, meaning), atMs, evidence });
   }
 
   /** The badge stays red until the tab is reloaded. */
-  #caught(code: string, explanation: string, evidence?: Uint8Array): void {
-    [this.#isCaught, this.#hasEvidence] = [true, Boolean(evidence)];
-    showAlarm(code, explanation, evidence);
+  #caught(): void {
+    this.#isCaught = true;
     this.#update();
   }
 
@@ -157,6 +156,7 @@ export class Assurance {
       isRemoved: membership.isRemoved,
       refusal: membership.refusal,
       isReader: membership.me.role === "reader",
+      isMissing: this.#shown?.isMissing ?? false,
       halted: status?.halted?.meaning ?? null,
       isStalled:
         this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > (areNew ? NEW_PAGE_STALL_MS : STALL_MS),

@@ -3,14 +3,13 @@ import type { CheckpointExchange } from "remuda/monitor";
 import { openAuditor } from "../shared/audit-request.js";
 import type { Workspace } from "./workspace.js";
 
-export async function auditWiki(
-  { membership: { service }, catalog }: Workspace,
-  exchange: CheckpointExchange,
-): Promise<void> {
+export async function auditWiki(workspace: Workspace, exchange: CheckpointExchange): Promise<void> {
+  const [{ service }, lanes] = [workspace.membership, workspace.catalog.all.map(({ lane }) => lane)];
   const tab = openAuditor({
     url: `${service.node}/app/access`,
     token: service.token ?? "",
-    pages: catalog.all.map(({ lane }) => lane),
+    pages: lanes,
+    emptyPages: lanes.filter((lane) => workspace.hasArrived(lane) && workspace.read(lane).store.clients.size === 0),
     checkpoint: await exchange.latest(),
     ...(await service.trust()),
   });

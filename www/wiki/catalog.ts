@@ -16,11 +16,13 @@ export interface Page {
   isArchiveRoot: boolean;
   /** Whether a sample page differs from its starting text. */
   isEdited: boolean;
+  /** Whether anybody has written in it. Null for a page that an earlier release created. */
+  isWritten: boolean | null;
   /** Where it is now, when it was given a stream of its own. */
   movedTo: string | null;
 }
 
-export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo">>;
+export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo" | "isWritten">>;
 
 export const UNTITLED = "Untitled";
 
@@ -121,10 +123,10 @@ export class Catalog {
     const children = this.#build();
     const orders = new Map<string | null, number>();
     this.doc.transact(() => {
-      for (const { lane, title, parent, room, isArchived, movedTo } of pages) {
+      for (const { lane, title, parent, room, isArchived, movedTo, isWritten = false } of pages) {
         const order = (orders.get(parent) ?? children.get(parent)?.at(-1)?.order ?? 0) + 1;
         orders.set(parent, order);
-        this.#pages.set(lane, fields({ title, parent, order, room, ...(isArchived && { archived: true }), ...(movedTo && { movedTo }) }));
+        this.#pages.set(lane, fields({ title, parent, order, room, written: isWritten, ...(isArchived && { archived: true }), ...(movedTo && { movedTo }) }));
       }
     });
   }
@@ -151,6 +153,10 @@ export class Catalog {
     this.#pages.get(lane)?.set("edited", true);
   }
 
+  markWritten(lane: string): void {
+    if (this.#pages.get(lane)?.get("written") === false) this.#pages.get(lane)?.set("written", true);
+  }
+
   move(lane: string, address: string): void {
     this.#pages.get(lane)?.set("movedTo", address);
   }
@@ -169,6 +175,7 @@ export class Catalog {
         isArchived: page.get("archived") === true,
         isArchiveRoot: page.get("archived") === true,
         isEdited: page.get("edited") === true,
+        isWritten: (page.get("written") as boolean | undefined) ?? null,
         movedTo: (page.get("movedTo") as string | undefined) ?? null,
       };
       this.#byLane.set(lane, made);

@@ -14,6 +14,7 @@ import { fileInput } from "./content/insert-files.js";
 import { KEY_HELP, NavigationKeys } from "./content/keys.js";
 import { followLink } from "./content/links.js";
 import { CONTENT } from "./content/schema.js";
+import { FocusableScrollers } from "./content/scrollers.js";
 import type { FileStore } from "./files/file-store.js";
 import { TEXT } from "./names.js";
 import { HtmlPaste } from "./paste/extension.js";
@@ -74,7 +75,7 @@ export function openEditor(parts: EditorParts): Editor {
     editorProps: {
       attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "aria-description": KEY_HELP, "data-testid": "editor" },
       handleClick: (view, _position, event) => continueBelow(view, event),
-      handleDOMEvents: { click: (_view, event) => followLink(event, files) },
+      handleDOMEvents: { click: (_view, event) => followLink(event, files), auxclick: (_view, event) => followLink(event, files) },
     },
     extensions: [
       ...CONTENT,
@@ -87,6 +88,7 @@ export function openEditor(parts: EditorParts): Editor {
       Collaboration.configure({ document: doc, field: TEXT }),
       cursors(parts),
       Confirmations,
+      FocusableScrollers,
     ],
   });
 }

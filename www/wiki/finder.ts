@@ -44,7 +44,8 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     const found: Found[] = words === "" ? recent.map(({ lane, title }) => ({ lane, title, before: "", match: "", after: "" })) : search.find(words);
     list.replaceChildren(...found.map((one, index) => row(one, index, catalog)));
     list.hidden = found.length === 0;
-    const all = search.size < catalog.size ? ` Still reading: ${search.size} of ${catalog.size} pages.` : "";
+    const { complete } = search;
+    const all = complete < catalog.size ? ` Still reading: ${complete} of ${catalog.size} pages.` : "";
     say(told, words === "" ? `Recent pages. Your searches stay in this browser.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length === 30 ? "The best 30" : found.length} found.${all}`);
     choose(chosen);
   };

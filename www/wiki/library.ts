@@ -10,6 +10,7 @@ import type { StartingTexts } from "./start.js";
  */
 export class Library extends EventTarget {
   readonly #providers = new Map<string, RemudaProvider>();
+  readonly #followers: ((key: string, provider: RemudaProvider) => void)[] = [];
 
   constructor(
     private readonly remuda: Promise<Remuda>,
@@ -20,6 +21,12 @@ export class Library extends EventTarget {
 
   get providers(): RemudaProvider[] {
     return [...this.#providers.values()];
+  }
+
+  /** Calls back for every document that is open, and for each later one before it has loaded. */
+  follow(opened: (key: string, provider: RemudaProvider) => void): void {
+    this.#followers.push(opened);
+    for (const [key, provider] of this.#providers) opened(key, provider);
   }
 
   /** Returns the same provider for the same `key`, which for a page is its lane. */
@@ -39,6 +46,7 @@ export class Library extends EventTarget {
     for (const name of ["sync-status", "assurance", "sync"] as const) {
       provider.on(name, () => this.dispatchEvent(new Event("status")));
     }
+    for (const opened of this.#followers) opened(key, provider);
     return provider;
   }
 

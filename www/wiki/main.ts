@@ -4,7 +4,6 @@ import { byTestId, element, say } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
-import { showHeading } from "./content/links.js";
 import { addProperty } from "./content/properties.js";
 import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
@@ -14,10 +13,12 @@ import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
 import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
+import { MergeNotices } from "./merges/notices.js";
 import { messageOf, showError, showNote } from "./note.js";
 import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
+import { ReadingPlace } from "./reading-place.js";
 import { addressOf, linkTo, parameters, parseAddress } from "./route.js";
 import { Search } from "./search.js";
 import { hasStatus, Service } from "./service.js";
@@ -30,7 +31,7 @@ import { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
-const IMPORTED = ".md,.markdown,.mdown,.mkd,.mdx,.txt,.csv,.zip,.pdf,image/*";
+const IMPORTED = ".md,.markdown,.mdown,.mkdown,.mdwn,.mkd,.mkdn,.mdx,.rmd,.qmd,.txt,.csv,.zip,.pdf,image/*";
 const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may be missing until their author opens it again.";
 
 const transfer = () => import("./transfer/commands.js");
@@ -40,6 +41,7 @@ class Wiki {
   readonly #view: PageView;
   readonly #search: Search;
   readonly #assurance: Assurance;
+  readonly #place = new ReadingPlace();
   #recent: string[] = [];
 
   constructor(private readonly workspace: Workspace) {
@@ -47,6 +49,10 @@ class Wiki {
     this.#tree = new Tree(workspace.catalog, () => workspace.membership.mayWrite);
     this.#view = new PageView(workspace, this.#assurance);
     this.#search = new Search(workspace);
+    new MergeNotices(workspace, (lane) => {
+      if (this.#view.page?.lane !== lane) this.#navigate(lane);
+      return this.#view.editor;
+    });
     drawTools(() => this.#view.editor, workspace);
   }
 
@@ -94,12 +100,8 @@ class Wiki {
     const wanted = parseAddress(location.hash);
     const page = wanted === null ? catalog.first : catalog.find(wanted.prefix);
     byTestId<HTMLButtonElement>("share").disabled = !page;
-    if (page) {
-      this.#open(page.lane);
-      if (wanted?.anchor) showHeading(byTestId("text"), wanted.anchor);
-      return;
-    }
-    this.#view.close();
+    this.#place.visit(wanted?.anchor ?? "", () => (page ? this.#open(page.lane) : this.#view.close()));
+    if (page) return;
     if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
     else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
     else if (!membership.mayWrite) showBlank("No pages yet");
@@ -204,7 +206,7 @@ class Wiki {
       );
     }
     if (editor?.isEditable) menu.append(item("Add a property", "add-property", () => addProperty(editor)));
-    if (page && editor && authors) {
+    if (page && editor && authors && !this.#view.isMissing) {
       menu.append(
         item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor, authors, files)),
         item("Export as Markdown", "export", () => void transfer().then(({ exportPage }) => exportPage(this.workspace, page)).catch(showError)),
@@ -306,7 +308,7 @@ async function main(): Promise<void> {
   // People share what is in the address bar.
   address.searchParams.delete("name");
   address.hash = code || device ? "" : location.hash;
-  history.replaceState(null, "", address);
+  history.replaceState(history.state, "", address);
   await new Wiki(await Workspace.open(membership)).run();
 }
 

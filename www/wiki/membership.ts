@@ -170,6 +170,6 @@ export class Membership extends EventTarget {
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
     this.drafts.clear();
-    this.remembered.delete("joined", "token", "members", "receipt", "images");
+    this.remembered.delete("joined", "token", "members", "receipt", "images", "unsent", "conflict");
   }
 }

@@ -1,4 +1,5 @@
 /** What a browser needs to open a wiki offline, in local storage. All tabs share it. */
+import type { Room } from "remuda/yjs";
 import type { Info, Member } from "./service.js";
 import type { Start } from "./start.js";
 
@@ -13,6 +14,10 @@ interface Memory {
   receipt: string;
   /** The start of the id of each image that was fetched for offline use. */
   images: string[];
+  /** The pages whose edits may not be sent yet, by lane. */
+  unsent: Record<string, Room>;
+  /** A comparison with a teammate that showed two histories. The evidence is base64. */
+  conflict: { code: string; explanation: string; atMs: number; evidence: string };
   start: Start;
   snapshotKeys: string[];
   /** Written by release c33c22d. Present until the records of that release have been imported. */

@@ -2,7 +2,7 @@
 import { byTestId, type Child, element } from "../shared/dom.js";
 
 /** An `action` note lasts until another page is opened. The others last until they are replaced. */
-type Topic = "upgrade" | "sync" | "moved" | "page" | "import" | "export" | "action";
+type Topic = "upgrade" | "sync" | "moved" | "page" | "waiting" | "merge" | "import" | "export" | "action";
 
 const notes = new Map<Topic, HTMLElement>();
 

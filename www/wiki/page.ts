@@ -5,6 +5,7 @@ import type { Assurance } from "./assurance.js";
 import { Authors } from "./authors.js";
 import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments/comments.js";
+import { action } from "./dialog.js";
 import { openEditor, type Presence } from "./editor.js";
 import { History } from "./history/versions.js";
 import { showNote } from "./note.js";
@@ -12,6 +13,9 @@ import { face, tintOf } from "./people.js";
 import { addressOf } from "./route.js";
 import { drawPressed } from "./tools.js";
 import type { Workspace } from "./workspace.js";
+
+/** A page that loads within this time needs no note. */
+const LOADING_MS = 400;
 
 /** Shows a message in place of a page. */
 export function showBlank(heading: string, ...paragraphs: Child[]): void {
@@ -25,6 +29,10 @@ export function showBlank(heading: string, ...paragraphs: Child[]): void {
 export class PageView {
   #open: { lane: string; editor: Editor; comments: Comments; authors: Authors } | null = null;
   readonly #title = byTestId<HTMLTextAreaElement>("title");
+  /** Whether the member chose to write in a page that has not arrived. */
+  #writesAnyway = false;
+  #isMissing = false;
+  #loading: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly workspace: Workspace,
@@ -42,6 +50,12 @@ export class PageView {
     });
     this.#title.addEventListener("blur", () => this.#draw());
     workspace.catalog.watch(() => this.#draw());
+    const drawArrival = (): void => {
+      if (this.#open && this.#lacksText() !== this.#isMissing) this.#draw();
+      else if (this.#isMissing) this.#drawWaiting();
+    };
+    for (const name of ["page", "status"]) workspace.library.addEventListener(name, drawArrival);
+    for (const name of ["online", "offline"]) addEventListener(name, drawArrival);
     workspace.tree.awareness.on("change", () => this.#drawReaders());
     workspace.membership.addEventListener("change", () => {
       this.#announce();
@@ -52,6 +66,11 @@ export class PageView {
 
   get editor(): Editor | null {
     return this.#open?.editor ?? null;
+  }
+
+  /** Whether the open page's text has not reached this device. */
+  get isMissing(): boolean {
+    return this.#isMissing;
   }
 
   get authors(): Authors | null {
@@ -84,10 +103,12 @@ export class PageView {
     const authors = new Authors(provider, membership.directory);
     const comments = new Comments(provider, editor, authors, () => membership.me, membership.drafts, lane);
     this.#open = { lane, editor, authors, comments };
-    this.assurance.show({ provider, editor });
+    this.#loading = setTimeout(() => {
+      this.#loading = undefined;
+      this.#drawWaiting();
+    }, LOADING_MS);
     this.#draw();
     this.#announce();
-    article.removeAttribute("aria-busy");
     article.dataset.lane = lane;
     byTestId("page").scrollTop = 0;
   }
@@ -97,6 +118,9 @@ export class PageView {
     this.#open.editor.destroy();
     this.#open.comments.close();
     this.#open = null;
+    this.#writesAnyway = this.#isMissing = false;
+    clearTimeout(this.#loading);
+    this.#drawWaiting();
     this.assurance.show(null);
     this.#title.blur();
     this.#title.value = "";
@@ -118,7 +142,13 @@ export class PageView {
     byTestId("crumbs").replaceChildren(...path, element("li", { "aria-current": "page" }, page.title));
 
     const isReadOnly = page.isArchived || page.movedTo !== null || !membership.mayWrite;
-    if (editor.isEditable === isReadOnly) editor.setEditable(!isReadOnly, false);
+    const isMissing = this.#lacksText();
+    if (editor.isEditable === (isReadOnly || isMissing)) editor.setEditable(!editor.isEditable, false);
+    this.#isMissing = isMissing;
+    this.assurance.show({ provider: this.workspace.page(page.lane), editor, isMissing });
+    byTestId("article").classList.toggle("missing", isMissing);
+    byTestId("article").removeAttribute("aria-busy");
+    this.#drawWaiting();
     this.#title.disabled = isReadOnly;
     byTestId("article").classList.toggle("read-only", isReadOnly);
     if (page.movedTo === null) {
@@ -131,6 +161,32 @@ export class PageView {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
       showNote("page", "This page has moved to another wiki. ", link);
     }
+  }
+
+  /** The tree can report another member's first word before the page has it. That must not interrupt a writer. */
+  #lacksText(): boolean {
+    if (!this.#open || this.#writesAnyway || this.workspace.hasArrived(this.#open.lane)) return false;
+    return this.#isMissing || !this.#open.editor.isFocused;
+  }
+
+  #drawWaiting(): void {
+    const { page } = this;
+    if (!page || !this.#isMissing || (this.#loading && navigator.onLine)) {
+      showNote("waiting");
+      return;
+    }
+    const cause = !navigator.onLine
+      ? "It opens when you are online again."
+      : this.workspace.page(page.lane).synced
+        ? "Its author’s device has not sent the text yet."
+        : "It is loading.";
+    const write = action("Write in it anyway", { class: "plain", "data-testid": "write-anyway" }, async () => {
+      this.#writesAnyway = true;
+      this.#draw();
+      this.editor?.view.focus();
+    });
+    const choice = !this.#title.disabled && element("span", { class: "buttons" }, write);
+    showNote("waiting", `This page has not reached this device yet. ${cause}`, choice);
   }
 
   #announce(): void {

@@ -17,6 +17,8 @@ export interface Facts {
   halted: string | null;
   /** Whether edits have waited a long time without any being confirmed. */
   isStalled: boolean;
+  /** Whether the text of the open page has not reached this device. */
+  isMissing?: boolean;
 }
 
 export interface SaveState {
@@ -43,7 +45,7 @@ const cause = ({ code, meaning }: Failure): string => CAUSES[code] ?? `${meaning
 const state = (tone: SaveState["tone"], label: string, detail: string): SaveState => ({ tone, label, detail });
 
 export function saveState(facts: Facts): SaveState {
-  const { all, shown, connection, isRemoved, refusal, isReader, halted, isStalled } = facts;
+  const { all, shown, connection, isRemoved, refusal, isReader, halted, isStalled, isMissing } = facts;
   const isStored = all.every(({ stored }) => stored);
   const isPending = !isStored || all.some(({ pendingDurable }) => pendingDurable > 0);
   const unsent = isStored
@@ -64,6 +66,7 @@ export function saveState(facts: Facts): SaveState {
   if (!isStored) return state("wait", "Saving", "Your edits are being saved on this device.");
   if (connection !== "open") {
     const label = isPending ? "Offline, saved here" : connection === "offline" ? "Offline" : "Connecting";
+    if (isMissing && !isPending) return state("quiet", label, "This page has not reached this device yet.");
     if (isReader && !isPending) return state("quiet", label, "You are reading the copy on this device.");
     return state(
       "quiet",
@@ -74,6 +77,7 @@ export function saveState(facts: Facts): SaveState {
   const historyError = shown.find(({ historyError }) => historyError)?.historyError;
   if (historyError) return state("bad", "Incomplete", `Some edits may be missing. Cause: ${cause(historyError)}`);
   if (isPending) return state("wait", "Saving", "Your edits are saved on this device and are being sent.");
+  if (isMissing) return state("wait", "Waiting", "This page has not reached this device yet.");
   if (shown.some(({ synced, assurance }) => !synced || assurance === "none")) {
     return state("wait", "Checking", "The latest edits are being verified.");
   }

@@ -1,7 +1,7 @@
 /** Full-text search over every page, in this browser: the provider could not search what it cannot read (CIP-39 §16.2). */
 import MiniSearch from "minisearch";
 import type * as Y from "yjs";
-import { TEXT } from "./names.js";
+import { COMMENTS, TEXT } from "./names.js";
 import { fold, locate, terms } from "./terms.js";
 import { Turn } from "./turn.js";
 import type { Workspace } from "./workspace.js";
@@ -63,6 +63,11 @@ export class Search extends EventTarget {
     return this.#entries.size;
   }
 
+  /** How many pages are read and have their text on this device. */
+  get complete(): number {
+    return [...this.#entries.keys()].filter((lane) => this.workspace.hasArrived(lane)).length;
+  }
+
   /** Reads every page, a few at a time: typing goes first. */
   async readAll(lanes: readonly string[]): Promise<void> {
     const turn = new Turn();
@@ -95,7 +100,9 @@ export class Search extends EventTarget {
   #read(lane: string): void {
     const page = this.workspace.catalog.page(lane);
     if (!page) return;
-    const entry = { lane, title: page.title, text: plainText(this.workspace.read(lane).getXmlFragment(TEXT)) };
+    const doc = this.workspace.read(lane);
+    const comments = doc.getArray<Y.Map<unknown>>(COMMENTS).map((comment) => `\n${comment.get("text")}`);
+    const entry = { lane, title: page.title, text: plainText(doc.getXmlFragment(TEXT)) + comments.join("") };
     const before = this.#entries.get(lane);
     if (before?.title === entry.title && before.text === entry.text) return;
     if (before) this.#index.replace(entry);

@@ -37,6 +37,7 @@ export class Workspace {
     this.library.addEventListener("edit", (event) => {
       const lane = (event as CustomEvent<string>).detail;
       if (this.#isUntouchedSample(lane)) this.catalog.markEdited(lane);
+      this.catalog.markWritten(lane);
     });
     this.catalog.watch(() => {
       for (const { lane, isEdited } of this.catalog.all) if (isEdited) this.page(lane);
@@ -60,6 +61,13 @@ export class Workspace {
   /** A page's document, for reading. From now on the page is synced, unless it is a sample that nobody has edited. */
   read(lane: string): Y.Doc {
     return this.#isUntouchedSample(lane) ? this.library.peek(lane) : this.page(lane).doc;
+  }
+
+  /** False while a page that has text, or may have some, has none on this device. */
+  hasArrived(lane: string): boolean {
+    const { isWritten, movedTo } = this.catalog.page(lane) ?? {};
+    if (isWritten === false || movedTo || this.read(lane).store.clients.size > 0) return true;
+    return !isWritten && (this.page(lane).synced || this.page(lane).durable !== null);
   }
 
   #isUntouchedSample(lane: string): boolean {

@@ -8,45 +8,46 @@ import { download } from "../files/dialogs.js";
 import type { FileStore } from "../files/file-store.js";
 import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
-import { isRelative, percentDecoded } from "./addresses.js";
-import { anchorsOf } from "./anchors.js";
+import { isRelative } from "./addresses.js";
+import { findPlace } from "./anchors.js";
 
 const PROTOCOLS = ["http:", "https:", "mailto:", "tel:"];
 
-/** Scrolls to the heading that an anchor such as `#setup` names, by GitHub's rules. */
-export function showHeading(text: HTMLElement, anchor: string): void {
-  const headings = [...text.querySelectorAll("h1, h2, h3, h4, h5, h6")];
-  const anchors = anchorsOf(headings.map(({ textContent }) => textContent));
-  headings[anchors.indexOf(percentDecoded(anchor.slice(1)).toLowerCase())]?.scrollIntoView();
+/** The address of the current history entry fires no `hashchange`, but its place must be shown again. */
+function goTo({ hash }: URL): void {
+  if (hash === location.hash) dispatchEvent(new HashChangeEvent("hashchange"));
+  else location.hash = hash;
 }
 
 /** Opens a wiki page in this tab, downloads a file, and opens anything else in a new tab. `text` holds the link. */
 export function openLink(href: string, text: HTMLElement, files: FileStore, isNewTab = false): void {
   const file = parseFileAddress(href);
-  const url = URL.canParse(href, location.href) ? new URL(href, location.href) : null;
+  const [isAnchor, lane] = [/^#(?!\/)/.test(href), text.closest("article")?.dataset.lane];
+  const address = isAnchor && lane ? addressOf({ lane }) + href : href;
+  const url = URL.canParse(address, location.href) ? new URL(address, location.href) : null;
   if (file) download(files, file).catch(showError);
-  else if (/^#(?!\/)/.test(href)) showHeading(text, href);
+  else if (isAnchor && !lane) findPlace(text, href)?.scrollIntoView();
   else if (isRelative(href) && !(url && isThisWiki(url)))
     showError(`This link leads to ${href}, which is not a page of this wiki.`);
   else if (!url || !PROTOCOLS.includes(url.protocol)) showError("Only web, email and telephone links can be opened.");
-  else if (isThisWiki(url) && !isNewTab) location.hash = url.hash;
+  else if (isThisWiki(url) && !isNewTab) goTo(url);
   else window.open(url, "_blank", "noopener,noreferrer");
 }
 
 /** Opens a clicked link. Alt-click only places the cursor. */
 export function followLink(event: MouseEvent, files: FileStore): void {
   const link = (event.target as Element).closest("a");
-  if (!link) return;
+  if (!link || event.button > 1) return;
   event.preventDefault();
   const selection = getSelection();
   const isSelecting = selection && !selection.isCollapsed && link.contains(selection.anchorNode);
   const href = link.getAttribute("href");
   if (href && !event.altKey && !isSelecting)
-    openLink(href, event.currentTarget as HTMLElement, files, event.ctrlKey || event.metaKey);
+    openLink(href, event.currentTarget as HTMLElement, files, event.ctrlKey || event.metaKey || event.button === 1);
 }
 
 function toAddress(text: string): string {
-  if (text.startsWith("#/") || parseFileAddress(text)) return text;
+  if (text.startsWith("#") || parseFileAddress(text)) return text;
   if (/^[^\s@:/]+@[^\s@/]+$/.test(text)) return `mailto:${text}`;
   const address = /^[\w-]+(\.[\w-]+)+([:/?#]|$)/.test(text) ? `https://${text}` : text;
   if (URL.canParse(address) && PROTOCOLS.includes(new URL(address).protocol)) return address;

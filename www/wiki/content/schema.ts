@@ -9,6 +9,7 @@ import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
 import { parseFileAddress } from "../files/address.js";
 import { isUnsafe } from "./addresses.js";
+import { Anchors } from "./anchors.js";
 
 /** Yjs stores marks only on text, so an image holds its link in attributes. */
 const LinkedImage = Image.extend({
@@ -67,6 +68,7 @@ export const CONTENT: Extensions = [
   Subscript,
   Highlight,
   Kinds,
+  Anchors,
   TaskList,
   TaskItem.configure({ nested: true }),
   TableKit.configure({ table: { renderWrapper: true } }),

@@ -13,9 +13,10 @@ import type { History, Version } from "./versions.js";
 
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
-function label({ atMs }: Version, editors: Byline[]): string {
+function label({ atMs, displaced }: Version, editors: Byline[]): string {
   const names = editors.map(({ name, standing, note }) => (standing === "verified" ? name : `${name} (${note})`));
-  return [atMs === null ? "Earlier text" : TIME.format(atMs), names.join(", ")].filter(Boolean).join(" · ");
+  const time = atMs === null ? "Earlier text" : TIME.format(atMs);
+  return [time, displaced && "before a merge", names.join(", ")].filter(Boolean).join(" · ");
 }
 
 const credit = (label: string, people: Byline[]): Child =>
@@ -56,6 +57,12 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
   const drawText = (): void => {
     const { content } = editor.schema.nodeFromJSON(selected());
     preview.replaceChildren(DOMSerializer.fromSchema(editor.schema).serializeFragment(content));
+    const { displaced } = versions[select.selectedIndex] as Version;
+    if (displaced) {
+      const quote = element("q", {}, String(displaced.text).trim());
+      preview.prepend(element("p", { class: "displaced" }, `A merge removed this ${displaced.kind}: `, quote));
+    }
+    for (const scroller of preview.querySelectorAll<HTMLElement>("pre, .tableWrapper")) scroller.tabIndex = 0;
     loadImages(preview, files, open.signal);
     const earlier = versions[select.selectedIndex + 1];
     // The schema gives both sides the same attributes.

@@ -3,6 +3,7 @@ import type { Editor, JSONContent } from "@tiptap/core";
 import { isChangeOrigin } from "@tiptap/extension-collaboration";
 import * as Y from "yjs";
 import type { Authors, Byline, Id } from "../authors.js";
+import type { Displaced } from "../merges/displaced.js";
 import { TEXT } from "../names.js";
 import { applyDelta, type Delta, deltaOf } from "./delta.js";
 
@@ -28,6 +29,8 @@ export interface Version {
   base?: string | null;
   /** Gives the JSON of the top-level blocks. */
   delta?: Delta;
+  /** The text that a merge removed directly after this version. */
+  displaced?: Displaced;
 }
 
 const distinct = (bylines: Byline[]): Byline[] => [...new Map(bylines.map((it) => [JSON.stringify(it), it])).values()];
@@ -50,6 +53,10 @@ export class History {
   /** Newest first. */
   get versions(): Version[] {
     return this.#versions.toArray().reverse();
+  }
+
+  watch(changed: () => void): void {
+    this.#versions.observe(changed);
   }
 
   /** Throws if the version is damaged. */
@@ -110,7 +117,22 @@ export class History {
     const [json, [newest]] = [JSON.stringify(content), this.versions];
     const base = newest?.delta ? this.#json(newest) : null;
     if (json === (base ?? (newest && !newest.delta && JSON.stringify(this.content(newest).content)))) return;
-    const authors = [...this.#authors.keys()];
+    this.#add(json, base, ownClock);
+  }
+
+  /** Adds a version of the page before a merge, unless the history has that loss already. */
+  saveDisplaced({ content = [] }: JSONContent, displaced: Displaced): void {
+    const { versions } = this;
+    const isKnown = ({ displaced: other }: Version): boolean =>
+      other?.key === displaced.key && other.text.length >= displaced.text.length;
+    if (versions.some(isKnown)) return;
+    const base = versions[0]?.delta ? this.#json(versions[0]) : null;
+    this.#add(JSON.stringify(content), base, Infinity, { displaced, atMs: Date.now() });
+  }
+
+  /** `base` is the JSON of the newest version, if the new one can build on it. */
+  #add(json: string, base: string | null, ownClock: number, more: Partial<Version> = {}): void {
+    const [authors, [newest]] = [[...this.#authors.keys()], this.versions];
     const version: Version = {
       authors,
       edits: this.#newEdits(ownClock),
@@ -119,6 +141,7 @@ export class History {
       id: [this.doc.clientID, Y.getState(this.doc.store, this.doc.clientID)].map((part) => part.toString(36)).join("."),
       base: base === null ? null : (newest?.id ?? null),
       delta: deltaOf(base ?? "", json),
+      ...more,
     };
     this.doc.transact(() => {
       this.#versions.push([version]);

@@ -1,6 +1,8 @@
 /** Reads a whole Markdown file: its front matter, its title and its text. */
 import type { JSONContent } from "@tiptap/core";
+import { namesIn } from "../content/anchors.js";
 import { propertyTable } from "../content/properties.js";
+import { nameBlock, textBlocks } from "./anchors.js";
 import { propertyValue, readFrontMatter } from "./front-matter.js";
 import { codeBlock, textOf } from "./nodes.js";
 import { type Markdown, type ReadOptions, readMarkdown } from "./read.js";
@@ -34,7 +36,10 @@ export function readMarkdownFile(source: string, options: ReadOptions = {}): Mar
   const title = [...(declared || heading)].slice(0, MAX_TITLE_LENGTH).join("");
   // A title is plain text. A heading with a link, an image or formatting also stays in the page.
   const isPlain = first.content?.every(({ type, marks }) => type === "text" && !marks?.length);
-  if (heading && heading === title && isPlain) blocks.shift();
+  if (heading && heading === title && isPlain) {
+    blocks.shift();
+    nameBlock(textBlocks(blocks).next().value ?? undefined, namesIn(first.attrs?.anchors));
+  }
   const properties = matter?.fields?.filter(
     ([key, value]) => !(/^title$/i.test(key) && value === named && declared && declared === title),
   );

@@ -3,6 +3,7 @@ import type { JSONContent } from "@tiptap/core";
 import { DOMParser } from "@tiptap/pm/model";
 import { isUnsafe } from "../content/addresses.js";
 import { SCHEMA } from "../content/schema.js";
+import { anchor, textBlocks } from "./anchors.js";
 
 export const MARK_OF_TAG: ReadonlyMap<string, string> = new Map(
   Object.entries({
@@ -35,6 +36,16 @@ export function attributesOf(tag: string): (name: string) => string | null {
   return (name) => element?.getAttribute(name) ?? null;
 }
 
+/** The names by which a link can reach the element. */
+const namesOf = (element: Element): string[] =>
+  [element.id, element.localName === "a" ? element.getAttribute("name") : null].flatMap(
+    // In `<a name=x/>`, the slash belongs to the value.
+    (name) => name?.replace(/\/$/, "").replace(/\s+/g, " ").trim() || [],
+  );
+
+export const namesInHtml = (html: string): string[] =>
+  /\b(id|name)\s*=/i.test(html) ? [...parse(html).querySelectorAll("*")].flatMap(namesOf) : [];
+
 const hasContent = ({ type, content = [] }: JSONContent): boolean =>
   type === "text" || type === "image" || type === "horizontalRule" || content.some(hasContent);
 
@@ -45,8 +56,25 @@ export function htmlBlocks(html: string): JSONContent[] | null {
   const fragment = parse(html);
   for (const link of fragment.querySelectorAll("a")) {
     const href = link.getAttribute("href");
-    if (!href || isUnsafe(href)) return null;
+    if (href ? isUnsafe(href) : namesOf(link).length === 0) return null;
   }
-  const doc: JSONContent = DOMParser.fromSchema(SCHEMA).parse(fragment).toJSON();
-  return hasContent(doc) ? structuredClone(doc.content ?? []) : null;
+  const named = [...fragment.querySelectorAll("*")].filter((element) => namesOf(element).length > 0);
+  const findPositions = named.map((element): { node: Node; offset: number; pos?: number } => {
+    const node = element.parentNode as Node;
+    return { node, offset: [...node.childNodes].indexOf(element) };
+  });
+  const parsed = DOMParser.fromSchema(SCHEMA).parse(fragment, { findPositions });
+  const doc: JSONContent = structuredClone(parsed.toJSON());
+  if (!hasContent(doc) && named.length === 0) return null;
+  const content = hasContent(doc) ? (doc.content ?? []) : [];
+  const ends: number[] = [];
+  parsed.descendants((node, at) => void (node.isTextblock && ends.push(at + node.nodeSize)));
+  const blocks = [...textBlocks(content)];
+  for (const [index, element] of named.entries()) {
+    const [anchors, { pos = 0 } = {}] = [namesOf(element).map((name) => anchor(name)), findPositions[index]];
+    const block = blocks[ends.findIndex((end) => end > pos)];
+    if (block) block.content = [...anchors, ...(block.content ?? [])];
+    else content.push({ type: "paragraph", content: anchors });
+  }
+  return content;
 }

@@ -5,8 +5,9 @@ import { fromMarkdown } from "mdast-util-from-markdown";
 import { gfmFromMarkdown } from "mdast-util-gfm";
 import { gfm } from "micromark-extension-gfm";
 import { isUnsafe } from "../content/addresses.js";
+import { anchor, attachAnchors, inlineAnchorTags, withHeadingId } from "./anchors.js";
 import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights } from "./dialects.js";
-import { attributesOf, htmlBlocks, MARK_OF_TAG, tagName } from "./html.js";
+import { attributesOf, htmlBlocks, MARK_OF_TAG, namesInHtml, tagName } from "./html.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
 import { codeBlock, textOf, wikiLink } from "./nodes.js";
 import { VERBATIM_NODES, type Verbatim, verbatimSyntax } from "./syntax.js";
@@ -40,11 +41,13 @@ export function readMarkdown(markdown: string, options: ReadOptions = {}): Markd
   const parse = (text: string): Md.Root =>
     fromMarkdown(text, { extensions, mdastExtensions: [gfmFromMarkdown(), VERBATIM_NODES] });
   const written = dialect === "notion" ? quoteAsides(markdown) : markdown;
-  const first = parse(written);
-  const source = dialect ? escapeTablePipes(first, written) : written;
-  const tree = source === written ? first : parse(source);
+  let [source, tree] = [written, parse(written)];
+  for (const rewrite of dialect ? [inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags]) {
+    const next = rewrite(tree, source);
+    if (next !== source) [source, tree] = [next, parse(next)];
+  }
   const reader = new Reader(tree, source, options);
-  return { blocks: reader.blocks(tree.children), notes: [...reader.notes], blockIds: reader.blockIds };
+  return { blocks: attachAnchors(reader.blocks(tree.children)), notes: [...reader.notes], blockIds: reader.blockIds };
 }
 
 const paragraph = (content: JSONContent[] = []): JSONContent => ({ type: "paragraph", content });
@@ -69,6 +72,8 @@ class Reader {
   readonly notes = new Set<string>();
   readonly blockIds = new Map<string, string>();
   #heading = "";
+  /** The tags that only named a place, and whose closing tags are still to come. */
+  readonly #unclosed: string[] = [];
   readonly #definitions = new Map<string, Md.Definition>();
   readonly #referenced = new Set<string>();
 
@@ -101,7 +106,7 @@ class Reader {
         return id && content.length === 0 ? [] : paragraph(content);
       }
       case "heading": {
-        const content = this.#inline(node.children, []);
+        const content = withHeadingId(this.#inline(node.children, []));
         this.#heading = textOf({ content });
         return { type: "heading", attrs: { level: node.depth }, content };
       }
@@ -119,9 +124,14 @@ class Reader {
       case "table":
         return this.#table(node);
       case "html": {
+        const closing = /^\s*<(\/\w+)>\s*$/.exec(node.value)?.[1]?.toLowerCase() ?? "";
+        if (this.#closes(closing) || closing === "/a") return [];
         const blocks = htmlBlocks(node.value);
         this.notes.add(blocks ? HTML_CONVERTED : `HTML is kept as a code block: ${quoted(node.value)}`);
-        return blocks ?? codeBlock(node.value, "html");
+        const names = namesInHtml(node.value);
+        if (blocks && names.length > 0 && !node.value.includes("</")) this.#unclosed.push(tagName(node.value.trim()));
+        const before = names.length > 0 ? [paragraph(names.map((name) => anchor(name)))] : [];
+        return blocks ?? [...before, codeBlock(node.value, "html")];
       }
       case "footnoteDefinition":
         this.notes.add("Footnotes are kept as text.");
@@ -176,13 +186,31 @@ class Reader {
     for (let at = 0; at < nodes.length; at++) {
       const [node, end] = [nodes[at] as Md.PhrasingContent, closings.get(at)];
       const mark = node.type === "html" && end !== undefined && markOfTag(node.value);
+      const anchors = node.type === "html" ? this.#anchors(node) : [];
+      content.push(anchors);
       if (mark) {
         if (!/^<(mark|su[bp]|u)>$/.test(node.value)) this.notes.add(HTML_CONVERTED);
         content.push(this.#marked(nodes.slice(at + 1, end), marks, mark));
         at = end;
-      } else content.push(this.#phrase(node, marks));
+      } else if (node.type === "html" && anchors.length > 0 && /^<(a|span|div)\s(?![^>]*\bhref\b)/i.test(node.value))
+        this.#unclosed.push(tagName(node.value));
+      else content.push(this.#phrase(node, marks));
     }
     return content.flat();
+  }
+
+  /** An anchor on a line of its own marks what follows, also if no empty line sets it apart from the text above. */
+  #anchors({ value, position }: Md.Html): JSONContent[] {
+    const { offset = 0, column = 1 } = position?.start ?? {};
+    const names = namesInHtml(value);
+    const startsLine =
+      names.length > 0 && !/[^\s>]/.test(this.source.slice(offset - column + 1, offset).replace(/<[^<>]*>/g, ""));
+    return names.map((name) => anchor(name, startsLine));
+  }
+
+  #closes(name: string): boolean {
+    const at = name.startsWith("/") ? this.#unclosed.lastIndexOf(name.slice(1)) : -1;
+    return at >= 0 && this.#unclosed.splice(at, 1).length > 0;
   }
 
   #marked(nodes: Md.PhrasingContent[], marks: Mark[], mark: Mark): JSONContent[] {
@@ -236,6 +264,7 @@ class Reader {
 
   #tag(html: string, marks: Mark[]): JSONContent[] {
     const name = tagName(html);
+    if (this.#closes(name)) return [];
     if (name === "br") return [{ type: "hardBreak" }];
     const attribute = name === "img" ? attributesOf(html) : null;
     if (attribute?.("src")) {

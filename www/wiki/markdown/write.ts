@@ -3,6 +3,8 @@ import type { JSONContent } from "@tiptap/core";
 import type * as Md from "mdast";
 import { gfmToMarkdown } from "mdast-util-gfm";
 import { toMarkdown } from "mdast-util-to-markdown";
+import { namesIn } from "../content/anchors.js";
+import { textBlocks } from "./anchors.js";
 import { writeFrontMatter } from "./front-matter.js";
 import { phrases } from "./marks.js";
 import { textOf } from "./nodes.js";
@@ -27,13 +29,22 @@ const hasLongCell = (node: JSONContent): boolean =>
 
 const blocks = (nodes: JSONContent[] = []): Md.BlockContent[] => nodes.flatMap(block);
 
+/** A block's names, as the tags that every Markdown tool understands. */
+const anchorTags = ({ attrs }: JSONContent): Md.Html[] =>
+  namesIn(attrs?.anchors).map((name) => ({
+    type: "html",
+    value: `<a name="${name.replace(/["&<>|]/g, (sign) => `&#${sign.charCodeAt(0)};`)}"></a>`,
+  }));
+
 function block(node: JSONContent): Md.BlockContent[] {
   const { type, attrs = {}, content = [] } = node;
   switch (type) {
     case "paragraph":
-      return content.length > 0 ? [{ type, children: phrases(content) }] : [];
+      return content.length > 0 || attrs.anchors
+        ? [{ type, children: [...anchorTags(node), ...phrases(content)] }]
+        : [];
     case "heading":
-      return [{ type, depth: attrs.level ?? 1, children: phrases(content, true) }];
+      return [{ type, depth: attrs.level ?? 1, children: [...anchorTags(node), ...phrases(content, true)] }];
     case "horizontalRule":
       return [{ type: "thematicBreak" }];
     case "blockquote": {
@@ -45,7 +56,8 @@ function block(node: JSONContent): Md.BlockContent[] {
     }
     case "codeBlock": {
       const [lang, ...meta] = String(attrs.language ?? "").split(" ");
-      return [{ type: "code", lang, meta: meta.join(" "), value: textOf(node) }];
+      const names: Md.Paragraph[] = attrs.anchors ? [{ type: "paragraph", children: anchorTags(node) }] : [];
+      return [...names, { type: "code", lang, meta: meta.join(" "), value: textOf(node) }];
     }
     case "bulletList":
     case "orderedList":
@@ -82,7 +94,10 @@ function table(rows: JSONContent[]): Md.Table {
       for (const [down, row] of grid.slice(top, top + rowspan).entries()) {
         // The HTML standard limits a span to 1,000 columns.
         for (let across = 0; across < Math.min(colspan, 1_000); across++)
-          row[left + across] = down + across === 0 ? phrases(flatten(cell), true) : [];
+          row[left + across] =
+            down + across === 0
+              ? [...[...textBlocks([cell])].flatMap(anchorTags), ...phrases(flatten(cell), true)]
+              : [];
       }
       if (top === 0) align[left] = side;
     }

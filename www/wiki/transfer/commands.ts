@@ -80,6 +80,7 @@ export async function exportAll(workspace: Workspace): Promise<void> {
       for (const { lane } of catalog.all) workspace.read(lane);
       behind = (await catchUp(library.providers, patienceMs)).length;
     }
+    behind += catalog.all.filter(({ lane }) => !workspace.hasArrived(lane)).length;
     const [{ title }, show, count] = [membership.info, progress("export"), counted(catalog.size, "page")];
     const { zip, missing } = await exportWiki(workspace, title, (done, all) => show("Exporting", done, all));
     save(`${fileName(title)} ${new Date().toISOString().slice(0, 10)}.zip`, zip);

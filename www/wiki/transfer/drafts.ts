@@ -3,12 +3,13 @@ import type { JSONContent } from "@tiptap/core";
 import type { Comment } from "../comments/comments.js";
 import { SCHEMA } from "../content/schema.js";
 import { readMarkdownFile } from "../markdown/file.js";
+import { codeBlock } from "../markdown/nodes.js";
 import { Turn } from "../turn.js";
 import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
 import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
 import { childFolders, isDatabase, joinDatabases, readDatabase, shadowedDatabases, withoutId } from "./notion.js";
 import { findOrigins, type Origin } from "./origins.js";
-import { folded, folderOf, HIDDEN, join, MARKDOWN, nameOf, withoutExtension } from "./paths.js";
+import { folded, folderOf, HIDDEN, join, MARKDOWN, nameOf, OTHER_MARKUP, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 
@@ -82,7 +83,9 @@ export async function readDrafts(
   const originOf = await findOrigins(files, manifests.map(folderOf));
   const shadowed = shadowedDatabases(visible.map(({ path }) => path));
   const isPage = (path: string): boolean =>
-    originOf(path).tool === "notion" ? !shadowed.has(path) : MARKDOWN.test(path);
+    originOf(path).tool === "notion"
+      ? !shadowed.has(path)
+      : MARKDOWN.test(path) || (originOf(path).tool === "github" && OTHER_MARKUP.test(path));
   const texts = visible.filter(({ path }) => isPage(path) && !fileNames.has(folded(path)));
   if (texts.length > MAX_PAGES)
     throw new Error(`These are ${texts.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
@@ -163,6 +166,10 @@ async function toDraft(draft: Draft, text: string, exported: Exported | undefine
     if (sha256 === (await markdownHash(text)) && fitsSchema(content))
       return { ...draft, title, blocks: content.content ?? [] };
     report.note(path, `It differs from ${MANIFEST}, so the page was made from the Markdown.`);
+  }
+  if (OTHER_MARKUP.test(path)) {
+    report.note(path, "It is not Markdown, so the page shows its source.");
+    return { ...draft, blocks: [codeBlock(text.replace(/\r\n?/g, "\n"), null)] };
   }
   const dialect = origin.tool === "export" ? undefined : origin.tool === "github" ? "markdown" : origin.tool;
   const { notes, ...page } = isDatabase(path)

@@ -1,6 +1,6 @@
 /** Finds the heading that a link to an imported page means. */
 import { descendants, percentDecoded } from "../content/addresses.js";
-import { anchorsOf } from "../content/anchors.js";
+import { anchorsOf, comparable, namesIn } from "../content/anchors.js";
 import { textOf } from "../markdown/nodes.js";
 import type { Draft } from "./drafts.js";
 import { folded } from "./paths.js";
@@ -10,9 +10,12 @@ const letters = (text: string): string => folded(text).replace(/[^\p{L}\p{N}]/gu
 
 export class Headings {
   readonly #headings: { text: string; anchor: string; key: string }[];
+  readonly #names: Set<string>;
 
   constructor(private readonly draft: Draft) {
-    const nodes = [...descendants({ content: draft.blocks })].filter(({ type }) => type === "heading");
+    const all = [...descendants({ content: draft.blocks })];
+    this.#names = new Set(all.flatMap(({ attrs }) => namesIn(attrs?.anchors).map(comparable)));
+    const nodes = all.filter(({ type }) => type === "heading");
     const anchors = anchorsOf(nodes.map(textOf));
     this.#headings = nodes.map(textOf).map((text, at) => ({ text, anchor: anchors[at] ?? "", key: letters(text) }));
   }
@@ -20,6 +23,7 @@ export class Headings {
   /** Returns the anchor that the wiki follows, with its `#`. It is empty for the top, and null if there is no such place. */
   find(written: string): string | null {
     const wanted = percentDecoded(written.slice(1));
+    if (this.#names.has(comparable(wanted))) return written;
     const slug = wanted.toLowerCase();
     if (!wanted || this.#headings.some(({ anchor }) => anchor === slug)) return wanted === slug ? written : `#${slug}`;
     const block = wanted.startsWith("^") ? this.draft.blockIds.get(slug.slice(1)) : undefined;
@@ -30,9 +34,7 @@ export class Headings {
       let at = -1;
       for (const part of parts) {
         const [from, key] = [at, letters(part)];
-        const next = this.#headings.findIndex(
-          (it, index) => index > from && (it.key === key || it.text.endsWith(`{#${part}}`)),
-        );
+        const next = this.#headings.findIndex((it, index) => index > from && it.key === key);
         if (next < 0 && (at >= 0 || !isTop(part))) return null;
         at = next;
       }

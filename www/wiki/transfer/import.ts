@@ -54,7 +54,12 @@ export async function importWiki(
   for (const batch of batches(drafts)) {
     for (const draft of batch) await linker.link(draft);
     target.catalog.addAll(
-      batch.map((draft) => ({ ...draft, ...placeOf(draft), parent: draft.parent && placeOf(draft.parent).lane })),
+      batch.map((draft) => ({
+        ...draft,
+        ...placeOf(draft),
+        parent: draft.parent && placeOf(draft.parent).lane,
+        isWritten: draft.blocks.length > 0,
+      })),
     );
     for (const draft of batch) fill(target.page(placeOf(draft).lane).doc, draft);
     if (added === 0) options.onFirstPage(placeOf(batch[0] as Draft).lane);
@@ -62,8 +67,9 @@ export async function importWiki(
     added += batch.length;
     options.onProgress("Adding", added, drafts.length);
   }
+  const read = new Set([...manifests, ...drafts.map(({ path }) => path)]);
   reportUnused(
-    files.filter((file) => !linker.stored.has(file) && !manifests.includes(file.path)),
+    files.filter((file) => !linker.stored.has(file) && !read.has(file.path)),
     options.report,
   );
   return added;

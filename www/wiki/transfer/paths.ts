@@ -4,9 +4,18 @@ const MAX_NAME_BYTES = 100;
 /** Windows cannot create these, and an import skips the last two. */
 const RESERVED = /^((con|prn|aux|nul|com\d|lpt\d)(\.|$)|__MACOSX$|node_modules$)/i;
 
-export const MARKDOWN = /\.(md|markdown|mdown|mkd|mdx|txt)$/i;
+export const MARKDOWN = /\.(md|markdown|mdown|mkdown|mdwn|mkdn?|mdx|[rq]md|txt)$/i;
+/** The other formats in which a GitHub wiki stores pages. */
+export const OTHER_MARKUP = /\.(adoc|asciidoc|creole|mediawiki|org|pod|rdoc|re?st|textile|wiki)$/i;
+
+/** A tool's folder has a name such as `.git` or `.Trashes`. A folder such as `.NET` holds pages. */
+const TOOL_FOLDER = /\.(?:[a-z\d_][\w.-]*|Trash[^/]*|Spotlight-V100|Apple\w+|TemporaryItems|Rproj\.user)(?=\/)/;
+/** A Markdown file such as `.NET.md` is a page, unless macOS or an editor wrote it. */
+const DOT_FILE = /\.(?:[_#~][^/]*|(?![^/]*\.(?:md|MD|markdown)$)[^/]*)$/;
 /** Files that belong to tools, not to the documents. */
-export const HIDDEN = /^(.*?\/)?(\.(?!\.\/)[^/]*|__MACOSX|node_modules|Thumbs\.db|desktop\.ini)(?=\/|$)/;
+export const HIDDEN = new RegExp(
+  `^(.*?/)?(${TOOL_FOLDER.source}|${DOT_FILE.source}|(?:__MACOSX|node_modules|Thumbs\\.db|desktop\\.ini)(?=/|$))`,
+);
 
 export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);

@@ -41,7 +41,8 @@ const byPath = (left: SourceFile, right: SourceFile): number => compare(left.pat
 export async function listFiles(chosen: readonly File[], report: Report): Promise<SourceFile[]> {
   const given = chosen.map(
     (file): Listed => ({
-      path: file.webkitRelativePath || file.name,
+      // A person who chooses a hidden folder means its files.
+      path: file.webkitRelativePath?.replace(/^\.+(?=[^./])/, "") || file.name,
       size: file.size,
       read: async () => new Uint8Array(await file.arrayBuffer()),
       blob: async () => file,

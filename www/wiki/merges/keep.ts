@@ -1,0 +1,47 @@
+/** Stores displaced text in the history of its page. */
+import type { RemudaProvider } from "remuda/yjs";
+import type * as Y from "yjs";
+import { History } from "../history/versions.js";
+import { contentOf } from "../text.js";
+import { type Displaced, displacedText, hasUnsavedRemovals, isMerge, lossesIn, recordEdit } from "./displaced.js";
+
+type Page = Pick<RemudaProvider, "doc" | "durableDoc" | "pendingDurable" | "whenLoaded" | "on">;
+
+export interface Keeper {
+  /** A short, stable name of this device's member. */
+  member(): string;
+  mayWrite(): boolean;
+  page(lane: string): Page;
+  onError(error: unknown): void;
+}
+
+/** `provider` has a page or the tree. */
+export function keepDisplaced(provider: Page, keeper: Keeper): void {
+  const { doc } = provider;
+  const keep = (page: Y.Doc, before: Y.Doc, displaced: Displaced): void =>
+    new History(page).saveDisplaced(contentOf(before), displaced);
+  const keepField = async (page: Page, displaced: Displaced): Promise<void> => {
+    await page.whenLoaded;
+    keep(page.doc, page.doc, displaced);
+  };
+  doc.on("afterTransaction", (transaction: Y.Transaction) => {
+    if (!isMerge(transaction)) return recordEdit(transaction, keeper.member());
+    // A reader's version could never be sent, unless it waits with the reader's earlier edits.
+    if (transaction.deleteSet.clients.size === 0 || !(keeper.mayWrite() || provider.pendingDurable > 0)) return;
+    const { before, fields } = lossesIn(transaction, keeper.member());
+    const texts = before ? displacedText(before, doc).filter(({ by }) => by === keeper.member()) : [];
+    if (texts.length + fields.length === 0) return;
+
+    queueMicrotask(() => {
+      // Signing out empties the document.
+      if (doc.store.clients.size === 0) return;
+      for (const text of texts) keep(doc, before as Y.Doc, text);
+      for (const [lane, field] of fields) keepField(lane ? keeper.page(lane) : provider, field).catch(keeper.onError);
+    });
+  });
+  // A block that was deleted offline may have got text meanwhile, from a member who has left.
+  provider.on("sync", (isSynced) => {
+    if (!isSynced || provider.pendingDurable === 0 || !hasUnsavedRemovals(doc, provider.durableDoc)) return;
+    for (const text of displacedText(provider.durableDoc, doc)) keep(doc, provider.durableDoc, text);
+  });
+}
