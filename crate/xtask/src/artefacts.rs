@@ -57,7 +57,8 @@ fn package(module: &str) -> String {
 
 /// Names the sources of the release builds in `pkg/generated`.
 fn release_stamp(workspace: &Workspace) -> Result<Stamp> {
-    let sources = ["Cargo.lock", "Cargo.toml", "crate"].iter().map(|path| workspace.root.join(path));
+    let sources =
+        ["Cargo.lock", "Cargo.toml", "crate", "tools/shrink-wasm"].iter().map(|path| workspace.root.join(path));
     let inputs = sources.map(|path| stamp::fingerprint_tree(&path, &["tests", "xtask"])).collect::<Result<Vec<_>>>()?;
     Ok(Stamp::new(generated(workspace).join(".stamp"), &inputs))
 }

@@ -83,6 +83,9 @@ impl Host {
     }
 }
 
+/// Prepares the client's module for wasm-opt: it removes the messages of panics, and names functions by similarity.
+const SHRINKER: &str = "tools/shrink-wasm";
+
 /// The run of wasm-opt after LLVM's link-time optimisation. `-O3` takes three times as long and saves 0.4% of the download.
 /// LLVM has already inlined what pays, so only tiny functions are inlined here.
 /// Ordering by name puts the copies of a generic function next to each other, where gzip finds their repeats.
@@ -137,7 +140,11 @@ impl Glue<'_> {
         let host = self.host.arguments().join(" ").into_bytes();
         let dropped = if self.build == Build::Small { CLEAN_UP.as_slice() } else { &[] };
         let minifier = format!("{}{UNUSED:?}{}", include_str!("import_names.rs"), dropped.concat()).into_bytes();
-        let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier];
+        let shrinker = workspace.root.join(SHRINKER);
+        let shrinks = self.build == Build::Release && *name == "remuda_client";
+        let shrinking = if shrinks { stamp::fingerprint_tree(&shrinker, &[])? } else { String::new() };
+        let shrinking = shrinking.into_bytes();
+        let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier, shrinking];
         let stamp = Stamp::new(out.join(".stamp"), &inputs);
         if stamp.is_current() && script.is_file() {
             return Ok(script);
@@ -158,6 +165,9 @@ impl Glue<'_> {
             stamp::write(&staged.join("package.json"), "{ \"type\": \"commonjs\" }\n")?;
         }
         let wasm = staged.join(format!("{}_bg.wasm", self.name));
+        if shrinks {
+            process::run(Command::new("node").arg(shrinker.join("main.mjs")).arg(&wasm))?;
+        }
         for flags in runs {
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
