@@ -6,19 +6,17 @@
 import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { Replayed } from "../cbqs/store/replay.js";
 import type { Batch, PlaceKey, Point } from "../cbqs/store/types.js";
-import { decode, PART, PART_BYTES, UPDATE } from "../documents/message.js";
+import { decode, type Entry, PART, UPDATE } from "../documents/message.js";
 import { isMark, pointOf } from "../documents/proof-mark.js";
 import { inParallel } from "../yjs/scheduling.js";
 import { LaneStore } from "./archive.js";
 import { copiesOf } from "./copy-authors.js";
 import type { LaneCopy } from "./copy-lanes.js";
+import type { Splitter } from "./copy-parts.js";
 import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
 import { ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
 import { type Goal, isProven, recordsOf, requireBefore } from "./read-lane.js";
 import type { MigrationResult } from "./state.js";
-
-/** The header of a part, an author's signature, and the tag of an encrypted payload. */
-const PART_OVERHEAD_BYTES = 13 + 84 + 16;
 
 /** A lane's retained records, by a replay. */
 interface Retained {
@@ -47,9 +45,9 @@ interface LaneResult {
 }
 
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
-export async function copyFast(copy: RecordCopy, maxMessageBytes: number): Promise<Omit<MigrationResult, "lanes">> {
+export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promise<Omit<MigrationResult, "lanes">> {
   const [source, target] = [storeClient(copy.source), copy.target && storeClient(copy.target)];
-  const partBytes = Math.max(1, Math.min(PART_BYTES, maxMessageBytes - PART_OVERHEAD_BYTES));
+  const { splitter } = copy;
   const lanes = copy.lanes.filter(({ isDeleted }) => !isDeleted);
   const results = new Map<LaneCopy, LaneResult>();
   let first: Promise<Batch> | undefined;
@@ -66,15 +64,20 @@ export async function copyFast(copy: RecordCopy, maxMessageBytes: number): Promi
     // A provider may deny that it has a snapshot. The copy of such a document must still say that it is not proven.
     const isDocument = isStored || (replayed.floor !== "" && !lane.isNamed && hasOnlyEdits);
     const isWhole = !isDocument || (await isProven(store, { goal, snapshot, replayed, unreadable }));
-    const content = snapshot?.entries.filter((entry) => !isMark(entry)) ?? [];
+    // The rest of an unfinished update is among the records, so its parts are numbered alike.
+    const content = (snapshot?.entries ?? []).flatMap((entry): Entry[] => {
+      if (entry[0][0] === PART) return splitter.payloads(entry[0], 0).map((payload) => [payload, entry[1]]);
+      return isMark(entry) ? [] : [entry];
+    });
     if (target && isDocument) {
       const start = (): Promise<Batch> => (first ??= firstBatch(target, "all"));
       await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, isWhole), start);
     }
     // The new provider could withhold the snapshot, so content without a retained record becomes records too.
-    const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, partBytes) : [];
+    const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, splitter.partBytes) : [];
     const archived = recordsOf(store, batches);
-    for (const record of [...base, ...copiesOf(archived)]) await send({ ...record, lane: lane.to });
+    const parts = await Promise.all(copiesOf(archived).map((record) => splitter.records(lane.from, record)));
+    for (const record of [...base, ...parts.flat()]) await send({ ...record, lane: lane.to });
 
     const isUncovered = (place: PlaceKey): boolean => place.slice(0, 32) > (snapshot?.end.place ?? "");
     const sealed = batches.flatMap(({ end, records }) => records.flatMap(({ payload }) => (payload ? [] : end.place)));

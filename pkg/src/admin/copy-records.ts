@@ -10,6 +10,7 @@ import { randomId } from "../common/hex.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
 import { type Copy, requireChecked, signatureOf } from "./copy-authors.js";
 import { isEqual, type LaneCopy, requireListedAsCreated, withinRate } from "./copy-lanes.js";
+import type { Splitter } from "./copy-parts.js";
 import type { AnyRecord, PlaceRecorder } from "./copy-places.js";
 import type { Progress } from "./copy-progress.js";
 import { type End, markEnd } from "./end-place.js";
@@ -19,7 +20,8 @@ import { whenOpen } from "./session.js";
 import { Tally } from "./tally.js";
 import type { StreamClass } from "./types.js";
 
-type Readable = AnyRecord & { payload: Uint8Array };
+/** `isLeading` marks every part of a split record but its last. */
+type Readable = AnyRecord & { payload: Uint8Array; isLeading?: boolean };
 type Records = AsyncGenerator<Readable | GapItem, void>;
 
 const RETRY_MS = 250;
@@ -50,6 +52,8 @@ export interface RecordCopy {
   hasBegun: boolean;
   /** Stores that fact for a later run. */
   begin(): Promise<void>;
+  /** Only a fast stream has documents. */
+  splitter?: Splitter;
   places: PlaceRecorder;
   progress: Progress;
 }
@@ -112,8 +116,8 @@ export async function copyRecords(
 
   originals = new Originals(originalsOf(copy, lanes, counts));
   for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
-    if (original) places.add(original, copied);
-    else {
+    if (original && !original.isLeading) places.add(original, copied);
+    if (!original) {
       places.skip(copied);
       counts.records += 1;
       await expected.remove(copied.lane, copied.payload);
@@ -197,7 +201,9 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
     if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
     if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
-    if (item.payload) yield item as Readable;
+    if (!item.payload) continue;
+    const parts = (await copy.splitter?.records(item.lane, item as Readable)) ?? [item as Readable];
+    for (const part of parts) yield part === parts.at(-1) ? part : { ...part, isLeading: true };
   }
 }
 

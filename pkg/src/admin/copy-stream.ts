@@ -1,10 +1,12 @@
 /** The default copy of a stream, and its dry run. Each lane without a name gets its old id as its nonce. */
+import { storeClient } from "../cbqs/store/client.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { copyFast } from "./copy-fast.js";
 import { copyFiles, type Side } from "./copy-files.js";
 import { copyGroups } from "./copy-groups.js";
 import { copyLanes, finishLanes, withinRate } from "./copy-lanes.js";
+import { Splitter } from "./copy-parts.js";
 import { PlaceRecorder, type Places } from "./copy-places.js";
 import { type CopyProgress, Progress } from "./copy-progress.js";
 import { copyRecords, Interruption } from "./copy-records.js";
@@ -67,7 +69,8 @@ export async function countStream(from: StreamAdmin, purpose: Purpose, options: 
 
 async function copyContent(from: Side, to: Side | null, progress: Progress, purpose: Purpose): Promise<Copied> {
   const [source, target] = [from.remuda, to?.remuda ?? null];
-  const { deliveryClass, config } = (await (to ?? from).admin.read()).stream;
+  const { stream } = await from.admin.read();
+  const { deliveryClass, config } = to ? (await to.admin.read()).stream : stream;
   const { deletedLanes, authors } = await from.admin.state.load();
   const deleted = new Set(deletedLanes);
   const lanes = (await copyLanes(source, target)).map((lane) =>
@@ -98,7 +101,8 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
     const counts = await copyRecords(copy, lanes);
     return { ...counts, proven: counts.records, ...(await copyGroups(from, to, { lanes, runs: places.runs })) };
   };
-  const counts = await (deliveryClass === "fast" ? copyFast(copy, config.maxMessageBytes) : copyStandard());
+  const splitter = new Splitter(storeClient(source), stream.config.maxMessageBytes, config.maxMessageBytes);
+  const counts = await (deliveryClass === "fast" ? copyFast({ ...copy, splitter }) : copyStandard());
   return {
     result: { ...counts, lanes: target ? await finishLanes(target, lanes) : {} },
     places: places.finish(purpose === "recovery"),

@@ -1,12 +1,14 @@
 /** Moving one document to a stream with other members and keys (§16.2). */
 import type { Remuda } from "../cbqs/remuda.js";
 import { storeClient } from "../cbqs/store/client.js";
+import type { DurableAppend } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
+import { placeKey } from "../common/place.js";
 import { isTable } from "../documents/author-table.js";
 import { documentError } from "../documents/error.js";
 import { encode, UPDATE } from "../documents/message.js";
-import { laneNonce, lanesOf } from "../yjs/lanes.js";
+import { type Lanes, laneNonce, lanesOf } from "../yjs/lanes.js";
 import type { Room } from "../yjs/types.js";
 import { LaneStore } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
@@ -53,14 +55,15 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
   return abortable({ ...options }, async () => {
     const { from, to, document, as = document, include, redirect, signal } = checkOptions(options);
     await Promise.all([whenOpen(from), whenOpen(to)]);
-    const [{ document: oldLane }, { document: lane }] = await Promise.all([lanesOf(from, document), lanesOf(to, as)]);
+    const [oldLanes, { document: lane }] = await Promise.all([lanesOf(from, document), lanesOf(to, as)]);
+    const oldLane = oldLanes.document;
     if (oldLane === lane) throw invalid("to", "a client of another stream", "the same stream");
     const exists = await hasLane(from, oldLane);
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
     const [source, target] = [new LaneStore(storeClient(from), oldLane), new LaneStore(storeClient(to), lane)];
     const copy = async (closedAt: string | undefined): Promise<void> => {
       const snapshot = await source.snapshot(await source.index());
-      const { goal, isSigned } = await endOf(from, source, closedAt);
+      const { goal, isSigned } = await endOf(from, source, oldLanes, closedAt);
       const { batches, floor, lastLost, isProven } = await readLane(source, goal, snapshot);
       if (lastLost > (snapshot?.end.place ?? "") && !include)
         throw documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
@@ -99,15 +102,24 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
 
 /**
  * The end of the source stream, which a new lane marks. A grant for single lanes cannot create one.
- * Its holder takes the provider's head, which is signed for only by the receipt of closing the lane at `closedAt`.
+ * Its holder has the receipt of closing the lane at `closedAt`, or appends an empty update to one of the document's lanes.
+ * With neither, it takes the provider's head. That leaves the last copy unproven; the first one passes an empty `closedAt`.
  */
 async function endOf(
   from: Remuda,
   source: LaneStore,
+  { document, awareness }: Lanes,
   closedAt: string | undefined,
 ): Promise<{ goal: Goal | null; isSigned: boolean }> {
-  if (!(await source.client.permissions()).lanes)
-    return { goal: (await withinRate(from, () => markEnd(from, "fast"))).goal ?? null, isSigned: true };
+  const { lanes, canAppend } = await source.client.permissions();
+  if (!lanes) return { goal: (await withinRate(from, () => markEnd(from, "fast"))).goal ?? null, isSigned: true };
+  for await (const { lane, status } of canAppend && !closedAt ? from.lanes() : []) {
+    if (status === "closed" || !lanes.includes(lane) || ![document, awareness].includes(lane)) continue;
+    const [{ brokerEpoch, sequence, evidence }] = (await appendAll(from, lane, [{ payload: EMPTY_UPDATE }])) as [
+      DurableAppend,
+    ];
+    return { goal: { place: placeKey(brokerEpoch, sequence), checkpoint: evidence }, isSigned: true };
+  }
   for (const endMs = performance.now() + TIMEOUT_MS; ; await from.wait(100)) {
     const { checkpoint } = await source.index();
     if ((checkpoint?.place ?? "") >= (closedAt ?? "")) return { goal: checkpoint, isSigned: closedAt !== undefined };
@@ -127,16 +139,18 @@ async function appendLacking(to: Pick<Remuda, "append">, target: LaneStore, reco
     return lacking;
   };
   const lacking = await findLacking();
-  const append = async (record: Copy): Promise<unknown> =>
-    (await to.append({ ...record, lane, ordered: true })).durable;
-  for (let at = 0; at < lacking.length; at += WINDOW) {
-    const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
-    await abortable({ signal }, () => Promise.all(lacking.slice(at, at + WINDOW).map(append))).catch((thrown) => {
-      throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
-    });
-  }
+  for (let at = 0; at < lacking.length; at += WINDOW) await appendAll(to, lane, lacking.slice(at, at + WINDOW));
   if (lacking.length > 0 && (await findLacking()).length > 0)
     throw adminError("admin/migration-mismatch", `lane ${lane}`);
+}
+
+function appendAll(remuda: Pick<Remuda, "append">, lane: string, records: Copy[]): Promise<DurableAppend[]> {
+  const append = async (record: Copy): Promise<DurableAppend> =>
+    (await remuda.append({ ...record, lane, ordered: true })).durable;
+  const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
+  return abortable({ signal }, () => Promise.all(records.map(append))).catch((thrown) => {
+    throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
+  });
 }
 
 function checkOptions(options: MoveDocumentOptions): MoveDocumentOptions {

@@ -155,9 +155,9 @@ test("a mark that names no checkpoint of the stream does not prevent a proof", a
   expect([await bob.whenProven(), keysOf(bob)]).toEqual(["proven", ["kept"]]);
 });
 
-async function migrate(team: Team) {
+async function migrate(team: Team, config = {}) {
   const { createStream, migrateStream } = team.server.imports.admin;
-  const to = await createStream({ ...team.owner, ...KIND, name: "next" });
+  const to = await createStream({ ...team.owner, ...KIND, name: "next", config });
   return migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
 }
 
@@ -177,6 +177,20 @@ test("a migration copies every record in order and with its author, whatever its
     if (item.record === "application" && found.push([item.payload[1], item.author]) === 5) break;
   expect(found).toEqual([0, 1, 2, 3, 4].map((byte) => [byte, "alice"]));
 });
+
+for (const isExpired of [false, true])
+  test(`a migration splits ${isExpired ? "archived" : "retained"} edits for a target with smaller records`, async (world) => {
+    const team = await startTeam(world, KIND);
+    await write(team, "alice", "small");
+    const [whole, parted] = ["w".repeat(20_000), "p".repeat(61_000)];
+    await write(team, "dave", whole);
+    await write(team, "erin", parted);
+    if (isExpired) await expireRecords(world, team);
+    await migrate(team, { maxMessageBytes: 8_192 });
+    const bob = await read(team, "bob");
+    expect(keysOf(bob).map((key) => key.length)).toEqual([61_000, 5, 20_000]);
+    expect(authorsOf(bob)).toEqual(["erin", "alice", "dave"]);
+  });
 
 /** Returns the call that moves the document to a new stream, and the owner's client of the old one. */
 async function prepareMove(team: Team) {
@@ -247,6 +261,7 @@ test("a repeated move ends at a signed place, although the index shows an old he
   await write(team, "alice", "first");
   const { from, next, move } = await prepareMove(team);
   const lane = await laneOf(team, from);
+  await world.eventually(() => expect(from.status.connection).toBe("open"));
   const { checkpoint, lanes } = await from.worker.call("heads", [{ lanes: [lane] }]);
   await write(team, "dave", "second");
   await from.closeLane(lane);
@@ -256,6 +271,30 @@ test("a repeated move ends at a signed place, although the index shows an old he
   });
   await move();
   expect([team.admin, keysOf(await read(team, "bob"))]).toEqual([next, ["first", "second"]]);
+});
+
+test("a mover with a grant for one document ends at a signed place, although the index shows an old head", async (world) => {
+  const team = await startTeam(world, KIND);
+  await write(team, "alice", "first");
+  team.rights.mover = { role: "admin", documents: ["page"] };
+  const from = await team.join("mover");
+  const lane = await laneOf(team, from);
+  await world.eventually(() => expect(from.status.connection).toBe("open"));
+  const { checkpoint, lanes } = await from.worker.call("heads", [{ lanes: [lane] }]);
+  await write(team, "dave", "second");
+  const next = await team.server.imports.admin.createStream({ ...team.owner, ...KIND, name: "next" });
+  const endLie = changeHeads(team, (heads) => {
+    if (heads.lanes[0]?.lane === lane)
+      Object.assign(heads, { checkpoint: Buffer.from(checkpoint.receipt).toString("hex"), lanes });
+  });
+  let atRedirect: string[];
+  async function redirect(): Promise<void> {
+    endLie();
+    team.admin = next;
+    atRedirect = keysOf(await read(team, "bob"));
+  }
+  await team.node.imports.admin.moveDocument({ from, to: await next.connect(), document: "page", redirect });
+  expect([atRedirect, await (await read(team, "carol")).whenProven()]).toEqual([["first", "second"], "proven"]);
 });
 
 test("a move into an existing document keeps the authors of both, and its mark", async (world) => {
