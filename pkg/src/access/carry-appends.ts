@@ -34,13 +34,15 @@ export async function carryAppends(old: Remuda, remuda: Remuda, laneOf: LaneOf, 
   const entries = await unsentAppends(old);
   const doubtful = entries.filter(({ state, messageId }) => state !== "queued" && !queued.has(messageId));
   const signal = AbortSignal.timeout(SEARCH.timeoutMs);
+  const reportLookup = (thrown: unknown): undefined => {
+    const details = "the provider did not answer, so the unconfirmed appends of the earlier stream are sent again";
+    report(thrown === signal.reason ? RemudaError.client("client/outcome-forgotten", details) : thrown);
+  };
   const copied = new Set<string>();
   for (const oldLane of new Set(doubtful.map(({ lane }) => lane))) {
     const [lane, ids] = [laneOf(oldLane), doubtful.flatMap((it) => (it.lane === oldLane ? it.messageId : []))];
     // An append that cannot be looked up is sent again, because a repeat is better than a loss.
-    const found = lane
-      ? await findCopies(remuda, lane, new Set(ids), signal).catch((thrown) => void report(thrown))
-      : [];
+    const found = lane ? await findCopies(remuda, lane, new Set(ids), signal).catch(reportLookup) : [];
     if (found?.length) await sentMethods(remuda)?.rememberSent(found);
     for (const { message } of found ?? []) copied.add(oldLane + message.slice(64));
   }

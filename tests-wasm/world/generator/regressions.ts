@@ -115,6 +115,21 @@ export const REGRESSIONS: Failure[] = [
     ],
   },
   {
+    title: "a tab that cannot look up its unanswered append after a recovery gets client/unexpected",
+    symptom: "crash/client/unexpected",
+    seed: 1052,
+    setup: "fast",
+    steps: [
+      "send a1 +1500",
+      "stall a down 3000 +10",
+      "send a1 +500",
+      "close a1 +3000",
+      "recover acme +5000",
+      "cut a provider 45000 +10",
+      "open a1 acme start +20000",
+    ],
+  },
+  {
     title: "a tab that comes back after a key rotation has the old keys",
     symptom: "delivery/sealed",
     seed: 200,

@@ -192,6 +192,64 @@ test("an append whose answer was lost is not repeated in the successor", async (
   expect(await new Reader({ lanes: ["chat"] }).read(restarted, "last")).toEqual(["first", "once", "last"]);
 });
 
+for (const state of ["queued", "sent"]) {
+  test(`a ${state} append of a fast stream is one record after two recoveries and further starts`, async (world) => {
+    const team = await start(world, { encrypted: true });
+    const device = team.device("alice");
+    const visit = async (task) => {
+      const tab = device.open();
+      await task(await tab.imports.remuda.connect("/access"));
+      await tab.close();
+    };
+    await visit(async (client) => {
+      await put(client, "first");
+      if (state === "sent") device.link.stall(3_000, ["down"]);
+      else device.link.cut();
+      await world.sleep(1_000);
+      const ticket = await client.append({ lane: "chat", payload: "once" });
+      await world.sleep(1_000);
+      expect(ticket.state).toBe(state);
+    });
+    device.link.restore();
+    await world.sleep(5_000);
+    for (const text of ["second", "third"]) {
+      await team.recover();
+      await visit((client) => put(client, text));
+    }
+    await visit((client) => put(client, "last"));
+    const reader = new Reader({ lanes: ["chat"], from: "start" });
+    expect(await reader.read(await team.join("bob"), "last")).toEqual(["first", "once", "second", "third", "last"]);
+  });
+}
+
+for (const move of ["recover", "migrate"]) {
+  test(`appends that two tabs make all through a call of ${move} are one record each`, async (world) => {
+    const team = await start(world, { encrypted: true });
+    const device = team.device("alice");
+    const connect = () => device.open().imports.remuda.connect("/access");
+    const clients = [await connect(), await connect()];
+    await put(clients[0], "first");
+    // Some appends are then unanswered at each step of the move.
+    device.link.latencyMs = [50, 200];
+    const stored = ["first"];
+    let isMoving = true;
+    const moving = world
+      .sleep(500)
+      .then(() => team[move]())
+      .finally(() => (isMoving = false));
+    for (; isMoving; await world.sleep(60)) {
+      const payload = `${stored.length}`;
+      await clients[stored.length % 2].append({ lane: "chat", payload });
+      stored.push(payload);
+    }
+    await moving;
+    await world.eventually(() => expect(clients[0].status.halted?.code).toBe("client/stream-changed"));
+    await put((await Promise.all([connect(), connect()]))[0], "last");
+    const reader = new Reader({ lanes: ["chat"], from: "start" });
+    expect(await reader.read(await team.join("bob"), "last")).toEqual([...stored, "last"]);
+  });
+}
+
 test("a page continues after its last item, and pages back from there", async (world) => {
   const team = await start(world, {});
   const device = team.device("alice");
