@@ -13,6 +13,7 @@ import type { Sent, SentMethods } from "./types.js";
 export const DEFAULT_LANE = "0".repeat(64);
 /** How far back, and for how long, a lane is searched for an append whose outcome is unknown. */
 const SEARCH = { pages: 40, records: 250, timeoutMs: 15_000 };
+const WITHDRAWAL = { attempts: 500, pauseMs: 20 };
 /** Failures that the old stream has caused, not the append. */
 const OF_STREAM = ["provider/stream-*", "provider/authorization-*", "provider/encryption-*"];
 
@@ -26,13 +27,26 @@ export async function appendedLanes(old: Remuda, successorOf: LaneOf): Promise<L
   return (lane) => names.get(lane) ?? successorOf(lane);
 }
 
+export interface Carrying {
+  laneOf: LaneOf;
+  /** Whether this device has used a stream between the two. An interrupted run may have sent queued appends there. */
+  hasStreamBetween: boolean;
+  report(thrown: unknown): void;
+}
+
 /** Keeps their order and message ids. Returns how many appends stay behind. */
-export async function carryAppends(old: Remuda, remuda: Remuda, laneOf: LaneOf, report: (thrown: unknown) => void) {
+export async function carryAppends(
+  old: Remuda,
+  remuda: Remuda,
+  { laneOf, hasStreamBetween, report }: Carrying,
+): Promise<number> {
   // An interrupted run may have queued some already.
   const queued = new Set<string>();
   for await (const { messageId } of remuda.outbox()) queued.add(messageId);
   const entries = await unsentAppends(old);
-  const doubtful = entries.filter(({ state, messageId }) => state !== "queued" && !queued.has(messageId));
+  const doubtful = entries.filter(
+    ({ state, messageId }) => (state !== "queued" || hasStreamBetween) && !queued.has(messageId),
+  );
   const signal = AbortSignal.timeout(SEARCH.timeoutMs);
   const reportLookup = (thrown: unknown): undefined => {
     const details = "the provider did not answer, so the unconfirmed appends of the earlier stream are sent again";
@@ -46,18 +60,17 @@ export async function carryAppends(old: Remuda, remuda: Remuda, laneOf: LaneOf, 
     if (found?.length) await sentMethods(remuda)?.rememberSent(found);
     for (const { message } of found ?? []) copied.add(oldLane + message.slice(64));
   }
-  let left = 0;
+  const carried = new Set<bigint>();
   for (const { entry, lane: oldLane, payload, messageId, expiresAtMs } of entries) {
     const lane = laneOf(oldLane);
-    if (!lane || !payload) {
-      left += 1;
-      continue;
-    }
+    if (!lane || !payload) continue;
     if (!queued.has(messageId) && !copied.has(oldLane + messageId))
       await remuda.append({ lane, payload, messageId, expiresAtMs, isConfirmed: true });
     await old.dismiss(entry);
+    carried.add(entry);
   }
-  return left;
+  await withdraw(old, carried);
+  return entries.length - carried.size;
 }
 
 /** The old provider may have stored an append whose answer was lost. Its copy is then a verified record of the lane. */
@@ -135,4 +148,15 @@ export async function unsentAppends(remuda: Remuda): Promise<OutboxEntry[]> {
     if (entry.state !== "durable" && !isRefused) entries.push(entry);
   }
   return entries;
+}
+
+/** The worker ignores a withdrawal until it has read the entry, and the outbox changes once the withdrawal is stored. */
+export async function withdraw(source: Remuda, entries: Set<bigint>): Promise<void> {
+  for (let attempt = 0; attempt < WITHDRAWAL.attempts; attempt++) {
+    const queued = (await unsentAppends(source)).filter(({ entry, state }) => state === "queued" && entries.has(entry));
+    if (queued.length === 0) return;
+    await Promise.all(queued.map(({ entry }) => source.dismiss(entry)));
+    await source.wait(WITHDRAWAL.pauseMs);
+  }
+  throw RemudaError.client("client/owner-unreachable", "the appends of an earlier outbox were not withdrawn");
 }

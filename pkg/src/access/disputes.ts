@@ -7,7 +7,7 @@ import { disputedError } from "../documents/error.js";
 import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
-import { unsentAppends } from "./carry-appends.js";
+import { unsentAppends, withdraw } from "./carry-appends.js";
 import {
   FIRST_HELD_ENTRY,
   type HeldAppend,
@@ -28,8 +28,6 @@ interface Dispute extends AccessAnswer {
   /** A dispute that the user has not settled yet. */
   before: Dispute | null;
 }
-
-const WITHDRAWAL_MS = 30_000;
 
 type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
 
@@ -183,16 +181,6 @@ async function release(client: Remuda, rows: HeldRows, { appends = [] }: Left, i
       if (!queued.has(record.messageId)) await client.append(record);
   }
   if (held.length > 0) await rows.writeAppends([], held);
-}
-
-/** The worker ignores a withdrawal until it has read the entry, and the outbox changes once the withdrawal is stored. */
-async function withdraw(source: Remuda, entries: Set<bigint>): Promise<void> {
-  const signal = AbortSignal.timeout(WITHDRAWAL_MS);
-  for (; ; await source.wait(20, { signal })) {
-    const queued = (await unsentAppends(source)).filter(({ entry, state }) => state === "queued" && entries.has(entry));
-    if (queued.length === 0) return;
-    for (const { entry } of queued) await source.dismiss(entry, { signal });
-  }
 }
 
 /** A row's id starts with its time. `unloaded` are the edits that a closing page could not store in a row. */

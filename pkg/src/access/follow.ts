@@ -59,9 +59,9 @@ export async function follow(following: Following): Promise<void> {
     }
     // Another tab may have chosen it meanwhile.
     if (formers.length > 0) base = (await storedBase(remuda)) ?? (await chooseBase(remuda, formers));
-    for (const [old, moves] of olds) await carryFrom(old, moves).catch(report);
+    for (const [old, moves] of olds) await carryFrom(old, moves, old !== olds.at(-1)?.[0]).catch(report);
   };
-  const carryFrom = async (old: FormerAnswer, moves: Moves | null): Promise<void> => {
+  const carryFrom = async (old: FormerAnswer, moves: Moves | null, hasStreamBetween: boolean): Promise<void> => {
     if (moves) {
       const documents = new StoredDocuments(remuda, old);
       sources.push({ old, documents });
@@ -71,7 +71,7 @@ export async function follow(following: Following): Promise<void> {
       }
     }
     if (old.isDrained) return;
-    await drain({ ...following, report }, old, moves);
+    await drain({ ...following, report }, old, moves, hasStreamBetween);
     old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
   };
   if (cache)
@@ -101,7 +101,12 @@ async function formerOf({ remuda, answer, openOffline }: Following, old: AccessA
 }
 
 /** Throws `client/stream-changed` while the old stream has unsent appends. */
-async function drain({ remuda, answer, openOffline, report }: Following, old: FormerAnswer, moves: Moves | null) {
+async function drain(
+  { remuda, answer, openOffline, report }: Following,
+  old: FormerAnswer,
+  moves: Moves | null,
+  hasStreamBetween: boolean,
+) {
   const source = await openOffline(old);
   try {
     const laneOf = await appendedLanes(source, (lane) => successorLane(old, answer, lane));
@@ -109,7 +114,9 @@ async function drain({ remuda, answer, openOffline, report }: Following, old: Fo
       await carrySent(source, remuda, laneOf, moves);
       old.isSentCarried = true;
     }
-    const left = moves ? await carryAppends(source, remuda, laneOf, report) : (await unsentAppends(source)).length;
+    const left = moves
+      ? await carryAppends(source, remuda, { laneOf, hasStreamBetween, report })
+      : (await unsentAppends(source)).length;
     if (left > 0) throw RemudaError.client("client/stream-changed", `${left} appends were not moved`);
   } finally {
     await source.close();

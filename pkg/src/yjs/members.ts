@@ -79,11 +79,12 @@ export class Members {
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
-    // The edits from before the connection or its confirmation. Another tab would otherwise show them as a stranger's, and call them saved.
+    // The stored edits, and those from before the connection or its confirmation.
+    // Another tab would otherwise show them as a stranger's, and call them saved.
     const shareEarlier = (): void => {
       for (const edit of document.edits.unsaved) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
     };
-    shareEarlier();
+    void document.until(() => document.isLoaded).then(() => signal.aborted || shareEarlier());
     remuda.addEventListener("confirmed", shareEarlier, { signal });
     if (document.awarenessLane) this.#renew().catch(this.#report);
   }

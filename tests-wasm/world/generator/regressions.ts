@@ -130,6 +130,20 @@ export const REGRESSIONS: Failure[] = [
     ],
   },
   {
+    title: '"Saved" shows over a stored edit that another tab has carried to a successor',
+    symptom: "assurances/saved-without-other-tab",
+    seed: 1033,
+    setup: "fast encrypted",
+    steps: [
+      "edit b2 +7022",
+      "recover acme +442",
+      "edit b1 +1228",
+      "sendMany b2 +75",
+      "collude +582",
+      "sendMany b1 +500",
+    ],
+  },
+  {
     title: "a tab that comes back after a key rotation has the old keys",
     symptom: "delivery/sealed",
     seed: 200,

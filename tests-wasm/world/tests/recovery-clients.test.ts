@@ -222,6 +222,23 @@ for (const state of ["queued", "sent"]) {
   });
 }
 
+test("appends that one start has carried to a successor are not carried to the next", async (world) => {
+  const team = await start(world, { encrypted: true });
+  const device = team.device("alice");
+  const connect = () => device.open().imports.remuda.connect("/access");
+  const old = await connect();
+  await put(old, "first");
+  await team.recover();
+  await world.eventually(() => expect(old.status.halted?.code).toBe("client/stream-changed"));
+  const texts = [..."abcdefgh"];
+  for (const payload of texts) await old.append({ lane: "chat", payload });
+  await put(await connect(), "second");
+  await team.recover();
+  await put(await connect(), "last");
+  const reader = new Reader({ lanes: ["chat"], from: "start" });
+  expect(await reader.read(await team.join("bob"), "last")).toEqual(["first", ...texts, "second", "last"]);
+});
+
 for (const move of ["recover", "migrate"]) {
   test(`appends that two tabs make all through a call of ${move} are one record each`, async (world) => {
     const team = await start(world, { encrypted: true });
