@@ -1,4 +1,5 @@
 /** `remuda/observe`: what a client does, as counters, as marks of the browser's profiler, and for OpenTelemetry. */
+import { isArrayBuffer } from "./common/binary-types.js";
 import type { Remuda, RemudaEvents } from "./cbqs/remuda.js";
 import type { AppendEvent } from "./cbqs/types.js";
 
@@ -102,7 +103,7 @@ export function observe(remuda: Remuda, { meter, marks = false }: ObserveOptions
 export function redact(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return typeof value === "function" ? "[function]" : value;
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return `[${value.byteLength} bytes]`;
+  if (ArrayBuffer.isView(value) || isArrayBuffer(value)) return `[${value.byteLength} bytes]`;
   if (typeof CryptoKey !== "undefined" && value instanceof CryptoKey) return `[${value.type} key]`;
   if (value instanceof Error) return String(value);
   if (Array.isArray(value)) return value.map(redact);

@@ -1,4 +1,5 @@
 /** Accepts the ordinary spellings of arguments, and names the argument when it cannot. */
+import { isArrayBuffer, isUint8Array } from "./binary-types.js";
 import { WorkerError } from "./worker-error.js";
 
 export function invalid(name: string, expected: string, value: unknown): WorkerError {
@@ -40,10 +41,9 @@ export function toLimit<T extends number | undefined>(value: T): T {
 
 /** The generated glue turns any other type into zeros or an empty array. An error shows only the type, because bytes may be a secret. */
 export function toBytes(value: unknown, name: string, expected = "a Uint8Array"): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isUint8Array(value)) return value;
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-  if (value instanceof ArrayBuffer || (Array.isArray(value) && value.every(Number.isInteger)))
-    return new Uint8Array(value);
+  if (isArrayBuffer(value) || (Array.isArray(value) && value.every(Number.isInteger))) return new Uint8Array(value);
   throw invalid(name, expected, value === undefined || value === null ? value : `this ${typeof value}`);
 }
 
@@ -82,7 +82,7 @@ export function toUrl(value: string | URL, name: string, scheme: "http" | "ws" =
  */
 export function plain<T>(value: T, depth = 8): T {
   if (typeof value !== "object" || value === null || depth === 0) return value;
-  if (value instanceof ArrayBuffer) return new Uint8Array(value) as T;
+  if (isArrayBuffer(value)) return new Uint8Array(value) as T;
   if (Array.isArray(value) || value instanceof Set) return [...value].map((item) => plain(item, depth - 1)) as T;
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
   const copy = { ...value };

@@ -18,7 +18,8 @@ export function allowProxy(object: object): void {
       return member.apply(this[TARGET]?.() ?? this, args);
     };
   const members: PropertyDescriptorMap = {};
-  for (let from = own; from !== Object.prototype; from = Object.getPrototypeOf(from)) {
+  // A test environment may have its `EventTarget` from another realm, whose `Object` is not ours.
+  for (let from = own; Object.getPrototypeOf(from); from = Object.getPrototypeOf(from)) {
     for (const name of Reflect.ownKeys(from)) {
       const member = Object.getOwnPropertyDescriptor(from, name) as Record<string, Member>;
       for (const part of ["value", "get"]) if (member[part]?.call) member[part] = onTarget(member[part]);

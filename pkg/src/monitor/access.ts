@@ -3,6 +3,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Signer, SubscriptionSpec } from "../cbqs/types.js";
 import type { ClientApi } from "../client/api.js";
+import { isUint8Array } from "../common/binary-types.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { described, type Verifier } from "../verify/audit-glue.js";
@@ -161,8 +162,8 @@ async function connectByGrant(
 }
 
 async function toSigner(key: Encoded | Signer): Promise<Signer> {
-  if (typeof key !== "string" && !(key instanceof Uint8Array)) return key;
-  const bytes = key instanceof Uint8Array && key.length === 32 ? key : toBytes(key, "the holder key");
+  if (typeof key !== "string" && !isUint8Array(key)) return key;
+  const bytes = isUint8Array(key) && key.length === 32 ? key : toBytes(key, "the holder key");
   const der = bytes.length === 32 ? hexToBytes(PKCS8 + bytesToHex(bytes)) : new Uint8Array(bytes);
   return crypto.subtle.importKey("pkcs8", der, "Ed25519", false, ["sign"]).catch(() => {
     const actual = bytesToHex(der.subarray(0, 12)) === SPKI ? "a public key" : appearsToBe(key);

@@ -1,4 +1,5 @@
 /** An audit file from any source, in chunks. */
+import { isUint8Array } from "../common/binary-types.js";
 import { CommonError } from "../common/common-error.js";
 
 /** Bytes at a time: large enough to cost nothing, small enough to stop soon. */
@@ -51,13 +52,13 @@ export async function consume(sink: Sink, source: AuditSource, signal: AbortSign
 }
 
 export function sizeOf(source: AuditSource): bigint | null {
-  if (source instanceof Uint8Array) return BigInt(source.length);
+  if (isUint8Array(source)) return BigInt(source.length);
   return source instanceof Blob ? BigInt(source.size) : null;
 }
 
 export async function* chunks(source: AuditSource, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void, void> {
   signal?.throwIfAborted();
-  if (source instanceof Uint8Array) {
+  if (isUint8Array(source)) {
     yield* pieces(source);
   } else if (source instanceof Blob) {
     for (let at = 0; at < source.size; at += CHUNK_BYTES) {
@@ -86,7 +87,7 @@ async function* streamed(stream: ReadableStream<Uint8Array>, signal: AbortSignal
       signal?.throwIfAborted();
       done = read.done;
       if (read.value === undefined) continue;
-      if (!(read.value instanceof Uint8Array)) {
+      if (!isUint8Array(read.value)) {
         throw CommonError.client("client/invalid-argument", "the stream's chunks must be Uint8Arrays");
       }
       yield* pieces(read.value);

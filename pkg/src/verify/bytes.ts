@@ -1,4 +1,5 @@
 /** Ids, keys and small objects in the spellings that people copy them in. */
+import { isUint8Array } from "../common/binary-types.js";
 import { CommonError } from "../common/common-error.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
@@ -25,7 +26,7 @@ export function unbase64(digits: string): Uint8Array<ArrayBuffer> {
 
 /** Errors never repeat the value, because it may be a secret. */
 export function toBytes(value: Encoded, name: string): Uint8Array {
-  if (typeof value !== "string" && !(value instanceof Uint8Array)) {
+  if (typeof value !== "string" && !isUint8Array(value)) {
     throw invalid(`${name} must be a Uint8Array or a string, not ${typeof value}`);
   }
   if (value.length > MAX_OBJECT_BYTES) throw invalid(`${name} is larger than 20 MiB`);
@@ -45,7 +46,7 @@ export function toBytes(value: Encoded, name: string): Uint8Array {
 
 /** A value of a fixed size, in lower-case hex. */
 export function toFixedHex(value: Encoded, name: string, size = 32): string {
-  const bytes = value instanceof Uint8Array && value.length === size ? value : toBytes(value, name);
+  const bytes = isUint8Array(value) && value.length === size ? value : toBytes(value, name);
   if (bytes.length !== size)
     throw invalid(`${name} must be ${2 * size} hex digits (${size} bytes), but has ${bytes.length} bytes`);
   return bytesToHex(bytes);
@@ -57,7 +58,7 @@ export const PKCS8 = "302e020100300506032b657004220420";
 
 /** An Ed25519 public key in hex, from its 32 bytes, a tagged `SigningPublicKey` or SPKI. */
 export function toPublicKey(value: Encoded, name: string): string {
-  const bytes = value instanceof Uint8Array && value.length === 32 ? value : toBytes(value, name);
+  const bytes = isUint8Array(value) && value.length === 32 ? value : toBytes(value, name);
   const digits = bytesToHex(bytes.subarray(0, 64));
   if (bytes.length >= 32 && ["", "01", SPKI].includes(digits.slice(0, -64))) return digits.slice(-64);
   const actual = digits.startsWith(PKCS8) ? "a private key" : `${appearsToBe(value)} (${bytes.length} bytes decoded)`;

@@ -1,5 +1,7 @@
 /** Verifies one receipt, lane proof or snapshot anchor against a trust root. */
+
 import type { Abortable } from "../common/abort.js";
+import { isUint8Array } from "../common/binary-types.js";
 import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
 import { SCOPED_LIMITS, TOOL } from "./assessment.js";
@@ -66,7 +68,7 @@ export type SnapshotAnchorInput = Encoded | { manifest: Encoded; receipt: Encode
 export const CHECKPOINT_PREFIX = "remuda1:";
 
 export function objectBytes(value: Encoded, name: string): Uint8Array {
-  const text = value instanceof Uint8Array ? asText(value) : value;
+  const text = isUint8Array(value) ? asText(value) : value;
   return toBytes(typeof text === "string" ? text.replace(CHECKPOINT_PREFIX, "") : value, name);
 }
 
@@ -140,9 +142,9 @@ export async function verifyObject(
 function partsOf(
   input: LaneProofInput | SnapshotAnchorInput,
 ): [parts: Record<string, Encoded>, content?: Uint8Array | undefined] {
-  if (typeof input !== "object" || input === null || input instanceof Uint8Array) return [{ object: input }];
+  if (typeof input !== "object" || input === null || isUint8Array(input)) return [{ object: input }];
   if ("proof" in input) return [{ checkpoint: input.checkpoint, proof: input.proof }];
-  if (input.bytes !== undefined && !(input.bytes instanceof Uint8Array))
+  if (input.bytes !== undefined && !isUint8Array(input.bytes))
     throw invalid("a snapshot's `bytes` must be a Uint8Array");
   return [{ manifest: input.manifest, receipt: input.receipt }, input.bytes];
 }

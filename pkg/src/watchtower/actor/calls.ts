@@ -1,8 +1,10 @@
 /** Encodes a call, passes it to `read` or `submit`, and decodes its result, events or error. */
+
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid, toBytes, toOptions } from "../../common/arguments.js";
 import { tokenFunction } from "../../common/authorization.js";
+import { isUint8Array } from "../../common/binary-types.js";
 import { describe } from "../../common/common-error.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { Use } from "../../common/lazy.js";
@@ -43,7 +45,7 @@ export function failureOf(method: string, thrown: unknown): string {
 
 function toStream(stream: Stream): Stream {
   const isText = typeof stream === "string" && stream !== "" && !/\p{Surrogate}/u.test(stream);
-  if (isText || (stream instanceof Uint8Array && stream.length === 32)) return stream;
+  if (isText || (isUint8Array(stream) && stream.length === 32)) return stream;
   throw invalid("stream", "non-empty text or 32 bytes", stream);
 }
 

@@ -2,7 +2,9 @@
  * Converts between the package's objects and the CBOR values of a call. Field names are snake case in CBOR and camel
  * case here. Enum values are `UPPER_CASE` in CBOR and `lower-case` here.
  */
+
 import { invalid, toBytes, toHex } from "../../common/arguments.js";
+import { isUint8Array } from "../../common/binary-types.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { Stream } from "../types.js";
 import { actorError } from "./error.js";
@@ -24,7 +26,7 @@ function checked<T>(expected: string, isValid: (value: unknown) => boolean): Dec
 
 export const u64 = checked<bigint>("an unsigned integer", (value) => typeof value === "bigint" && value >= 0n);
 export const text = checked<string>("text", (value) => typeof value === "string");
-export const bytes = checked<Uint8Array>("bytes", (value) => value instanceof Uint8Array);
+export const bytes = checked<Uint8Array>("bytes", (value) => isUint8Array(value));
 export const map = checked<Map<string, unknown>>("a map", (value) => value instanceof Map);
 
 export function ranged(least: bigint, most = 2n ** 64n - 1n): Decoder<bigint> {
@@ -36,7 +38,7 @@ export function count(least: number, most: number): Decoder<number> {
 }
 
 export function sized(length: number): Decoder<Uint8Array> {
-  return checked(`${length} bytes`, (value) => value instanceof Uint8Array && value.length === length);
+  return checked(`${length} bytes`, (value) => isUint8Array(value) && value.length === length);
 }
 
 export const hex32: Decoder<string> = (value, path) => bytesToHex(sized(32)(value, path));
@@ -79,7 +81,7 @@ export function field<T>(key: string, decode: Decoder<T>): Decoder<T> {
 /** Turns plain objects into CBOR maps, and leaves out undefined fields. */
 export function toCborValue(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(toCborValue);
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array || value instanceof Map) return value;
+  if (typeof value !== "object" || value === null || isUint8Array(value) || value instanceof Map) return value;
   const entries = Object.entries(value).filter(([, member]) => member !== undefined);
   return new Map(entries.map(([name, member]) => [snakeCase(name), toCborValue(member)]));
 }
