@@ -4,10 +4,10 @@
 //! lies    {"lies": ["withhold-record"], "after": 3}   tell these, to each holder after so many honest frames
 //! chain   {"operation": "rotate-admin", "times": 1}   one more block with this change
 //! node    {"fault": "behind"}                         behind, unreachable, inconsistent or null
-//! refuse  {"code": 3933, "times": 1}                  the next requests are refused with this code
+//! refuse  {"code": 3933, "times": 1}                  the next requests are refused with this number or error code
 //! link    {"delayMs": 0, "offline": false, "cut": true}
 //! collect {"keepMs": 0}                               prune now what is older, or than the retention without it
-//! write   {"lane": "<64 hex>", "text": "…", "times": 1}   another writer's records
+//! write   {"lane": "chat", "text": "…", "times": 1}       another writer's records
 //! ```
 
 use std::sync::Arc;
@@ -19,9 +19,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use clap::ValueEnum;
+use remuda_registry::name_digest;
+use remuda_wire::preimage::lane_id;
 use remuda_wire::Bytes;
 use serde::Deserialize;
 
+use crate::lanes::lane_of;
 use crate::lie::Lie;
 use crate::node::NodeFault;
 use crate::operation::Operation;
@@ -30,7 +33,6 @@ use remuda_broker::record::application_header;
 use remuda_broker::record::StoredRecord;
 use remuda_broker::refusal::Code;
 use remuda_broker::signer::random32;
-use remuda_provider::http::bytes32;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -55,8 +57,27 @@ struct Node {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Refuse {
-    code: u16,
+    code: NamedCode,
     times: Option<u8>,
+}
+
+/// A number of §17, or the error code that a page sees, such as `provider/rate-limited`.
+#[derive(Debug, Deserialize)]
+#[serde(untagged)]
+enum NamedCode {
+    Number(u16),
+    Text(String),
+}
+
+impl NamedCode {
+    fn is(&self, code: Code) -> bool {
+        match self {
+            Self::Number(number) => code.number() == *number,
+            Self::Text(text) => {
+                text.strip_prefix("provider/").is_some_and(|it| it.replace('-', "").eq_ignore_ascii_case(code.name()))
+            }
+        }
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -135,8 +156,8 @@ async fn node(State(site): State<Arc<Site>>, Json(body): Json<Node>) -> Response
 }
 
 async fn refuse(State(site): State<Arc<Site>>, Json(body): Json<Refuse>) -> Response {
-    let Some(code) = Code::ALL.iter().copied().find(|code| code.number() == body.code) else {
-        return wrong("no such code in §17");
+    let Some(code) = Code::ALL.iter().copied().find(|code| body.code.is(*code)) else {
+        return wrong("`refuse` takes an error code such as provider/rate-limited, or its number in §17");
     };
     site.faults.refuse(code, usize::from(body.times.unwrap_or(1)));
     done(&site)
@@ -162,9 +183,15 @@ async fn collect(State(site): State<Arc<Site>>, Json(body): Json<Collect>) -> Re
 
 async fn write(State(site): State<Arc<Site>>, Json(body): Json<Write>) -> Response {
     let env = &site.exchange.env;
-    let (Ok(lane), Ok(payload)) = (bytes32(&body.lane), Bytes::new(body.text.into_bytes())) else {
-        return wrong("a lane is 64 hexadecimal digits, and a text within a message's bound");
+    let (Ok(lane), Ok(payload)) = (lane_of(&env.stream_id(), &body.lane), Bytes::new(body.text.into_bytes())) else {
+        return wrong("a lane is a name or 64 hexadecimal digits, and a text is within a message's bound");
     };
+    // A page's first append creates a named lane too.
+    if lane == lane_id(&env.stream_id(), &name_digest(&body.lane)) {
+        if let Err(error) = site.exchange.lanes.preset(&env.stream_id(), [lane].into_iter()) {
+            return failed(&error);
+        }
+    }
     match remuda_broker::lane_book::check_open(&*env.store, &lane) {
         Ok(Ok(())) if !env.stream().encrypted => {}
         Ok(Ok(())) => return wrong("nobody but a member has a key of an encrypted stream"),

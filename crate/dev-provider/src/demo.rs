@@ -1,14 +1,13 @@
 //! What a demo page needs to begin: where the stream is, and a grant for its own key. No production broker does this.
 
-use clap::ValueEnum;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::key::{HpkePublicKey, SigningPublicKey};
 use remuda_wire::scope::{GroupScope, LaneScope, LaneSet};
-use remuda_wire::{Canonical, Signature};
+use remuda_wire::{Bytes32, Canonical, Signature};
 use serde::{Deserialize, Serialize};
 
-use crate::lie::Lie;
+use crate::lanes::lane_of;
 use crate::owner::Owner;
 use crate::site::Site;
 use remuda_broker::grant::MAX_GRANT_TTL_MS;
@@ -34,6 +33,7 @@ pub struct Info {
     web_socket: String,
     lanes: Vec<InfoLane>,
     lies: Vec<String>,
+    lie_record: serde_json::Value,
 }
 
 #[derive(Debug, Serialize)]
@@ -66,12 +66,9 @@ pub fn info(site: &Site, address: &str) -> Info {
         endpoint: format!("http://{address}/cbqs"),
         web_socket: format!("ws://{address}/cbqs"),
         lanes: site.lanes.iter().map(|lane| InfoLane { id: lane.id.to_string(), name: lane.name.clone() }).collect(),
-        lies: names(&site.liar.lies()),
+        lies: site.liar.lies().iter().map(|lie| lie.name()).collect(),
+        lie_record: site.liar.record(),
     }
-}
-
-fn names(lies: &[Lie]) -> Vec<String> {
-    lies.iter().filter_map(|lie| Some(lie.to_possible_value()?.get_name().to_owned())).collect()
 }
 
 /// `POST /demo/grant`.
@@ -122,7 +119,7 @@ pub fn grant(request: &GrantRequest, site: &Site) -> anyhow::Result<GrantAnswer>
         holder_signing_key: SigningPublicKey(bytes32(&request.holder_key)?),
         holder_hpke_key: request.hpke_key.as_deref().map(bytes32).transpose()?.map(HpkePublicKey),
         verbs: verbs(request.verbs.as_deref())?,
-        lane_scope: lane_scope(request.lanes.as_deref())?,
+        lane_scope: lane_scope(&stream.stream_id, request.lanes.as_deref())?,
         group_scope: request.group.as_deref().map(bytes32).transpose()?.map_or(GroupScope::Any, GroupScope::Exact),
         not_before_ms: now.min(expires_at_ms),
         expires_at_ms,
@@ -143,9 +140,9 @@ fn verbs(names: Option<&[String]>) -> anyhow::Result<Verbs> {
     Ok(Verbs::of(&verbs.ok_or_else(|| anyhow::anyhow!("no such verb"))?))
 }
 
-fn lane_scope(lanes: Option<&[String]>) -> anyhow::Result<LaneScope> {
+fn lane_scope(stream_id: &Bytes32, lanes: Option<&[String]>) -> anyhow::Result<LaneScope> {
     let Some(lanes) = lanes else { return Ok(LaneScope::Any) };
-    let lanes = lanes.iter().map(|lane| bytes32(lane)).collect::<anyhow::Result<Vec<_>>>()?;
+    let lanes = lanes.iter().map(|lane| lane_of(stream_id, lane)).collect::<anyhow::Result<Vec<_>>>()?;
     if let [lane] = lanes[..] {
         return Ok(LaneScope::Exact(lane));
     }

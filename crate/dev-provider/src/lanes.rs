@@ -1,5 +1,7 @@
 //! The demo lanes: named, and there from the start.
 
+use remuda_provider::http::bytes32;
+use remuda_registry::name_digest;
 use remuda_wire::preimage::{keccak256, lane_id};
 use remuda_wire::Bytes32;
 
@@ -15,6 +17,15 @@ pub struct DemoLane {
     pub id: Bytes32,
     /// What a page calls it.
     pub name: String,
+}
+
+/// The lane that a page means by `text`. As in a page, 48 or more hex digits are an id.
+pub(crate) fn lane_of(stream_id: &Bytes32, text: &str) -> anyhow::Result<Bytes32> {
+    let digits = text.strip_prefix("0x").unwrap_or(text);
+    if text.is_empty() || (digits.len() >= 48 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())) {
+        return bytes32(digits).map_err(|_| anyhow::anyhow!("a lane is a name, or an id of 64 hex digits"));
+    }
+    Ok(lane_id(stream_id, &name_digest(text)))
 }
 
 /// The first `count` demo lanes of a stream; the same for ever.

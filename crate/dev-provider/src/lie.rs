@@ -17,6 +17,7 @@ mod range;
 mod standard;
 
 pub(crate) use fast::BentBatch;
+pub(crate) use range::leave_to_session;
 
 /// Where a lie is met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +48,11 @@ macro_rules! lies {
             /// Where it is met.
             pub const fn part(self) -> Part {
                 match self { $(Self::$name => Part::$part,)+ }
+            }
+
+            /// Its name in arguments and requests.
+            pub fn name(self) -> String {
+                self.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
             }
 
             /// The code that whoever verifies everything must report.
@@ -130,12 +136,16 @@ struct State {
     honest: HashMap<Bytes32, u64>,
     /// The first floor that was told.
     floor: Option<u64>,
+    /// Every lie that was ever named, and whether it has changed an answer.
+    named: HashMap<Lie, bool>,
 }
 
 impl Liar {
     /// Tells `lies` to each holder after `after` honest frames of the kind that they are about.
     pub fn new(lies: Vec<Lie>, after: u64) -> Self {
-        Self(Mutex::new(State { lies, after, ..State::default() }))
+        let liar = Self::default();
+        liar.tell(lies, Some(after));
+        liar
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -146,6 +156,9 @@ impl Liar {
     pub fn tell(&self, lies: Vec<Lie>, after: Option<u64>) {
         let mut state = self.state();
         state.after = after.unwrap_or(state.after);
+        for lie in &lies {
+            state.named.entry(*lie).or_default();
+        }
         (state.lies, state.honest) = (lies, HashMap::new());
     }
 
@@ -157,6 +170,20 @@ impl Liar {
     /// True when `lie` is one of ours.
     pub fn tells(&self, lie: Lie) -> bool {
         self.state().lies.contains(&lie)
+    }
+
+    /// Like [`Self::tells`], and records the lie as told. Call it only where an answer then changes.
+    pub(crate) fn commits(&self, lie: Lie) -> bool {
+        let tells = self.tells(lie);
+        if tells {
+            self.state().named.insert(lie, true);
+        }
+        tells
+    }
+
+    /// A JSON object that says of every lie that was ever named whether it was told.
+    pub fn record(&self) -> serde_json::Value {
+        self.state().named.iter().map(|(lie, is_told)| (lie.name(), *is_told)).collect()
     }
 
     /// True when `holder` has had its honest frames.

@@ -2,6 +2,7 @@
 import init, { Provider as Broker } from "../../generated/testing/remuda_testing.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { MemoryBroker, MemoryBrokerFactory, MemoryConnection } from "./glue.js";
+import type { LieLedger } from "./lie-ledger.js";
 import type { Met } from "./provider.js";
 import { argumentsOf, meet, Provider } from "./provider.js";
 import type { ProviderOptions } from "./types.js";
@@ -28,15 +29,18 @@ export async function memoryProvider(options: ProviderOptions = {}): Promise<Mem
 /** A test provider that runs in WebAssembly and stores its data in memory. Create one with `memoryProvider`. */
 export class MemoryProvider extends Provider {
   readonly #network: Network;
+  readonly #lies: LieLedger;
 
   /** Made by {@link memoryProvider}. */
   constructor(network: Network, met: Met) {
     super(met);
     this.#network = network;
+    this.#lies = met.lies;
   }
 
   /** Ends it as SIGKILL ends a process: records of a fast stream that were not durable yet are void. */
   kill(): void {
+    this.#lies.add(JSON.parse(this.#network.broker.lieRecord() ?? "{}"));
     this.#network.broker.kill();
   }
 
@@ -50,9 +54,11 @@ export class MemoryProvider extends Provider {
     this.start();
   }
 
-  /** Ends it for good. */
+  /** Ends it for good. Then throws if it never told a lie that was named. */
   close(): void {
+    this.kill();
     this.#network.close();
+    this.#lies.settle();
   }
 
   [Symbol.dispose](): void {
@@ -80,7 +86,6 @@ class Network {
   }
 
   close(): void {
-    this.broker.kill();
     this.#channel.close();
   }
 

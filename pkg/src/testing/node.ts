@@ -14,7 +14,7 @@ import type { AccessRoute } from "./access-server.js";
 import { AccessServer } from "./access-server.js";
 import { meetAt } from "./attach.js";
 import type { Met } from "./provider.js";
-import { argumentsOf, Provider } from "./provider.js";
+import { argumentsOf, Provider, readInfo } from "./provider.js";
 import type { TestStream, TestStreamOptions } from "./test-stream.js";
 import { createTestStream } from "./test-stream.js";
 import type { ProviderOptions } from "./types.js";
@@ -43,8 +43,9 @@ export interface StartOptions extends ProviderOptions {
  * Throws an `Error` with what it wrote when it does not start.
  */
 export async function startProvider({ program, ...options }: StartOptions = {}): Promise<ProviderProcess> {
+  const args = argumentsOf(options);
   const data = await mkdtemp(join(tmpdir(), "remuda-testing-"));
-  const runs = new Run(program ?? (process.env["REMUDA_DEV_PROVIDER"] || onPath("remuda-dev-provider")), data, argumentsOf(options));
+  const runs = new Run(program ?? (process.env["REMUDA_DEV_PROVIDER"] || onPath("remuda-dev-provider")), data, args);
   try {
     const url = await runs.start();
     return new ProviderProcess(url, runs, await meetAt(url));
@@ -67,12 +68,13 @@ export class ProviderProcess extends Provider {
   /** `node`, `keys` and `state` for the functions of `remuda/admin`. This provider needs no operator token. */
   readonly owner: OwnerOptions & { node: string; state: string };
   readonly #run: Run;
+  readonly #met: Met;
   readonly #access = new AccessServer();
 
   /** Made by {@link startProvider}. */
   constructor(url: string, run: Run, met: Met) {
     super(met);
-    [this.url, this.#run] = [url, run];
+    [this.url, this.#run, this.#met] = [url, run, met];
     this.owner = { node: url, keys: generateOwnerKeys(), state: join(run.data, "owner") };
   }
 
@@ -95,12 +97,14 @@ export class ProviderProcess extends Provider {
   }
 
   /** Ends it with SIGKILL: records of a fast stream that were not durable yet are void. */
-  kill(): Promise<void> {
+  async kill(): Promise<void> {
+    if (this.#met.lies.hasUntold) await this.#collectLies();
     return this.#run.end("SIGKILL");
   }
 
   /** Ends it with SIGTERM: everything is durable before it is gone. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
+    await this.#collectLies();
     return this.#run.end("SIGTERM");
   }
 
@@ -114,10 +118,23 @@ export class ProviderProcess extends Provider {
     await this.start();
   }
 
-  /** Ends it for good, with its data. */
-  close(): Promise<void> {
+  /** Ends it for good, with its data. Then throws if it never told a lie that was named. */
+  async close(): Promise<void> {
     this.#access.close();
-    return this.#run.dispose();
+    await this.#collectLies().finally(() => this.#run.dispose());
+    this.#met.lies.settle();
+  }
+
+  /** The process forgets its lies when it ends. */
+  async #collectLies(): Promise<void> {
+    if (!this.#run.isRunning) return;
+    const { ask, lies } = this.#met;
+    try {
+      lies.add((await readInfo(ask)).lieRecord ?? {});
+    } catch (thrown) {
+      // A test without lies may have replaced `fetch`.
+      if (lies.hasUntold) throw thrown;
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -136,6 +153,10 @@ class Run {
     readonly data: string,
     private readonly options: string[],
   ) {}
+
+  get isRunning(): boolean {
+    return this.#child?.exitCode === null && this.#child.signalCode === null;
+  }
 
   /** `remuda dev` gets a process group, so that one SIGKILL also reaches its native provider. */
   get #hasGroup(): boolean {

@@ -15,14 +15,14 @@ export interface ProviderFixtures {
 
 /**
  * Playwright's `test` with a `provider` fixture. Each test that uses the fixture gets its own provider process.
- * The provider and its data are removed after the test.
+ * The provider and its data are removed after the test. A lie that was named and never told fails the test.
  */
 export const test: ReturnType<typeof base.extend<ProviderFixtures>> = base.extend<ProviderFixtures>({
   providerOptions: [{}, { option: true }],
   provider: async ({ providerOptions }, use, testInfo) => {
     const provider = await startProvider(providerOptions);
     await use(provider);
-    await provider.close();
     if (testInfo.status !== testInfo.expectedStatus) await testInfo.attach("provider.log", { body: provider.log });
+    await provider.close();
   },
 });

@@ -2,6 +2,8 @@
 import { generateHolderKey } from "../keys/holder-key.js";
 import { generateMemberKey } from "../index.js";
 import type { ConnectOptions } from "../cbqs/types.js";
+import type { LieRecord } from "./lie-ledger.js";
+import { checkLies, LieLedger } from "./lie-ledger.js";
 import type { Lie } from "./lies.js";
 import type { ChainOperation, Fault, GrantOptions, Lane, ProviderOptions, Step } from "./types.js";
 
@@ -16,6 +18,8 @@ interface Info {
   keyStreamId: string | null;
   rotationSeed: string | null;
   lanes: Lane[];
+  /** Missing in providers up to release 0.4.0. */
+  lieRecord?: LieRecord;
 }
 
 const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"] as const;
@@ -23,6 +27,7 @@ const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", 
 /** Arguments of `remuda-dev-provider serve`. */
 export function argumentsOf(options: ProviderOptions): string[] {
   const { lie, encrypted, ...rest } = options;
+  checkLies([lie ?? []].flat(), options);
   const named = Object.entries(rest).filter(([, value]) => value !== undefined);
   return [
     ...named.flatMap(([name, value]) => [`--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`, String(value)]),
@@ -39,10 +44,12 @@ export class Provider {
   readonly #ask: Ask;
   readonly #info: Info;
   readonly #connect: Partial<ConnectOptions>;
+  readonly #lies: LieLedger;
   /** For `connect`: a member with every verb, and a database of its own. */
   readonly options: ConnectOptions;
 
-  protected constructor({ ask, info, connect, options }: Met) {
+  protected constructor({ ask, info, connect, options, lies }: Met) {
+    this.#lies = lies;
     [this.#ask, this.#info, this.#connect, this.options] = [ask, info, connect, options];
   }
 
@@ -60,14 +67,20 @@ export class Provider {
     return member(this.#ask, this.#info, this.#connect, grant);
   }
 
-  /** Tells these lies from now on, each holder after so many honest frames; none: the truth. */
-  lie(lies: Lie | readonly Lie[], after = 0): Promise<void> {
-    return this.#control("lies", { lies: [lies].flat(), after });
+  /**
+   * Tells these lies from now on, to each holder after so many honest frames. An empty list ends the lies.
+   * Throws `client/invalid-argument` for a lie that this stream cannot tell. The provider's `close` throws if one was never told.
+   */
+  async lie(lies: Lie | readonly Lie[], after = 0): Promise<void> {
+    const named = [lies].flat();
+    checkLies(named, { class: this.#info.class, encrypted: this.#info.keyStreamId !== null });
+    await this.#control("lies", { lies: named, after });
+    if (this.#info.lieRecord) this.#lies.name(named);
   }
 
   /** Has something go wrong, or mends it. */
   async fault({ refuse, node, ...link }: Fault): Promise<void> {
-    if (refuse !== undefined) await this.#control("refuse", typeof refuse === "number" ? { code: refuse } : refuse);
+    if (refuse !== undefined) await this.#control("refuse", typeof refuse === "object" ? refuse : { code: refuse });
     if (node !== undefined) await this.#control("node", { fault: node });
     if (Object.keys(link).length > 0) await this.#control("link", link);
   }
@@ -77,9 +90,9 @@ export class Provider {
     return this.#control("chain", { operation, times });
   }
 
-  /** Appends as another writer; not to an encrypted stream, whose keys it has none of. */
+  /** Appends as another writer, to a lane with this name or id. It has no key of an encrypted stream. */
   write(lane: string, text: string, times = 1): Promise<void> {
-    return this.#control("write", { lane, text, times });
+    return this.#control("write", { lane: String(lane).normalize(), text, times });
   }
 
   /** Prunes now what is older than `retentionMs`. */
@@ -123,12 +136,19 @@ export interface Met {
   info: Info;
   connect: Partial<ConnectOptions>;
   options: ConnectOptions;
+  lies: LieLedger;
 }
 
 /** Asks a provider what a client needs; `connect` is how clients reach it. */
 export async function meet(ask: Ask, connect: Partial<ConnectOptions>): Promise<Met> {
-  const info = (await (await asked(ask("GET", "/demo/info"))).json()) as Info;
-  return { ask, info, connect, options: await member(ask, info, connect, {}) };
+  const info = await readInfo(ask);
+  const lies = new LieLedger();
+  lies.add(info.lieRecord ?? {});
+  return { ask, info, connect, lies, options: await member(ask, info, connect, {}) };
+}
+
+export async function readInfo(ask: Ask): Promise<Info> {
+  return (await (await asked(ask("GET", "/demo/info"))).json()) as Info;
 }
 
 async function member(ask: Ask, info: Info, connect: Partial<ConnectOptions>, allowed: GrantOptions): Promise<ConnectOptions> {
@@ -138,7 +158,7 @@ async function member(ask: Ask, info: Info, connect: Partial<ConnectOptions>, al
     const request = { holderKey: hex(holder.publicKey), ...more };
     return bytes(((await (await asked(ask("POST", "/demo/grant", request))).json()) as { grant: string }).grant);
   };
-  const renewGrant = () => granted({ verbs: ALL_VERBS, ...allowed, ...(memberKey && { hpkeKey: hex(memberKey.publicKey) }) });
+  const renewGrant = () => granted({ verbs: ALL_VERBS, ...allowed, lanes: allowed.lanes?.map((lane) => lane.normalize()), ...(memberKey && { hpkeKey: hex(memberKey.publicKey) }) });
   const renewKeyGrant = () => granted({ stream: info.keyStreamId, verbs: ["APPEND", "REPLAY"] });
   return {
     node: [],

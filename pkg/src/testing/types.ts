@@ -1,3 +1,4 @@
+import type { FailureCode } from "../common/codes.js";
 import type { Lie } from "./lies.js";
 
 /** How a provider for tests is started. What is left out is as `remuda-dev-provider serve --help` says. */
@@ -36,8 +37,8 @@ export interface Fault {
   offline?: boolean;
   /** Milliseconds that each frame waits before it is looked at. */
   delayMs?: number;
-  /** The next request is refused with this code of CIP-39 §17, or as many as `times` says. */
-  refuse?: number | { code: number; times: number };
+  /** The next request is refused with this `provider/…` code, or its number in CIP-39 §17. With `times`, that many are. */
+  refuse?: number | FailureCode | { code: number | FailureCode; times: number };
   /** What is wrong between the provider and its chain node; null mends it. */
   node?: "behind" | "unreachable" | "inconsistent" | null;
 }
@@ -78,7 +79,7 @@ export interface Lane {
 export interface GrantOptions {
   /** Default `APPEND`, `CONSUME`, `REPLAY`. */
   verbs?: readonly ("APPEND" | "CONSUME" | "ACKNOWLEDGE" | "REPLAY" | "GROUP_ADMIN" | "REDRIVE" | "LANE_ADMIN")[];
-  /** Ids. Default every lane. */
+  /** Names or ids. Default every lane. */
   lanes?: readonly string[];
   /** Milliseconds. Default one hour. */
   ttlMs?: number;

@@ -15,16 +15,16 @@ impl Liar {
     /// Bends a dead letter, and signs its receipt again.
     pub fn bend_dead_letter(&self, delivery: &mut RecordDelivery, keys: &DevKeys) {
         let Some(receipt) = &mut delivery.append_receipt else { return };
-        if let (true, RecordId::Standard(id)) = (self.tells(Lie::InventDeadLetter), &mut delivery.record_id) {
+        if let (true, RecordId::Standard(id)) = (self.commits(Lie::InventDeadLetter), &mut delivery.record_id) {
             id.sequence = id.sequence.saturating_add(BEYOND);
             receipt.record_id = RecordId::Standard(*id);
         }
-        if self.tells(Lie::StrayDeadLetter) {
+        if self.commits(Lie::StrayDeadLetter) {
             delivery.header.lane_id = keccak256(&delivery.header.lane_id.0);
             receipt.lane_id = delivery.header.lane_id;
             receipt.header_hash = record_header_hash(&delivery.header);
         }
-        let key = if self.tells(Lie::ForgeDeadLetter) { &keys.stranger } else { &keys.provider };
+        let key = if self.commits(Lie::ForgeDeadLetter) { &keys.stranger } else { &keys.provider };
         receipt.signature = sign(key, receipt);
     }
 }

@@ -46,15 +46,16 @@ impl BentBatch {
         let is_first = self.next == self.batch.receipt.first_sequence;
         let mut sent = Vec::from_iter(self.inject_before(liar, id.sequence)?);
         self.next = id.sequence + 1;
-        if let (true, Some(watermark)) = (liar.tells(Lie::VoidWithoutTransition), &mut delivery.durable_watermark) {
+        let watermark = delivery.durable_watermark.as_mut();
+        if let Some(watermark) = watermark.filter(|_| liar.commits(Lie::VoidWithoutTransition)) {
             id.broker_epoch += 1;
             watermark.broker_epoch += 1;
         }
         let other = self.scope.lanes().and_then(|lanes| lanes.iter().find(|lane| **lane != delivery.header.lane_id));
-        if let Some(other) = other.filter(|_| is_first && liar.tells(Lie::RelabelLane)) {
+        if let Some(other) = other.filter(|_| is_first && liar.commits(Lie::RelabelLane)) {
             delivery.header.lane_id = *other;
         }
-        let is_withheld = is_first && (self.owes_credit || liar.tells(Lie::WithholdRecord));
+        let is_withheld = is_first && (self.owes_credit || liar.commits(Lie::WithholdRecord));
         sent.extend((!is_withheld).then_some(delivery));
         Ok(sent)
     }
@@ -66,7 +67,7 @@ impl BentBatch {
         keys: &DevKeys,
         frame: &mut CheckpointFrame,
     ) -> Result<Option<RecordDelivery>> {
-        if liar.tells(Lie::ExtraLane) {
+        if liar.commits(Lie::ExtraLane) {
             let (batch, mut proofs) = (&self.batch, frame.lanes.to_vec());
             let mut lanes = batch.records.iter().map(|record| record.header.lane_id);
             let outside = lanes.find(|lane| proofs.iter().all(|proof| proof.lane_id != *lane));
@@ -76,13 +77,13 @@ impl BentBatch {
             frame.lanes = List::new(proofs)?;
         }
         let receipt = &mut frame.receipt;
-        if liar.tells(Lie::UnlinkedReceipt) {
+        if liar.commits(Lie::UnlinkedReceipt) {
             receipt.previous_checkpoint = keccak256(&receipt.previous_checkpoint.0);
         }
-        if liar.tells(Lie::VoidWithoutTransition) {
+        if liar.commits(Lie::VoidWithoutTransition) {
             receipt.broker_epoch += 1;
         }
-        receipt.signature = sign(if liar.tells(Lie::WrongKey) { &keys.stranger } else { &keys.provider }, receipt);
+        receipt.signature = sign(if liar.commits(Lie::WrongKey) { &keys.stranger } else { &keys.provider }, receipt);
         self.inject_before(liar, receipt.last_sequence + 1)
     }
 
@@ -90,7 +91,7 @@ impl BentBatch {
     fn inject_before(&mut self, liar: &Liar, sequence: u64) -> Result<Option<RecordDelivery>> {
         let lane = self.scope.lanes().and_then(|lanes| lanes.first());
         let Some(lane) = lane.filter(|_| {
-            liar.tells(Lie::InjectRecord) && !self.has_injected && !self.owes_credit && self.next < sequence
+            !self.has_injected && !self.owes_credit && self.next < sequence && liar.commits(Lie::InjectRecord)
         }) else {
             return Ok(None);
         };

@@ -3,11 +3,22 @@
 use anyhow::Result;
 use remuda_broker::signer::sign;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::range::{RangeEntry, RangePage};
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
 use remuda_wire::List;
 
 use super::{Liar, Lie};
 use crate::keys::DevKeys;
+
+/// Ends a subscription's page before its first record. An honest page would lead the client past a lie of the session.
+pub(crate) fn leave_to_session(page: &mut RangePage, query: &RangeQuery) -> Result<()> {
+    if query.until.is_some() || matches!(query.start, RangeStart::Last(_)) || page.end == RangeEnd::Diverged {
+        return Ok(());
+    }
+    let genesis = page.entries.first().filter(|entry| matches!(entry, RangeEntry::Transition(_)));
+    page.entries = List::new(Vec::from_iter(genesis.filter(|_| query.start == RangeStart::First).cloned()))?;
+    (page.backlog, page.end) = (0, RangeEnd::Done);
+    Ok(())
+}
 
 impl Liar {
     /// Bends the second batch of a page, or the second record on a standard stream. A page needs three for that.
@@ -21,7 +32,7 @@ impl Liar {
         if batches.len() < 3 {
             return Ok(());
         }
-        if self.tells(Lie::ForeignBatch) {
+        if self.commits(Lie::ForeignBatch) {
             match batches[1].last_mut() {
                 Some(RangeEntry::Checkpoint(frame)) => {
                     frame.receipt.stream_id = keccak256(&frame.receipt.stream_id.0);
@@ -38,10 +49,10 @@ impl Liar {
                 _ => {}
             }
         }
-        if self.tells(Lie::ReorderBatches) {
+        if self.commits(Lie::ReorderBatches) {
             batches.swap(1, 2);
         }
-        if self.tells(Lie::WithholdBatch) {
+        if self.commits(Lie::WithholdBatch) {
             batches.remove(1);
         }
         page.entries = List::new(batches.concat())?;

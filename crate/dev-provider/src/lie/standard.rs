@@ -13,26 +13,26 @@ impl Liar {
     /// Bends the receipt of a replayed record, and signs it again.
     pub fn bend_replay(&self, delivery: &mut RecordDelivery, keys: &DevKeys) {
         let Some(receipt) = &mut delivery.append_receipt else { return };
-        if self.tells(Lie::BreakGlobalChain) {
+        if self.commits(Lie::BreakGlobalChain) {
             receipt.previous_global_receipt = keccak256(&receipt.previous_global_receipt.0);
         }
-        if self.tells(Lie::BreakLaneChain) {
+        if self.commits(Lie::BreakLaneChain) {
             receipt.previous_lane_receipt = keccak256(&receipt.previous_lane_receipt.0);
         }
-        let key = if self.tells(Lie::ForgeReceiptKey) { &keys.stranger } else { &keys.provider };
+        let key = if self.commits(Lie::ForgeReceiptKey) { &keys.stranger } else { &keys.provider };
         receipt.signature = sign(key, receipt);
     }
 
     /// Bends the anchor of a refusal, and signs it again.
     pub fn bend_anchor(&self, anchor: &mut StandardRetentionAnchor, env: &Env) {
-        if self.tells(Lie::WrongAnchor) {
+        if self.commits(Lie::WrongAnchor) {
             anchor.lane_id = Some(keccak256(b"another lane"));
             anchor.previous_lane_receipt = Some(keccak256(b"its last receipt"));
         }
         if self.tells(Lie::RegressFloor) {
             let told = self.state().floor;
             self.state().floor = told.or(Some(anchor.first_retained_sequence));
-            if let Some(told) = told {
+            if let Some(told) = told.filter(|_| self.commits(Lie::RegressFloor)) {
                 anchor.first_retained_sequence = told.saturating_sub(1);
                 (anchor.served_at, anchor.committed_at_ms) = (env.chain.view(), env.now_ms());
             }

@@ -19,7 +19,7 @@ use remuda_wire::range::{RangePage, RangeQuery};
 use remuda_wire::{Bytes32, Signed};
 
 use self::peer::Peer;
-use crate::lie::Part;
+use crate::lie::{leave_to_session, Part};
 use crate::site::Site;
 
 /// Beyond this many grants or long-poll sessions, the wrapper forgets them and is honest to their holders.
@@ -121,12 +121,13 @@ impl Endpoint for Wrapper {
 
     fn range(&self, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<Option<RangePage>, Denied> {
         let Site { liar, keys, exchange, .. } = &*self.site;
-        // An honest page would lead a client past a lie of the session.
-        if self.site.lacks_ranges || liar.lies().iter().any(|lie| lie.part() != Part::Range) {
+        if self.site.lacks_ranges {
             return Ok(None);
         }
         let mut page = range::read(exchange, grant, query, may_skip)?;
-        if !liar.lies().is_empty() {
+        if liar.lies().iter().any(|lie| lie.part() != Part::Range) {
+            leave_to_session(&mut page, query)?;
+        } else if !liar.lies().is_empty() {
             liar.bend_page(&mut page, keys)?;
         }
         Ok(Some(page))

@@ -71,7 +71,7 @@ impl Peer {
         }
         for message in honest {
             match message {
-                ServerMessage::BrokerEpochTransition(_) if site.liar.tells(Lie::VoidWithoutTransition) => {}
+                ServerMessage::BrokerEpochTransition(_) if site.liar.commits(Lie::VoidWithoutTransition) => {}
                 ServerMessage::Delivery(delivery) => match self.subscriptions.get_mut(&delivery.subscription_id) {
                     Some(subscription) => sent
                         .extend(subscription.bend_delivery(site, delivery)?.into_iter().map(ServerMessage::Delivery)),
@@ -102,7 +102,7 @@ impl Peer {
     ) -> Result<ServerMessage> {
         let (liar, request_id) = (&site.liar, request.request_id);
         if matches!(&answer, ServerMessage::Error(error) if error.code == Code::InvalidKeyBatch.number())
-            && liar.tells(Lie::TakeForgedBatch)
+            && liar.commits(Lie::TakeForgedBatch)
         {
             let body = self.take_forged(site, &request.body)?;
             return Ok(body.map_or(answer, |body| ServerMessage::Response(Response { request_id, body })));
@@ -117,7 +117,7 @@ impl Peer {
         }) = &request.body
         {
             let anchor = match &answer {
-                _ if liar.tells(Lie::UnjustifiedFloor) => Some(site.exchange.log_of(stream_id).floor()?),
+                _ if liar.commits(Lie::UnjustifiedFloor) => Some(site.exchange.log_of(stream_id).floor()?),
                 ServerMessage::Error(error) if error.code == Code::CursorTooOld.number() => {
                     Some(StandardRetentionAnchor::from_bytes(&error.details)?)
                 }
@@ -177,8 +177,9 @@ impl Subscription {
             match self.request.source {
                 SubscriptionSource::StandardGroup(_) => liar.bend_lease(&mut delivery, keys),
                 SubscriptionSource::DeadLetters(_) => liar.bend_dead_letter(&mut delivery, keys),
-                _ if liar.tells(Lie::WithholdReceipt) && !std::mem::replace(&mut self.has_withheld, true) => {
-                    return Ok(Vec::new())
+                _ if !self.has_withheld && liar.commits(Lie::WithholdReceipt) => {
+                    self.has_withheld = true;
+                    return Ok(Vec::new());
                 }
                 _ => liar.bend_replay(&mut delivery, keys),
             }

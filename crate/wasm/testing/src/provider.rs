@@ -173,6 +173,12 @@ impl Provider {
         Ok(())
     }
 
+    /// JSON that says of every lie named since the start whether it was told. Undefined while it does not run.
+    #[wasm_bindgen(js_name = lieRecord)]
+    pub fn lie_record(&self) -> Option<String> {
+        Some(self.running.as_ref()?.site.liar.record().to_string())
+    }
+
     /// Ends it as SIGTERM ends a process. The promise resolves when every record is durable.
     pub fn stop(&mut self) -> js_sys::Promise {
         let running = self.running.take();

@@ -1,0 +1,56 @@
+/** A lie that a test names is told, or the test fails. */
+import { expect, onTestFinished, test } from "vitest";
+import { connect } from "../dist/node.js";
+import type { Lie } from "../dist/testing/node.js";
+import { LIES, startProvider } from "../dist/testing/node.js";
+
+const ALL = Object.keys(LIES) as Lie[];
+
+/** The code with which a default reader of three messages ends, or how the kit objects. */
+async function outcome(kind: "fast" | "standard", lie: Lie): Promise<string> {
+  const provider = await startProvider({ class: kind, batchMs: 5 });
+  const refusal = await provider.lie(lie).catch((error: Error) => error);
+  if (refusal) return provider.close().then(() => refusal.message);
+  for (const text of ["1", "2", "3"]) await provider.write("chat", text);
+  const remuda = await connect(provider.url);
+  const read = async () => {
+    for await (const { data } of await remuda.messages("chat")) if (data === 3) return "unnoticed";
+  };
+  const code = await read().catch((error) => error.code);
+  await remuda.close();
+  return provider.close().then(
+    () => code,
+    (error: Error) => (code === "unnoticed" ? error.message : code),
+  );
+}
+
+test.each(["fast", "standard"] as const)("no lie passes a reader of a %s stream in silence", async (kind) => {
+  for (const lie of ALL)
+    expect.soft(await outcome(kind, lie), lie).toMatch(/^(verify|protocol|evidence)\/|needs a provider|never told/);
+});
+
+test("a lie for another stream is refused at the start", async () => {
+  await expect(startProvider({ lie: "forge-lease" })).rejects.toThrow('needs a provider with `class: "standard"`');
+  await expect(startProvider({ lie: "fib" as Lie })).rejects.toMatchObject({ code: "client/invalid-argument" });
+});
+
+test("a lie that was told before a crash counts", async () => {
+  const provider = await startProvider({ lie: "forge-lane-id", lieAfter: 0 });
+  const remuda = await connect(provider.url);
+  await expect(remuda.createLane()).rejects.toThrow();
+  await remuda.close();
+  await provider.restart();
+  await expect(provider.close()).resolves.toBeUndefined();
+});
+
+test("grants and refusals take the names that a page uses", async () => {
+  const provider = await startProvider();
+  const remuda = await connect(await provider.member({ lanes: ["cafe\u0301"] }));
+  onTestFinished(() => remuda.close().then(() => provider.close()));
+  const put = async (lane: string) => (await remuda.append({ lane, payload: "1" })).durable;
+  await provider.write("cafe\u0301", "0");
+  await put("café");
+  await expect(put("chat")).rejects.toMatchObject({ code: expect.stringMatching(/lane-scope-denied/) });
+  await provider.fault({ refuse: "provider/lane-closed" });
+  await expect(put("café")).rejects.toMatchObject({ code: "provider/lane-closed" });
+});
