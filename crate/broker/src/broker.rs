@@ -30,6 +30,7 @@ use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::retries::{self, RetryKey};
+use crate::unpublished::Unpublished;
 
 /// Batches kept in memory: a live subscriber never reads the store.
 const CACHED_BATCHES: usize = 64;
@@ -72,6 +73,7 @@ pub struct Broker {
     changed: Notify,
     head: watch::Sender<Head>,
     recent: Mutex<VecDeque<Arc<Batch>>>,
+    pub(crate) unpublished: Unpublished,
 }
 
 impl Broker {
@@ -85,8 +87,8 @@ impl Broker {
             (None, true) => epoch::resume(&env),
             (None, false) => epoch::begin(&env),
         }?);
-        let (open, provisional, tails, changed, recent) = Default::default();
-        Ok(Self { env, open, provisional, tails, changed, head, recent })
+        let (open, provisional, tails, changed, recent, unpublished) = Default::default();
+        Ok(Self { env, open, provisional, tails, changed, head, recent, unpublished })
     }
 
     /// False while an append or a commit runs.
@@ -315,6 +317,9 @@ impl Broker {
         open.opened_at_ms = None;
         *self.provisional() = Provisional::default();
         let (digest, last) = (batch.digest, batch.receipt.last_sequence);
+        for (sequence, record) in (batch.receipt.first_sequence..).zip(batch.records.iter()) {
+            self.unpublished.add(&record.header, Place { epoch: head.epoch, sequence }, batch.receipt.committed_at_ms);
+        }
         self.keep(Arc::new(batch));
         self.head.send_replace(Head {
             epoch: head.epoch,

@@ -30,6 +30,7 @@ mod body;
 mod connection;
 mod groups;
 mod keys;
+mod lane_heads;
 mod lanes;
 mod long_poll;
 mod maintenance;
@@ -39,6 +40,7 @@ mod stopped;
 mod wait;
 
 pub use connection::{Connection, Ended};
+pub use lane_heads::{LaneHead, TakenHeads};
 pub use maintenance::Usage;
 pub use monitor::Counters;
 

@@ -3,7 +3,7 @@
 //! | Modules, lowest first | Job |
 //! |---|---|
 //! | [`clock`], [`signer`], [`chain`], [`table`], [`mod@env`] | The caller's parts, and typed rows |
-//! | [`grant`], [`quota`], `expiry` | Access, budgets and the age of rows |
+//! | [`grant`], [`quota`], `expiry`, [`unpublished`] | Access, budgets, the age of rows and the lanes that have changed |
 //! | [`batch`], [`batches`], [`epoch`], [`broker`] | Fast batches, checkpoints and epochs (§12) |
 //! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
@@ -44,4 +44,5 @@ pub mod signal;
 pub mod signer;
 pub mod subscription;
 pub mod table;
+pub mod unpublished;
 mod upgrade;

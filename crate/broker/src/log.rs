@@ -21,9 +21,11 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, object, Bytes, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 
 use crate::env::Env;
+use crate::lane_index::Place;
 use crate::quota::{Budget, Member};
 use crate::record::StoredRecord;
 use crate::table::{size, Raw, Table};
+use crate::unpublished::Unpublished;
 
 mod append;
 mod retention;
@@ -109,13 +111,14 @@ pub struct Log {
     pub stream_id: Bytes32,
     pub(crate) env: Arc<Env>,
     pub(crate) tail: Tail,
+    pub(crate) unpublished: Unpublished,
 }
 
 impl Log {
     pub(crate) fn open(of: LogOf, stream_id: Bytes32, env: Arc<Env>) -> anyhow::Result<Self> {
         let state = STATE.get(&*env.store, of.number())?;
         let (floor, end) = state.map_or((0, 0), |state| (state.first_retained, state.next_sequence));
-        Ok(Self { of, stream_id, env, tail: Tail::new(floor, end) })
+        Ok(Self { of, stream_id, env, tail: Tail::new(floor, end), unpublished: Unpublished::default() })
     }
 
     pub(crate) fn state(&self, source: &dyn Read) -> anyhow::Result<LogState> {
@@ -144,8 +147,11 @@ impl Log {
         LANES.put(transaction, (number, record.header.lane_id, sequence), &Raw(author.to_bytes()));
         let row = LogRecord { header: record.header, payload: record.payload, receipt };
         LOG.put(transaction, (number, sequence), &row);
-        let (tail, receipt) = (self.tail.clone(), row.receipt.clone());
-        transaction.after_commit(move || tail.push(row));
+        let (tail, unpublished, receipt) = (self.tail.clone(), self.unpublished.clone(), row.receipt.clone());
+        transaction.after_commit(move || {
+            unpublished.add(&row.header, Place { epoch: 0, sequence }, row.receipt.committed_at_ms);
+            tail.push(row);
+        });
         Ok(receipt)
     }
 

@@ -25,7 +25,7 @@ impl Backups for BackupVolume {
 }
 
 impl World {
-    async fn on_demand() -> Self {
+    pub async fn on_demand() -> Self {
         let mut world = Self::new();
         world.stop().await;
         world.start_on_demand();
@@ -33,7 +33,7 @@ impl World {
     }
 
     /// Returns the volume that takes a backup.
-    fn start_on_demand(&mut self) -> FaultyVolume {
+    pub fn start_on_demand(&mut self) -> FaultyVolume {
         let backup = FaultyVolume::default();
         self.registry = Registry::open(Options {
             max_streams: 1_000,
@@ -45,11 +45,11 @@ impl World {
         backup
     }
 
-    async fn touch(&self, id: Bytes32) -> u16 {
+    pub async fn touch(&self, id: Bytes32) -> u16 {
         self.get(&format!("/cbqs/broker-state?stream={id}")).await.0
     }
 
-    async fn rest(&self) {
+    pub async fn rest(&self) {
         sleep(IDLE + Duration::from_millis(1_500)).await;
         assert_eq!(self.registry.loaded(), []);
     }

@@ -130,7 +130,7 @@ pub fn due(broker: &Broker, grant: &StreamGrant) -> anyhow::Result<serde_json::V
     Ok(serde_json::json!({ "generation": generation, "lanes": lanes }))
 }
 
-fn register(Broker { env, .. }: &Broker, member: Member, lanes: &[Bytes32]) -> anyhow::Result<()> {
+fn register(Broker { env, unpublished, .. }: &Broker, member: Member, lanes: &[Bytes32]) -> anyhow::Result<()> {
     let (store, mut new) = (&*env.store, Vec::new());
     for lane in lanes {
         new.extend((!LaneState::read(store, *lane)?.is_document).then_some(*lane));
@@ -152,6 +152,8 @@ fn register(Broker { env, .. }: &Broker, member: Member, lanes: &[Bytes32]) -> a
             }
             let generation = env.chain.records().stream.encryption_generation;
             LaneState::update(transaction, lane, |state| (state.is_document, state.generation) = (true, generation))?;
+            let unpublished = unpublished.clone();
+            transaction.after_commit(move || unpublished.touch(lane));
         }
         Ok(())
     })

@@ -263,6 +263,7 @@ impl Exchange {
                 MUST_ERASE.put(transaction, &true);
                 retention::delete(transaction, *lane)
             })?;
+            self.broker.unpublished.touch(*lane);
             let retained =
                 BATCHES.last(store, Place::LAST.keys_through(*lane))?.filter(|(_, entry)| entry.archived.is_none());
             last = last.max(retained.map(|((_, place), _)| place));

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::Node;
 use crate::http::bytes32;
+use crate::registry::changes::LOG_STORE;
 use crate::registry::Status;
 
 #[derive(Debug, Default)]
@@ -40,6 +41,11 @@ impl Node {
         for name in losses {
             match bytes32(&name) {
                 Ok(id) if self.registry.index().status(&id)? > Some(Status::Active) => {
+                    self.database.forget_loss(&name)?;
+                    continue;
+                }
+                // A log of changes that went back only repeats entries.
+                Err(_) if name == LOG_STORE => {
                     self.database.forget_loss(&name)?;
                     continue;
                 }

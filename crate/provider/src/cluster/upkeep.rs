@@ -15,6 +15,8 @@ use crate::registry::on_demand::{Unloading, NOTE_EVERY_MS};
 /// How often leases are checked, both this node's and those that it forwards to.
 const WATCH: Duration = Duration::from_millis(250);
 const IDLE_CHECK: Duration = Duration::from_secs(1);
+/// How often changed heads are stored for the other nodes.
+const PUBLISH: Duration = Duration::from_millis(500);
 const HEALTH_CHECK: Duration = Duration::from_secs(2);
 /// How often streams that need maintenance are looked for.
 const SWEEP: Duration = Duration::from_secs(5);
@@ -36,6 +38,7 @@ pub(super) fn start(node: &Arc<Node>) {
     repeat(node, "closing idle streams", IDLE_CHECK, async |node| {
         node.unload_all(Unloading::Idle(node.timeouts.idle_ms)).await
     });
+    repeat(node, "publishing heads", PUBLISH, async |node| node.blocking(|node| node.registry.publish_heads()).await);
     repeat(node, "maintaining idle streams", SWEEP, Node::sweep);
     repeat(node, "storing reports", Duration::from_millis(NOTE_EVERY_MS), async |node| {
         node.blocking(|node| {

@@ -198,6 +198,7 @@ impl Registry {
     }
 
     fn store_note(&self, id: &Bytes32, serving: &Arc<Serving>) -> Result<()> {
+        self.publish_serving(id, serving)?;
         let (note, queues) = (self.note(id, serving, Unloading::Idle(0))?, serving.queues()?);
         let pauses_ms = queues.iter().flat_map(|queue| {
             [(queue.depth.leased > 0).then_some(LEASES_MS), (queue.depth.dead > 0).then_some(DEAD_LETTERS_MS)]

@@ -17,6 +17,7 @@ use remuda_wire::Bytes32;
 use tokio::sync::watch;
 use tracing::Instrument;
 
+use super::changes::Publication;
 use super::notes::Note;
 use super::on_demand::schedule;
 use super::operator::LOSS_ADVICE;
@@ -113,6 +114,7 @@ impl Registry {
         let (endpoint, path): (Arc<dyn Endpoint>, _) = (stream.clone(), format!("/streams/{id}/cbqs"));
         let routes = stream_routes(Arc::clone(&endpoint), &path).merge(sockets(endpoint, &path));
         Ok(Serving {
+            publication: Publication::new(&stream.exchange)?,
             stream,
             routes: routes.layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES)).layer(cors.clone()),
             stop,
@@ -165,6 +167,7 @@ impl Registry {
         self.index.advance(id, Status::Deleted)?;
         self.set(id, None);
         self.remove_files(id)?;
+        self.publish_deletion(id)?;
         self.root.write(|transaction| Note::default().write(transaction, id))?;
         tracing::info!(stream = %id, "the stream was deleted");
         Ok(true)
@@ -196,7 +199,8 @@ impl Registry {
                 Some(Entry::Quarantined { .. }) | None => {}
             }
         }
-        Ok(self.root.maintain()?)
+        self.root.maintain()?;
+        self.publish_heads()
     }
 }
 

@@ -6,6 +6,7 @@
 mod activity;
 mod backup;
 mod certificates;
+pub(crate) mod changes;
 mod figures;
 mod idle;
 mod index;
@@ -80,6 +81,7 @@ struct Serving {
     activity: Activity,
     /// Its counts from earlier openings by this process.
     earlier: Totals,
+    publication: changes::Publication,
 }
 
 #[derive(Clone)]
@@ -125,6 +127,10 @@ pub struct Registry {
     creating: Mutex<Census>,
     /// By the first byte of a stream's id. Locked during each instruction, and each start or removal of the stream.
     changing: [Mutex<()>; 256],
+    /// Locked while heads are published, and after the other locks.
+    publishing: Mutex<()>,
+    /// Locked while a log of changes is read or extended.
+    numbering: Mutex<()>,
     stop: watch::Sender<bool>,
 }
 
@@ -159,7 +165,7 @@ impl Registry {
     fn new(options: Options, root: Store, identity: Arc<Identity>, is_shared: bool) -> Result<Arc<Self>> {
         let root = Arc::new(root);
         let (index, changing) = (Index::open(Arc::clone(&root))?, std::array::from_fn(|_| Mutex::default()));
-        let (streams, attached, copying, creating, stop) = Default::default();
+        let (streams, attached, copying, creating, publishing, numbering, stop) = Default::default();
         let registry = Arc::new(Self {
             options,
             root,
@@ -172,6 +178,8 @@ impl Registry {
             copying,
             creating,
             changing,
+            publishing,
+            numbering,
             stop,
         });
         registry.start_supervision();

@@ -128,7 +128,7 @@ impl Registry {
         let released = clock.write(move || {
             // An instruction that is under way ends first.
             let _one_at_a_time = registry.lock(&id);
-            let note = registry.note(&id, &serving, reason);
+            let note = registry.publish_serving(&id, &serving).and_then(|()| registry.note(&id, &serving, reason));
             let noted = note.and_then(|note| registry.root.write(|transaction| note.write(transaction, &id)));
             noted.and(serving.stream.exchange.env.store.close().map_err(Into::into))
         });

@@ -189,7 +189,10 @@ async fn delete_lanes(
              Shorten retentionMs first, or delete without `now` and then migrate the stream.",
         ));
     }
-    Ok(Json(json!({ "goneAtMs": exchange.delete_lanes(&lanes, now).await? })))
+    let (gone_at_ms, clock) = (exchange.delete_lanes(&lanes, now).await?, registry.options.clock.clone());
+    // The next opening would not notice a deletion without a new record.
+    clock.write(move || registry.publish_stream(&exchange.env.stream_id())).await?;
+    Ok(Json(json!({ "goneAtMs": gone_at_ms })))
 }
 
 async fn reopen_lanes(

@@ -23,7 +23,7 @@ use remuda_wire::{Address, Bytes32, Canonical};
 use serde_json::{json, Value};
 use tower::{service_fn, Layer, ServiceExt};
 
-use super::{operator, Entry, Registry};
+use super::{changes, operator, Entry, Registry};
 use crate::http::{bytes32, StateQuery};
 use crate::problem::Problem;
 use crate::stream::Stream;
@@ -51,6 +51,7 @@ impl Registry {
         };
         let opening = from_fn_with_state(Arc::clone(self), open_stream);
         operator::routes()
+            .merge(changes::routes())
             .route_layer(opening.clone())
             .route("/registry", get(describe))
             .route("/instructions", post(submit))
