@@ -231,7 +231,11 @@ export class Owner {
   }
 
   /** A client in memory, with every verb and every data key. With `follower` it also connects to the key stream. */
-  async connect(follower?: { memberKey: MemberKey; onlyPublishes: boolean }, isOwner = false): Promise<Remuda> {
+  async connect(
+    follower?: { memberKey: MemberKey; onlyPublishes: boolean },
+    isOwner = false,
+    onlyReads = false,
+  ): Promise<Remuda> {
     const { chain, streamId } = this;
     const { client } = chain.platform;
     const [state, holder, member] = await Promise.all([
@@ -242,7 +246,7 @@ export class Owner {
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
     // A record that the application appends during a copy could miss it.
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
-      const isLocked = !isOwner && !follower && (await this.state.load()).migration;
+      const isLocked = onlyReads || (!isOwner && !follower && (await this.state.load()).migration);
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, isOwner);
     };
     const endpoint = chain.ownEndpoint(state);
