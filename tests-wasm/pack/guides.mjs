@@ -14,7 +14,18 @@ import { follow } from "./guide-runner.mjs";
 import { withPostgres } from "./postgres.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
-const NODE_GUIDES = ["messages", "roles", "tenants", "files", "groups", "bot", "monitoring", "testing"];
+const NODE_GUIDES = [
+  "messages",
+  "roles",
+  "tenants",
+  "files",
+  "groups",
+  "bot",
+  "search",
+  "unread",
+  "monitoring",
+  "testing",
+];
 
 /** @type {(tarball: string, name: string) => string} */
 const readPage = (tarball, name) =>

@@ -9,6 +9,7 @@ import { StoredDocuments } from "./carry-documents.js";
 import type { Former } from "./carry-subscription.js";
 import { settle } from "./disputes.js";
 import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
+import { origins } from "./origin.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
@@ -37,6 +38,7 @@ export async function follow(following: Following): Promise<void> {
   const failures: unknown[] = [];
   const report = (thrown: unknown): void => void failures.push(thrown);
   const sources: { old: AccessAnswer; documents: StoredDocuments }[] = [];
+  remuda.session.originOf = origins(answer.streamId, answer.redirection);
   // This covers documents whose new lane only their name can give.
   inheritLanes(remuda, answer.redirection?.predecessors ?? [], async (nonce, derived) => {
     for (const { old, documents } of sources) {

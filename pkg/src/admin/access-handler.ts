@@ -14,7 +14,7 @@ const MAX_SERVED = 100_000;
 /** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
 const RENEWS = /^([\da-f]{64})[\da-f]{32}([\da-f]{24})[\da-f]{24}$/;
 
-type Decision = Admission | "forbidden" | null | undefined | false;
+export type Decision = Admission | "forbidden" | null | undefined | false;
 
 /** The streams that a handler has served, by id. */
 type Served = Map<string, WeakRef<StreamAdmin>>;
@@ -34,14 +34,31 @@ export interface AccessHandlerOptions {
   onError?(error: unknown): void;
 }
 
-type Reply = [status: number, body: object];
+export type EndpointOptions = Pick<AccessHandlerOptions, "origins" | "onError">;
+
+export type Reply = [status: number, body: object];
 
 /** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
 export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
-  const { origins = [], onError = console.error } = options;
   if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
-  const isAllowed = originMatcher(origins);
   const served: Served = new Map();
+  return jsonEndpoint(options, "connect", (request) => reply(options, request, served));
+}
+
+/** Handles CORS, the method, the type of the body and failures. `caller` is the page's function. */
+export function jsonEndpoint(
+  { origins = [], onError = console.error }: EndpointOptions,
+  caller: string,
+  answer: (request: Request) => Promise<Reply>,
+): (request: Request) => Promise<Response> {
+  const checked = async (request: Request): Promise<Reply> => {
+    if (request.method !== "POST") return refusal(405, "method", `Pass this URL to ${caller}(), which uses POST.`);
+    // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
+    if (!request.headers.get("content-type")?.startsWith("application/json"))
+      return refusal(415, "content-type", "Send application/json.");
+    return answer(request);
+  };
+  const isAllowed = originMatcher(origins);
   return async (request) => {
     const origin = request.headers.get("origin") ?? "";
     const headers = {
@@ -54,7 +71,7 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
       }),
     };
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
-    const [status, body] = await reply(options, request, served).catch((thrown: unknown): Reply => {
+    const [status, body] = await checked(request).catch((thrown: unknown): Reply => {
       if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
       const error = RemudaError.from(thrown);
       const { code, remedy } = error;
@@ -69,15 +86,11 @@ export function accessHandler(options: AccessHandlerOptions): (request: Request)
   };
 }
 
-function refusal(status: number, code: string, message: string): Reply {
+export function refusal(status: number, code: string, message: string): Reply {
   return [status, { code, message }];
 }
 
 async function reply({ stream, authorize }: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
-  if (request.method !== "POST") return refusal(405, "method", "Pass this URL to connect(), which uses POST.");
-  // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
-  if (!request.headers.get("content-type")?.startsWith("application/json"))
-    return refusal(415, "content-type", "Send application/json.");
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   const admission = await authorize(request);

@@ -48,7 +48,7 @@ const ROLES = new Map<unknown, Required<Pick<Permissions, "verbs" | "closeLanes"
   ["admin", { verbs: [...DEFAULT_VERBS, "GROUP_ADMIN", "REDRIVE"], closeLanes: true }],
 ]);
 
-function withRole(request: AccessRequest): GrantRequest {
+export function withRole<T extends Admission>(request: T): T {
   if (request.role === undefined) return request;
   const rights = ROLES.get(request.role);
   if (!rights) throw invalid("role", "viewer, editor or admin", request.role);

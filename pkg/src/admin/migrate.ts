@@ -12,6 +12,7 @@ import { type Copied, type CopyOptions, copyStream, countStream, withFiles } fro
 import { deleteBeforeCopy } from "./deleted-documents.js";
 import { retentionOf } from "./facts.js";
 import { isClosed, requireCurrent } from "./generation.js";
+import { announceSuccessor } from "./heads.js";
 import { manage } from "./open.js";
 import { revoke } from "./revocation.js";
 import { inheritConfigured } from "./settings.js";
@@ -97,6 +98,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
     // Only the default copy maps lanes.
     await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
     await abortable(options, () => redirect(to));
+    await announceSuccessor(to.owner);
     await advance("close");
   }
   if (progress.step === "close") {

@@ -8,6 +8,7 @@ import { type Creation, create } from "./create.js";
 import { deleteBeforeCopy } from "./deleted-documents.js";
 import { adminError, nullFor } from "./error.js";
 import { isClosed, isStale } from "./generation.js";
+import { announceSuccessor } from "./heads.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import type { StartedRecovery } from "./names.js";
 import { findFirst, findOwner, manage, type OwnerOptions, openStream, ownerNonce } from "./open.js";
@@ -192,6 +193,7 @@ async function runSteps(
   await redirect(owner, current, to, { name: options.name.normalize(), config, remove });
   if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
   await names.add(first.chain, (await to.read()).stream, true);
+  await announceSuccessor(to.owner);
   if (isOpen) {
     const { salt } = recovery;
     if (salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, record, salt);

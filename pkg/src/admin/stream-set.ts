@@ -2,6 +2,7 @@
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { Chain } from "./chain.js";
+import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
 import { Directory } from "./directory.js";
 import { each } from "./each.js";
 import { adminError, nullFor, nullIfLost } from "./error.js";
@@ -15,6 +16,7 @@ import { SetState } from "./set-state.js";
 import { findCurrent, requireInCharge, unknownStream } from "./standing.js";
 import { isBlank, type StateStore, toStore } from "./state.js";
 import type { StreamAdmin } from "./stream.js";
+import { type UnreadHandlerOptions, unreadHandler } from "./unread.js";
 
 /** The options of `createStream`, without a name. They apply to every stream of the set. */
 export interface StreamSetOptions extends Omit<CreateStreamOptions, "name" | "state"> {
@@ -38,6 +40,18 @@ export interface StreamSet {
   removeMember(user: string, options?: Abortable): Promise<string[]>;
   /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
   addMember(member: { user: string } & Abortable): Promise<void>;
+  /**
+   * The changes of every named stream of these keys and this state since a cursor, in pages. Store each page's `cursor`
+   * after handling it. A lane that has changed many times appears once, and an idle tenant costs nothing.
+   * It needs Remuda's provider and its operator token.
+   * Iterating throws `client/invalid-argument`, `admin/operator-token`, `admin/state`, and without `follow` `admin/unreachable`.
+   */
+  changes(options?: ChangesOptions): ChangePages;
+  /**
+   * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
+   * It needs Remuda's provider and its operator token.
+   */
+  unreadHandler(options: UnreadHandlerOptions): (request: Request) => Promise<Response>;
 }
 
 const MAX_OPEN_STREAMS = 1_000;
@@ -128,6 +142,8 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
       abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user))),
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
+    changes: (given) => followChanges(new Chain(platform, options), state.directory, given),
+    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
   };
 }
 

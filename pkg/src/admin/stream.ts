@@ -1,5 +1,6 @@
 /** One stream, as its owner manages it. */
 import { inheritLanes } from "../access/lineage.js";
+import { origins } from "../access/origin.js";
 import type { AccessAnswer } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
@@ -252,6 +253,7 @@ export class StreamAdmin {
       const { owner } = await this.selected();
       requireArrived(await owner.state.load());
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
+      client.session.originOf = origins(owner.streamId, (await owner.state.load()).redirection);
       if (options.signal?.aborted) await client.close();
       return client;
     });

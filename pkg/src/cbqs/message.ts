@@ -1,5 +1,6 @@
-/** A message is a record whose payload is JSON in UTF-8. This module imports no code, because that would split the main bundle. */
+/** A message is a record whose payload is JSON in UTF-8. This module imports no code of the main bundle, because that would split it. */
 import type { RemudaError } from "../common/error.js";
+import { type Lineage, positionOf } from "./position.js";
 import type { Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
 
 /** A decoded record. */
@@ -9,6 +10,11 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   author: string | null;
   /** By the writer's clock. */
   createdAt: Date;
+  /**
+   * Its place in the lane, the same on every device and after a recovery. A later message has a greater string.
+   * Store it as the mark that `fetchUnread` takes. It is empty if `decode` was given a record without a sequence.
+   */
+  position: string;
   /** Has `messageId`, and the `item` number that `after` takes. */
   record: Source;
 }
@@ -31,7 +37,11 @@ export interface Skipped {
 export type Parse<T> = (value: unknown) => T;
 
 /** The part of an item or of a delivery's record that decoding needs. */
-export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" | "authorship">;
+export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" | "authorship"> & {
+  messageId?: string;
+  brokerEpoch?: bigint | null;
+  sequence?: bigint | null;
+};
 
 const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
 const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -39,23 +49,28 @@ const decoder = new TextDecoder("utf-8", { fatal: true });
 export function decodeRecord<T, Source extends Decodable>(
   record: Source,
   parse: Parse<T> | undefined,
+  lineage: Lineage,
 ): Message<T, Source> | Omit<Skipped, "item"> {
   if (!record.payload) return { reason: "sealed" };
   if (REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
   try {
     const value = JSON.parse(decoder.decode(record.payload));
     const data = parse ? parse(value) : value;
-    return { data, author: record.author ?? null, createdAt: new Date(Number(record.createdAtMs)), record };
+    const { author = null, createdAtMs, messageId, brokerEpoch, sequence } = record;
+    const digits = (number: bigint): string => number.toString(16).padStart(16, "0");
+    const place = typeof sequence === "bigint" && digits(brokerEpoch ?? 0n) + digits(sequence);
+    const position = place && messageId ? positionOf(lineage, place, messageId) : "";
+    return { data, author, createdAt: new Date(Number(createdAtMs)), position, record };
   } catch (error) {
     return { reason: "invalid", error };
   }
 }
 
 /** Null for an item that hides no message, such as a lane event. */
-export function decodeItem<T>(item: Item, parse: Parse<T> | undefined): Message<T> | Skipped | null {
+export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: Lineage): Message<T> | Skipped | null {
   if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item };
   if (item.kind === "transition" || item.record !== "application") return null;
-  const decoded = decodeRecord(item, parse);
+  const decoded = decodeRecord(item, parse, lineage);
   return "reason" in decoded ? { ...decoded, item } : decoded;
 }
 

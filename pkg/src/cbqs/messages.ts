@@ -51,7 +51,7 @@ export function openMessages<T>(
   const subscription = remuda.subscribe({ ...rest, lanes: [remuda.checkLane(lane)], from, onGap });
   const repeats = new Repeats();
   const toMessages = (item: Item): Message<T>[] => {
-    const decoded = decodeItem(item, parse);
+    const decoded = decodeItem(item, parse, remuda.session);
     if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
     if (decoded) onSkip?.(decoded);
     return [];
@@ -62,7 +62,7 @@ export function openMessages<T>(
       remuda.append({ ...record, lane, payload: encodeData(data, parse, errors) }, signal && { signal }),
     loadEarlier: pageBackwards(subscription, toMessages),
     decode(record) {
-      const decoded = decodeRecord(record, parse);
+      const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
     },
     [Symbol.asyncIterator]() {

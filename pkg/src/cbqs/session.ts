@@ -3,6 +3,7 @@ import { openVault, vaultName } from "../keys/member-vault.js";
 import { type Table, UserStore } from "../keys/user-store.js";
 import type { ChainReader } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
+import type { Lineage } from "./position.js";
 import type { ConnectOptions, DataKey, OwnerFacts } from "./types.js";
 
 /** The changes of a page that started before the endpoint had confirmed its user. They are stored apart, and only that page may send them. */
@@ -50,6 +51,8 @@ export class Session {
   refresh: (() => Promise<void>) | undefined;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
   laneNonce: ((nonce: string, isLookup: boolean) => Promise<string>) | undefined;
+  /** On a successor stream: where a record was first appended. */
+  declare originOf: Lineage["originOf"];
   /** Differs from `store` if this client's records are stored apart from the user's others. */
   readonly #records: UserStore;
 

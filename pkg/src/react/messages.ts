@@ -35,13 +35,13 @@ export function useMessages<T = unknown>(
     const messages: Message<T>[] = [];
     const skipped: Skipped[] = [];
     for (const item of items) {
-      const entry = decoded.get(item) ?? decodeItem(item, latest.current);
+      const entry = decoded.get(item) ?? (remuda && decodeItem(item, latest.current, remuda.session));
       decoded.set(item, entry);
       if (entry && "reason" in entry) skipped.push(entry);
       else if (entry) messages.push(entry);
     }
     return { messages, skipped };
-  }, [items, decoded]);
+  }, [items, decoded, remuda]);
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
       if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");

@@ -37,6 +37,7 @@ for (const streamClass of ["fast", "standard"] as const) {
     await put(alice, "hello");
     await team.node.imports.files.putFile(alice, new Blob(["file"]), { lane: "chat" });
     await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
+    for await (const _ of team.server.imports.admin.streamSet(team.owner).changes());
     expect([...seen]).toContain(streamClass === "fast" ? "heads.lanes[].last" : "registry.providerKey");
     expect(unclassified(seen)).toEqual([]);
   });

@@ -1,0 +1,42 @@
+/** A message's position, as `spec/CHANGES.md` defines it. This module imports no code, because that would split the main bundle. */
+import type { PlaceKey } from "../common/place.js";
+
+/** The stream in which a record was first appended, and its place there. */
+export interface Origin {
+  /** How many streams that stream has replaced. */
+  generation: number;
+  /** All zeros for a copy whose original is no longer known. `place` is then the copy's. */
+  streamId: string;
+  place: PlaceKey;
+}
+
+/** The part of a client's session that a position needs. */
+export interface Lineage {
+  readonly streamId: string;
+  /** Set on a stream that has replaced another. */
+  readonly originOf?: ((place: PlaceKey) => Origin) | undefined;
+}
+
+export const POSITION = /^[0-9a-f]{52}$/;
+const STREAM_END = 12;
+const PLACE_END = 44;
+
+export function positionOf(lineage: Lineage, place: PlaceKey, messageId: string): string {
+  const origin = lineage.originOf?.(place) ?? { generation: 0, streamId: lineage.streamId, place };
+  return streamPart(origin.generation, origin.streamId) + origin.place + messageId.slice(0, 8);
+}
+
+/** Whether a lane whose last record is at `last` has one after `mark`. `streamIds` are the tenant's, oldest first. */
+export function isAfter(last: string, mark: string, streamIds: readonly string[]): boolean {
+  const [lastStream, markStream] = [last.slice(0, STREAM_END), mark.slice(0, STREAM_END)];
+  const known = streamIds.map((id, generation) => streamPart(generation, id));
+  if (lastStream === markStream && known.includes(lastStream))
+    return last.slice(0, PLACE_END) > mark.slice(0, PLACE_END);
+  // A copy whose original is unknown has another place than it had, but the same id.
+  if (last.slice(PLACE_END) === mark.slice(PLACE_END)) return false;
+  return last > mark || !known.includes(lastStream) || !known.includes(markStream);
+}
+
+function streamPart(generation: number, streamId: string): string {
+  return generation.toString(16).padStart(4, "0") + streamId.slice(0, 8);
+}
