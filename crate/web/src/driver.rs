@@ -155,6 +155,8 @@ pub enum Command {
     Replay(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
     /// Report the grant and the keys that verify snapshots.
     Archive(CommandId, Option<FinalizedView>),
+    /// The same for a write beside the session. It fails while the grant has run out.
+    PermitWrite(CommandId),
     /// Unsubscribe.
     Unsubscribe(PositionKey),
     /// Begin a tail.
@@ -429,6 +431,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
             Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
             Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
+            Input::Command(Command::PermitWrite(id)) => engine.permit_write(id, now),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),
             Input::Command(Command::Tail(scope)) => {
                 engine.tail(scope, now);

@@ -12,6 +12,7 @@ use remuda_wire::request::SubscriptionSource;
 use remuda_wire::request::{CloseSubscriptionRequest, RequestBody};
 use remuda_wire::Bytes32;
 
+use super::grant::grant_ran_out;
 use super::range::prepare;
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, CommandId, CommandOutcome, PendingRequest};
@@ -163,11 +164,15 @@ impl Engine {
 
     pub(super) fn send_request(&mut self, request: PendingRequest, now_ms: u64) {
         let Err(request) = self.keep_for_grant(request) else { return };
-        if matches!((request.asker, &request.request), (Asker::Command(_), RequestBody::Append(_))) {
-            self.check_grant_life(now_ms);
-            if self.renewal.has_run_out {
-                return self.settle_refused(request.asker, Failure::no_session(), now_ms);
+        // The outbox has passed the gate already.
+        let is_write = matches!(request.asker, Asker::Command(_) | Asker::Lease(..))
+            && !matches!(request.request, RequestBody::ListLanes(_));
+        if is_write && !self.may_write(now_ms) {
+            // A `send` is of no use later, and a lease's decision is repeated by its subscription.
+            if matches!(request.asker, Asker::Lease(..)) || matches!(request.request, RequestBody::Append(_)) {
+                return self.settle_refused(request.asker, grant_ran_out(), now_ms);
             }
+            return self.renewal.refused.push(request);
         }
         let after = if let Asker::Outbox(number) = request.asker { self.outbox.predecessor(number) } else { Some(0) };
         let Some(after) = after else { return };

@@ -17,7 +17,7 @@ use remuda_wire::{bound, Remedy, Signed};
 
 use super::rights::has_same_rights;
 use super::{Engine, Output};
-use crate::command::{Asker, PendingRequest};
+use crate::command::{Asker, CommandId, PendingRequest};
 use crate::event::{Connection, Event};
 use crate::failure::Failure;
 
@@ -50,7 +50,7 @@ pub(super) struct GrantRenewal {
     clock_attempts: u32,
     /// When the grant runs out by this device's own time. The provider's clock has no part in it.
     runs_out_at_ms: Option<u64>,
-    /// That time has come, so nothing is appended.
+    /// That time has come, so nothing is written.
     pub(super) has_run_out: bool,
 }
 
@@ -83,19 +83,29 @@ impl Engine {
         self.config.grant.expires_at_ms.saturating_sub(self.config.grant.not_before_ms)
     }
 
-    /// Stops appends once the owner's grant has run out, and asks for another. A provider that hides a key rotation can
-    /// otherwise make this client use an old key for ever.
+    /// The gate of every write: false once the owner's grant has run out. It then asks for another. A provider that hides
+    /// a key rotation can otherwise make this client use an old key for ever.
     ///
     /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the device's clock.
-    pub(super) fn check_grant_life(&mut self, now_ms: u64) {
-        if !self.in_session || !self.config.renews_grant || self.keys.owner.is_none() {
-            return;
+    pub(super) fn may_write(&mut self, now_ms: u64) -> bool {
+        if !self.config.renews_grant || self.keys.owner.is_none() {
+            return true;
         }
         let left_ms = self.config.grant.expires_at_ms.saturating_sub(self.clock.device_ms(now_ms));
         let latest_ms = now_ms.saturating_add(left_ms.min(self.grant_life_ms()));
         if *self.renewal.runs_out_at_ms.get_or_insert(latest_ms) <= now_ms && !self.renewal.has_run_out {
             self.renewal.has_run_out = true;
             self.renew_at(now_ms, now_ms);
+        }
+        !self.renewal.has_run_out
+    }
+
+    /// As [`Engine::archive`], for a write beside the session. It fails while the grant has run out.
+    pub fn permit_write(&mut self, id: CommandId, now_ms: u64) {
+        if self.may_write(now_ms) {
+            self.archive(id, None);
+        } else {
+            self.tell(Event::Archive { id, outcome: Err(grant_ran_out()) });
         }
     }
 
@@ -250,6 +260,7 @@ impl Engine {
     /// Takes a grant that the application fetched without being asked.
     pub fn offer_grant(&mut self, grant: StreamGrant, now_ms: u64) {
         self.adopt_grant(grant, false, now_ms);
+        self.handle_channel(now_ms);
     }
 
     /// Returns false for the current grant, and for one that cannot be used.
@@ -270,12 +281,15 @@ impl Engine {
                 let changes_rights = !has_same_rights(&grant, &self.config.grant);
                 self.config.grant = grant;
                 self.renewal.runs_out_at_ms = is_fetched.then(|| now_ms.saturating_add(self.grant_life_ms()));
-                self.renewal.has_run_out = false;
+                let had_run_out = core::mem::take(&mut self.renewal.has_run_out);
                 if changes_rights {
                     self.retry_denials(now_ms);
                     self.reopen(now_ms);
                 }
                 self.plan_renewal(now_ms);
+                if had_run_out && !self.renewal.needed && !self.channel.is_closed() {
+                    self.resend_refused(now_ms);
+                }
                 self.resume_start();
                 return true;
             }
@@ -298,6 +312,11 @@ impl Engine {
             self.settle_refused(request.asker, Failure::grant_not_renewed(), now_ms);
         }
     }
+}
+
+pub(super) fn grant_ran_out() -> Failure {
+    let meaning = "The grant has expired, so nothing was sent. Try again once the access endpoint has renewed it.";
+    Failure { meaning: meaning.into(), ..Failure::no_session() }
 }
 
 fn expired_by_providers_clock() -> Failure {

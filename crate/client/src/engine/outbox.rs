@@ -201,7 +201,9 @@ impl Engine {
         if self.fenced {
             return false;
         }
-        self.check_grant_life(now_ms);
+        if self.in_session {
+            self.may_write(now_ms);
+        }
         self.confirm_appends(now_ms);
         if self.probe_silence(now_ms) {
             return true;

@@ -71,8 +71,11 @@ impl Client {
     /// The current grant and encryption generation: `{ grant, canAppend, lanes, generation }`.
     ///
     /// # Errors
-    /// Throws `client/no-session`.
-    pub async fn permissions(&self) -> Result<JsValue, JsValue> {
+    /// Throws `client/no-session`, and with `to_write` also while the grant has run out.
+    pub async fn permissions(&self, to_write: Option<bool>) -> Result<JsValue, JsValue> {
+        if to_write == Some(true) {
+            self.settled(Command::PermitWrite).await?;
+        }
         let Archive { grant, generation, .. } = self.archive(None).await?;
         let lanes =
             grant.lane_scope.lanes().map(|lanes| JsValue::from(lanes.iter().map(ToJs::to_js).collect::<Array>()));

@@ -15,8 +15,8 @@ type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & {
 };
 
 export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">) {
-  const permissions = (): Promise<Permissions> => client.permissions();
-  const access: StoreAccess = { ...given, grant: async () => (await permissions()).grant };
+  const permissions = (toWrite?: boolean): Promise<Permissions> => client.permissions(toWrite);
+  const access: StoreAccess = { ...given, grant: async (toWrite) => (await permissions(toWrite)).grant };
   const query = async <T extends Index>(route: string, body: object, answer?: Uint8Array): Promise<T> => {
     const text = new TextDecoder().decode(answer ?? (await request(access, route, JSON.stringify(body))));
     try {
@@ -63,7 +63,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     ): Promise<Uint8Array> {
       checkSize(content.length);
       const compressed = await compress(content);
-      if ((await permissions()).generation < generation) {
+      if ((await permissions(true)).generation < generation) {
         client.readChain();
         throw WorkerError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
       }
