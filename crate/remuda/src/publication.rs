@@ -35,6 +35,8 @@ pub struct KeyBatch {
 const PAUSE_MS: u64 = 500;
 /// How often an upload looks whether the session has opened.
 const SESSION_POLL_MS: u64 = 20;
+/// How many times a durable upload looks whether the client has read its batch: five seconds.
+const READ_BACK_POLLS: u32 = 250;
 
 /// The requests of uploads that are not settled.
 #[derive(Default)]
@@ -85,12 +87,13 @@ impl Uploads {
             compose(&position(&keys.borrow(), generation, after.as_ref())?, generation, &recipients, &data_key)?;
         let refused = || Failure::argument("`rotationKey` did not sign. Pass an Ed25519 private key.");
         let signature = sign.call(draft.digest()).await.ok_or_else(refused)?;
+        let (digest, mut polls) = (draft.digest(), 0);
         let mut upload = {
             let keys = keys.borrow();
             let position = position(&keys, generation, after.as_ref())?;
             draft.sign(signature, &position)?
         };
-        loop {
+        let receipt = loop {
             if self.is_closed.get() {
                 return Err(Failure::outcome_unknown());
             }
@@ -100,12 +103,19 @@ impl Uploads {
                 match upload.handle(&outcome) {
                     UploadStep::Send if is_accepted => continue,
                     UploadStep::Send => {}
-                    UploadStep::Durable(receipt) => return Ok(KeyBatchReceipt::clone(&receipt)),
+                    UploadStep::Durable(receipt) => break KeyBatchReceipt::clone(&receipt),
                     UploadStep::Failed(failure) => return Err(failure),
                 }
             }
             sleep_until(now_ms().saturating_add(if self.is_open.get() { PAUSE_MS } else { SESSION_POLL_MS })).await;
+        };
+        // The next batch continues the last one that this client has read from the key stream.
+        let is_unread = || keys.borrow().position(generation).is_some_and(|read| read.batch_tail != Some(digest));
+        while after.is_none() && polls < READ_BACK_POLLS && self.is_open.get() && is_unread() {
+            polls += 1;
+            sleep_until(now_ms().saturating_add(SESSION_POLL_MS)).await;
         }
+        Ok(receipt)
     }
 }
 

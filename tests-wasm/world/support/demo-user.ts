@@ -93,6 +93,7 @@ async function openUser(world: World, provider: Provider, tab: Tab, given: UserO
   client.addEventListener("key", ({ detail: { state, generation, lastReadable } }) =>
     keyEvents.push(`${state} ${generation}${lastReadable === null ? "" : `, reads ${lastReadable}`}`),
   );
+  let hasPublished = false;
   const lane = (index: number): string => info.lanes[index].id;
   const append = (text: string, index = 0) =>
     client.append({ lane: lane(index), payload: new TextEncoder().encode(text) });
@@ -114,8 +115,9 @@ async function openUser(world: World, provider: Provider, tab: Tab, given: UserO
 
     /** Publishes a data key, every byte of which is its generation plus 1. Resolves to the receipt. */
     async publishKey(generation: number, recipients: Uint8Array[] = [memberKey.publicKey]): Promise<Uint8Array> {
-      // The client must have read the key stream to its end.
-      await world.sleep(1_000);
+      // Before its first batch, the client must have read the key stream to its end.
+      if (!hasPublished) await world.sleep(1_000);
+      hasPublished = true;
       const seed = bytes(`302e020100300506032b657004220420${info.rotationSeed}`);
       const rotationKey = await tab.realm.scope.crypto.subtle.importKey("pkcs8", seed, "Ed25519", false, ["sign"]);
       const dataKey = new Uint8Array(32).fill(generation + 1);

@@ -57,6 +57,15 @@ test("keys come by the key stream while records flow, are kept wrapped, and end 
     expect(await resultOf(database.transaction(store).objectStore(store).count())).toBeGreaterThanOrEqual(2);
 });
 
+test("a key batch can follow the last one at once", async (world) => {
+  const [{ open }, tab] = [startDemo(world, ...STANDARD, "--encrypted"), world.device().open()];
+  const user = await open(tab, MEMBER);
+  await user.publishKey(0);
+  await user.publishKey(0, [(await tab.imports.remuda.generateMemberKey()).publicKey]);
+  await user.publishKey(1);
+  await world.eventually(() => expect(user.keyEvents).toEqual(["opened 0", "opened 1"]));
+});
+
 test("an append right after a start waits for a key that the last page did not store", async (world) => {
   const [{ open }, tab] = [startDemo(world, ...STANDARD, "--encrypted"), world.device().open()];
   const before = await open(tab, MEMBER);
