@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use crate::broker::Broker;
 use crate::env::Env;
-use crate::grant::{admit, check_context, check_standing};
+use crate::grant::{admit, check_context, check_standing, AdmittedGrant};
 use crate::groups::Groups;
 use crate::key_stream::KeyStream;
 use crate::lane_book::LaneBook;
@@ -36,6 +36,7 @@ mod long_poll;
 mod maintenance;
 mod monitor;
 mod open;
+mod removal;
 mod stopped;
 mod wait;
 
@@ -44,6 +45,7 @@ pub use lane_heads::{LaneHead, TakenHeads};
 pub use maintenance::Usage;
 pub use monitor::Counters;
 
+use self::append::AppendWindow;
 use self::monitor::Monitor;
 
 /// The timeouts and periods of a stream that its chain record does not set.
@@ -85,8 +87,7 @@ pub struct Exchange {
     /// The timeouts.
     pub options: Options,
     monitor: Monitor,
-    /// A second, and the payload bytes appended to the stream in it.
-    append_window: Mutex<(u64, u64)>,
+    append_window: Mutex<AppendWindow>,
     /// Challenges and sessions.
     sessions: Sessions,
     /// Receipts of the stream: all of a standard one, of a fast one those of lane events.
@@ -142,7 +143,7 @@ impl Exchange {
             options,
             monitor: Monitor::default(),
             append_window: Mutex::default(),
-            sessions: Sessions::default(),
+            sessions: Sessions::new(env.signal.clone()),
             key_stream: key_log.map(|log| Arc::new(KeyStream::new(log, main.stream_id))),
             groups,
             log: main,
@@ -197,7 +198,7 @@ impl Exchange {
         let stream = records.of(&open.stream_id).ok_or_else(no_stream)?;
         let admitted = admit(open.grant, chain.context(), stream, now)?;
         let grant_id = admitted.id;
-        let expires_at_ms = self.sessions.challenge(admitted, ids, now)?;
+        let expires_at_ms = self.sessions.challenge(admitted, ids, now);
         Ok(SessionChallenge {
             request_id: open.request_id,
             context: chain.context().clone(),
@@ -220,7 +221,7 @@ impl Exchange {
         chain.check()?;
         let (served_at, times) =
             (chain.view(), (self.env.now_ms(), self.env.clock.steady_ms(), self.options.session_ms));
-        let session = self.sessions.complete(&complete.proof, chain.context(), transport, times)?;
+        let session = self.sessions.complete(&complete.proof, chain.context(), transport, times, self.validity())?;
         let stream_id = session.admitted.grant.stream_id;
         let opened = SessionOpened {
             request_id: complete.request_id,
@@ -233,6 +234,14 @@ impl Exchange {
             expires_at_ms: session.expires_at_ms,
         };
         Ok((opened, session))
+    }
+
+    /// Whether a grant that was admitted is still valid now.
+    fn validity(&self) -> impl Fn(&AdmittedGrant) -> bool {
+        let (records, now_ms) = (self.env.chain.records(), self.env.now_ms());
+        move |AdmittedGrant { grant, .. }| {
+            records.of(&grant.stream_id).is_some_and(|stream| check_standing(grant, stream, now_ms).is_ok())
+        }
     }
 
     /// Proof, counter, standing and stream of a request; a refused proof spends nothing.
@@ -286,7 +295,7 @@ impl Exchange {
     /// Performs an admitted request. Over a persistent connection credit is granted here and waits for nothing.
     async fn perform(&self, body: RequestBody, session: &Session, state: &mut SessionState) -> anyhow::Result<Staged> {
         let answer = match body {
-            RequestBody::Append(body) => return self.append(body, session, state).await,
+            RequestBody::Append(body) => return self.append(body, session).await,
             RequestBody::OpenSubscription(body) => {
                 self.open_subscription(&body, session, state)?.map(ResponseBody::OpenSubscription)
             }

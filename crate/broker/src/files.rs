@@ -3,6 +3,8 @@
 //! A file is named by the SHA-256 of its manifest, which lists the SHA-256 of each chunk. The caller supplies those hashes,
 //! because the proof of a request already covers them. No upload can therefore damage another.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context, Result};
 use remuda_store::{Read, Transaction};
 use remuda_wire::grant::{StreamGrant, Verb};
@@ -276,6 +278,18 @@ pub(crate) fn expire_uploads(env: &Env, cutoff: Cutoff) -> Result<()> {
             // After the clock has stepped back, the period starts again.
             (Some(upload), _) => record_upload(transaction, id, cutoff.now_ms, upload.received.into_vec()),
             (None, _) => Ok(()),
+        })?;
+    }
+    Ok(())
+}
+
+/// Deletes the unfinished uploads of these members, one in each transaction.
+pub(crate) fn delete_uploads(env: &Env, members: &BTreeSet<Member>) -> Result<()> {
+    for row in UPLOADS.all(&*env.store) {
+        let (id, _) = row?;
+        env.store.write(|transaction| match (UPLOADS.get(transaction, id)?, FILES.get(transaction, id)?) {
+            (Some(_), Some(file)) if members.contains(&file.member) => file.remove(transaction, id),
+            _ => Ok(()),
         })?;
     }
     Ok(())

@@ -3,10 +3,11 @@
 //! ```text
 //! groups           group                       -> GroupRow: configuration, chain tail, counters
 //! group-updates    (group, index)              -> the frame that carries the update: GroupState or DeliveryState
-//! group-receipts   (group, receipt digest)     -> index: where a cursor continues
+//! group-receipts   (group, receipt digest)     -> index, where a cursor continues, and who pays for the update
 //! group-cycles     (group, queue sequence)     -> CycleRow
-//! group-cycle-ids  (group, cycle id)           -> queue sequence
+//! group-cycle-ids  (group, cycle id)           -> queue sequence, and who pays for the cycle
 //! dead-letters     (group, index)              -> queue sequence: in the order in which they died
+//! group-creators   group                       -> the member whose share it counts in
 //! holders          holder key id               -> live leases of this holder, in all groups
 //! ```
 //! Every mutation is one transaction: rows, update, receipt, index and tail.
@@ -22,7 +23,7 @@ use remuda_wire::retention::GroupRetentionAnchor;
 use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};
 
 use crate::log::Log;
-use crate::quota::{Budget, Member};
+use crate::quota::{Budget, Charged, Member};
 use crate::table::Table;
 
 mod admin;
@@ -30,6 +31,7 @@ mod cycle;
 mod hints;
 mod index;
 mod lease;
+mod lessees;
 mod retention;
 mod rows;
 mod settle;
@@ -43,14 +45,16 @@ pub use status::{Depth, GroupStatus};
 pub use transfer::{ExportedGroup, Job};
 
 use hints::Hints;
+use lessees::Lessees;
 use rows::{CycleRow, GroupRow};
 
 const GROUPS: Table<GroupId, GroupRow> = Table::new("groups");
 pub(crate) const UPDATES: Table<(GroupId, u64), ServerMessage> = Table::new("group-updates");
-const RECEIPTS: Table<(GroupId, Bytes32), u64> = Table::new("group-receipts");
+const RECEIPTS: Table<(GroupId, Bytes32), Charged> = Table::new("group-receipts");
 pub(crate) const CYCLES: Table<(GroupId, u64), CycleRow> = Table::new("group-cycles");
-const CYCLE_IDS: Table<(GroupId, Bytes32), u64> = Table::new("group-cycle-ids");
+const CYCLE_IDS: Table<(GroupId, Bytes32), Charged> = Table::new("group-cycle-ids");
 const DEAD_LETTERS: Table<(GroupId, u64), u64> = Table::new("dead-letters");
+const CREATORS: Table<GroupId, Member> = Table::new("group-creators");
 const HOLDERS: Table<Bytes32, u32> = Table::new("holders");
 /// The charges to the bookkeeping budget, with the rows that index an update or a cycle.
 pub(crate) const UPDATE_BYTES: u64 = 1_000;
@@ -64,6 +68,7 @@ const NEWCOMER_UPDATES: u64 = 128;
 pub struct Groups {
     log: Arc<Log>,
     hints: Hints,
+    lessees: Lessees,
 }
 
 /// A receipt in the making: what it says beside its place in the chain.
@@ -77,7 +82,7 @@ struct Said {
 impl Groups {
     pub(crate) fn open(log: Arc<Log>) -> anyhow::Result<Self> {
         index::ensure(&log.env)?;
-        Ok(Self { log, hints: Hints::default() })
+        Ok(Self { log, hints: Hints::default(), lessees: Lessees::default() })
     }
 
     fn key<'a>(&'a self, group: &'a GroupId) -> GroupKey<'a> {
@@ -130,11 +135,12 @@ impl Groups {
         row: &mut GroupRow,
         receipt: &DeliveryStateReceipt,
         frame: &ServerMessage,
+        payer: Member,
     ) -> anyhow::Result<u64> {
         let (index, digest) = (row.updates, receipt.digest());
         UPDATES.put(transaction, (*group, index), frame);
-        RECEIPTS.put(transaction, (*group, digest), &index);
-        Budget::Bookkeeping.charge(transaction, Member::NOBODY, UPDATE_BYTES)?;
+        RECEIPTS.put(transaction, (*group, digest), &Charged { number: index, payer });
+        Budget::Bookkeeping.charge(transaction, payer, UPDATE_BYTES)?;
         row.updates = index.saturating_add(1);
         row.tail = digest;
         self.note_updates(group, row.updates);
@@ -167,7 +173,7 @@ impl Groups {
     /// When the store fails.
     pub fn after(&self, group: &GroupId, receipt: Option<&Bytes32>) -> anyhow::Result<Option<u64>> {
         let Some(receipt) = receipt else { return Ok((!self.is_pruned(group, 1)?).then_some(0)) };
-        Ok(RECEIPTS.get(&*self.log.env.store, (*group, *receipt))?.map(|index| index.saturating_add(1)))
+        Ok(RECEIPTS.get(&*self.log.env.store, (*group, *receipt))?.map(|it| it.number.saturating_add(1)))
     }
 
     /// The signed floor of a group: its latest receipt.

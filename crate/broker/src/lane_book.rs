@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use remuda_store::{Read, Store, Transaction};
-use remuda_wire::grant::StreamGrant;
 use remuda_wire::lane::{LaneEvent, LaneRecord, LaneStatus};
 use remuda_wire::preimage::{lane_event_message_id, lane_id};
 use remuda_wire::receipt::AppendReceipt;
@@ -14,6 +13,8 @@ use remuda_wire::response::LaneMutation;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes, Bytes24, Bytes32, Canonical};
 
+use crate::grant::AdmittedGrant;
+use crate::quota::{Exceeded, Member, Quota};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::table::{Cell, Table};
@@ -21,6 +22,8 @@ use crate::table::{Cell, Table};
 pub(crate) const LANES: Table<Bytes32, LaneRow> = Table::new("lanes");
 /// The number of rows in `LANES`.
 pub(crate) const COUNT: Cell<u64> = Cell::new("lane-count");
+/// The largest `max_lanes` that a stream can have.
+const MOST_LANES: u64 = 16_384;
 /// The window of `max_lane_creates_per_min`.
 const MINUTE_MS: u64 = 60_000;
 
@@ -46,8 +49,8 @@ pub enum LaneChange {
 #[derive(Debug)]
 pub struct LaneBook {
     store: Arc<Store>,
-    /// By grant: when lanes were created in the last minute.
-    creations: Mutex<HashMap<Bytes32, VecDeque<u64>>>,
+    /// When each member created lanes in the last minute.
+    creations: Mutex<HashMap<Member, VecDeque<u64>>>,
 }
 
 impl LaneBook {
@@ -124,7 +127,7 @@ impl LaneBook {
     pub fn plan_creation(
         &self,
         body: &CreateLaneRequest,
-        (grant_id, grant): (&Bytes32, &StreamGrant),
+        caller: &AdmittedGrant,
         max_lanes: u32,
         now_ms: u64,
     ) -> anyhow::Result<Result<LaneChange, Refusal>> {
@@ -138,11 +141,12 @@ impl LaneBook {
                 _ => Err(Refusal::new(Code::IdempotencyConflict, "this lane exists already")),
             });
         }
-        // The default lane is counted and has no row.
-        if count(&*self.store)?.saturating_add(1) >= u64::from(max_lanes) {
-            return Ok(Err(Refusal::new(Code::LaneLimitExceeded, "the stream has as many lanes as it may")));
+        if let Err(refusal) = self.check_room(caller, max_lanes.into())? {
+            return Ok(Err(refusal));
         }
-        if let Err(refusal) = self.admit_creation(grant_id, grant.max_lane_creates_per_min, now_ms) {
+        // The owner may run several copies at once, each with its own grant.
+        let creator = if caller.is_owner() { Member::at(&caller.id, 0) } else { caller.member() };
+        if let Err(refusal) = self.admit_creation(creator, caller.grant.max_lane_creates_per_min, now_ms) {
             return Ok(Err(refusal));
         }
         let (status, created_at_ms, metadata_hash) = (LaneStatus::Active, now_ms, body.metadata_hash);
@@ -151,12 +155,25 @@ impl LaneBook {
         Ok(Ok(LaneChange::New(Box::new((lane, event)))))
     }
 
-    /// A rolling window of a minute for each grant, across its sessions. A clock that runs back admits nothing for a minute.
-    fn admit_creation(&self, grant_id: &Bytes32, limit: u32, now_ms: u64) -> Result<(), Refusal> {
+    fn check_room(&self, caller: &AdmittedGrant, max_lanes: u64) -> anyhow::Result<Result<(), Refusal>> {
+        // Removed members' lanes can exceed the largest limit, and the owner must still be able to copy such a stream.
+        let limit = if caller.is_owner() && max_lanes == MOST_LANES { 2 * MOST_LANES } else { max_lanes };
+        // The default lane is counted and has no row.
+        let used = count(&*self.store)?.saturating_add(1);
+        let message = match Quota::LANES.check(&*self.store, (limit, used), caller.member(), 0, 1)? {
+            Some(Exceeded::Limit) => "the stream has as many lanes as it may",
+            Some(Exceeded::Share) => "this member's share of the stream's lanes is used up",
+            None => return Ok(Ok(())),
+        };
+        Ok(Err(Refusal::new(Code::LaneLimitExceeded, message)))
+    }
+
+    /// A rolling window of a minute for each member. A clock that runs back admits nothing for a minute.
+    fn admit_creation(&self, member: Member, limit: u32, now_ms: u64) -> Result<(), Refusal> {
         let mut creations = self.creations.lock().unwrap_or_else(PoisonError::into_inner);
         creations.retain(|_, recent| recent.back().is_some_and(|last| last.saturating_add(MINUTE_MS) > now_ms));
-        let recent = creations.entry(*grant_id).or_default();
-        let refused = || Refusal::new(Code::RateLimited, "the grant's lane creations of this minute are used up");
+        let recent = creations.entry(member).or_default();
+        let refused = || Refusal::new(Code::RateLimited, "this member's lane creations of this minute are used up");
         if recent.back().is_some_and(|last| *last > now_ms) {
             *recent = (0..limit).map(|_| now_ms).collect();
             return Err(refused());
@@ -194,14 +211,18 @@ impl LaneBook {
         Ok(Some(LaneChange::New(Box::new((lane, event)))))
     }
 
-    /// Keeps a lane with the receipt of its event.
+    /// Stores a lane with the receipt of its event. A new lane is charged to `member`.
     pub(crate) fn put_in(
         transaction: &Transaction<'_>,
         lane: &LaneRecord,
         receipt: &AppendReceipt,
+        member: Member,
     ) -> anyhow::Result<()> {
         let before = LANES.get(transaction, lane.lane_id)?;
-        COUNT.put(transaction, &(count(transaction)? + u64::from(before.is_none())));
+        if before.is_none() {
+            COUNT.put(transaction, &(count(transaction)? + 1));
+            Quota::LANES.charge(transaction, member, 1)?;
+        }
         let row = match lane.status {
             LaneStatus::Active => LaneRow { lane: lane.clone(), created: Some(receipt.clone()), closed: None },
             LaneStatus::Closed => {

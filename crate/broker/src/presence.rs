@@ -2,7 +2,7 @@
 //!
 //! A peer stays while one of its polls is held, and for a grace period after that. Clients restore their state after a restart.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -225,6 +225,13 @@ impl Relay {
     pub fn dismiss(&self, env: &Env, has_left: impl Fn(&Speaker) -> bool) {
         for room in self.rooms(env).by_lane.values_mut() {
             room.retain(|peer, _| !peer.speaker.as_ref().is_some_and(&has_left));
+        }
+    }
+
+    /// Removes the peers of these members.
+    pub(crate) fn dismiss_members(&self, env: &Env, members: &BTreeSet<Member>) {
+        for room in self.rooms(env).by_lane.values_mut() {
+            room.retain(|peer, _| !members.contains(&peer.member));
         }
     }
 

@@ -1,17 +1,21 @@
-//! Budgets that bound a stream's disk use, and each member's share of them.
+//! The quotas of a stream's stored data, and each member's share of them. `spec/QUOTAS.md` has the rules.
 //!
-//! A full budget never evicts anything. It refuses the writes that would add to it.
+//! A full quota never evicts anything. It refuses the writes that would add to it.
 
 use anyhow::Result;
 use remuda_store::{Read, Transaction};
 use remuda_wire::{Bytes32, Canonical};
 
 use crate::refusal::{Code, Refusal};
-use crate::table::{fixed_keys, Key, Table};
+use crate::table::{fixed_keys, Key, Table, Value};
 
-/// (budget, member) -> bytes. The row of [`Member::NOBODY`] has the total.
+/// (quota, member) -> amount. The row of [`Member::NOBODY`] has the total.
 const USAGE: Table<(u8, Member), u64> = Table::new("usage");
-/// A member may hold this many times a budget's free bytes. One member alone therefore leaves a fifth to the others.
+/// The removed members who still hold something.
+const REMOVED: Table<Member, bool> = Table::new("removed-members");
+/// quota -> what those members held at the last [`count_released`].
+const RELEASED: Table<u8, u64> = Table::new("released-usage");
+/// A member may hold this many times what stays free. One member alone therefore leaves a fifth to the others.
 const SHARE: u64 = 4;
 /// A small limit must still leave room for a few groups and a day of retry entries.
 const BOOKKEEPING_SLACK: u64 = 4 << 20;
@@ -27,11 +31,164 @@ fixed_keys!(Member);
 impl Member {
     /// Owns the provider's own rows, and those from before usage was counted per member.
     pub const NOBODY: Self = Self { high: 0, low: 0 };
+    const FIRST: Self = Self { high: 0, low: 1 };
+    const LAST: Self = Self { high: u64::MAX, low: u32::MAX };
 
     /// The member that 12 bytes of `bytes` name, from `offset` on.
     pub(crate) fn at(bytes: &Bytes32, offset: usize) -> Self {
         bytes.0.get(offset..offset + Self::MIN_BYTES).and_then(|tag| Self::from_bytes(tag).ok()).unwrap_or(Self::NOBODY)
     }
+}
+
+/// The number of a row, and the member who pays for that row. Earlier releases stored only the number.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Charged {
+    pub number: u64,
+    pub payer: Member,
+}
+
+impl Value for Charged {
+    fn to_row(&self) -> Vec<u8> {
+        [self.number.to_bytes(), self.payer.to_bytes()].concat()
+    }
+
+    fn from_row(bytes: Vec<u8>) -> Result<Self> {
+        let (number, payer) = bytes.split_at(u64::MIN_BYTES.min(bytes.len()));
+        Ok(Self { number: u64::from_bytes(number)?, payer: stored_member(payer)? })
+    }
+}
+
+/// A member at the end of a row. Rows of earlier releases have none.
+pub(crate) fn stored_member(bytes: &[u8]) -> Result<Member> {
+    Ok(if bytes.is_empty() { Member::NOBODY } else { Member::from_bytes(bytes)? })
+}
+
+/// What a write would exceed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Exceeded {
+    Limit,
+    Share,
+}
+
+/// The rule of every share: whether a member who holds `held` of `used` may add `amount`. The owner has no share.
+pub(crate) fn exceeded(limit: u64, used: u64, member: Member, held: u64, amount: u64) -> Option<Exceeded> {
+    // The share is judged as after the write, so one large write cannot take the others' room.
+    let Some(free) = limit.checked_sub(used.saturating_add(amount)) else { return Some(Exceeded::Limit) };
+    // A member who holds nothing is within any share. Every write that fits the limit can therefore be made at some time.
+    let is_beyond = member != Member::NOBODY && held > 0 && held.saturating_add(amount) > free.saturating_mul(SHARE);
+    is_beyond.then_some(Exceeded::Share)
+}
+
+/// The most that one member may hold. No share is exceeded while the total stays within it.
+pub(crate) const fn largest_share(limit: u64) -> u64 {
+    limit - limit.div_ceil(SHARE + 1)
+}
+
+/// Something stored that is counted for each member. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Quota(u8);
+
+impl Quota {
+    /// The lanes that a member has created.
+    pub const LANES: Self = Self(5);
+    /// The groups that a member has created, unless they are deleted.
+    pub const GROUPS: Self = Self(6);
+
+    fn all() -> impl Iterator<Item = Self> {
+        (0..=Self::GROUPS.0).map(Self)
+    }
+
+    /// The amount of one member, or the total for [`Member::NOBODY`].
+    pub fn held(self, source: &dyn Read, member: Member) -> Result<u64> {
+        Ok(USAGE.get(source, (self.0, member))?.unwrap_or(0))
+    }
+
+    pub fn charge(self, transaction: &Transaction<'_>, member: Member, amount: u64) -> Result<()> {
+        self.adjust(transaction, member, |held| held.saturating_add(amount))
+    }
+
+    pub fn refund(self, transaction: &Transaction<'_>, member: Member, amount: u64) -> Result<()> {
+        self.adjust(transaction, member, |held| held.saturating_sub(amount))
+    }
+
+    fn adjust(self, transaction: &Transaction<'_>, member: Member, change: impl Fn(u64) -> u64) -> Result<()> {
+        for member in [Member::NOBODY].into_iter().chain((member != Member::NOBODY).then_some(member)) {
+            match change(self.held(transaction, member)?) {
+                0 => USAGE.delete(transaction, (self.0, member)),
+                held => USAGE.put(transaction, (self.0, member), &held),
+            }
+        }
+        Ok(())
+    }
+
+    /// What `amount` more of `member` would exceed. `pending` is the part of `used` that is not charged yet.
+    pub fn check(
+        self,
+        source: &dyn Read,
+        (limit, used): (u64, u64),
+        member: Member,
+        pending: u64,
+        amount: u64,
+    ) -> Result<Option<Exceeded>> {
+        if used.saturating_add(amount) <= largest_share(limit) {
+            return Ok(None);
+        }
+        let held = self.held(source, member)?.saturating_add(pending);
+        let without = |uncounted: u64| exceeded(limit, used.saturating_sub(uncounted), member, held, amount);
+        // The data of removed members stays, so at most one more limit of it goes uncounted.
+        let outcome = without(RELEASED.get(source, self.0)?.unwrap_or(0).min(limit));
+        if outcome.is_none() || !self.can_overrun() || held > largest_share(limit) {
+            return Ok(outcome);
+        }
+        Ok(without(self.overrun(source, limit)?).and(outcome))
+    }
+
+    /// These grow after a write was admitted: when a record expires, or a job runs.
+    fn can_overrun(self) -> bool {
+        [Budget::Archive.quota(), Budget::Bookkeeping.quota()].contains(&self)
+    }
+
+    /// What members hold beyond the largest share. It delays only their own writes.
+    fn overrun(self, source: &dyn Read, limit: u64) -> Result<u64> {
+        let rows = USAGE.range(source, (self.0, Member::FIRST)..=(self.0, Member::LAST));
+        rows.map(|row| Ok(row?.1.saturating_sub(largest_share(limit)))).sum()
+    }
+}
+
+/// Replaces the list of removed members. What they hold no longer counts against the others.
+pub(crate) fn set_removed(transaction: &Transaction<'_>, members: impl Iterator<Item = Member>) -> Result<()> {
+    for row in REMOVED.all(transaction) {
+        REMOVED.delete(transaction, row?.0);
+    }
+    members.for_each(|member| REMOVED.put(transaction, member, &true));
+    count_released(transaction)
+}
+
+/// Adds up what removed members hold, and forgets those who hold nothing.
+pub(crate) fn count_released(transaction: &Transaction<'_>) -> Result<()> {
+    let mut totals: Vec<_> = Quota::all().map(|quota| (quota, 0)).collect();
+    for row in REMOVED.all(transaction) {
+        let (member, mut has_any) = (row?.0, false);
+        for (quota, total) in &mut totals {
+            let held = quota.held(transaction, member)?;
+            *total += held;
+            has_any |= held > 0;
+        }
+        if !has_any {
+            REMOVED.delete(transaction, member);
+        }
+    }
+    for (Quota(number), total) in totals {
+        if RELEASED.get(transaction, number)?.unwrap_or(0) != total {
+            RELEASED.put(transaction, number, &total);
+        }
+    }
+    Ok(())
+}
+
+/// Whether [`count_released`] has anything to count.
+pub(crate) fn has_removed(source: &dyn Read) -> Result<bool> {
+    Ok(REMOVED.first(source, Member::FIRST..=Member::LAST)?.is_some())
 }
 
 /// A kind of stored data. Each has the stream's `retained_bytes_limit` to itself. The numbers are stored.
@@ -50,14 +207,14 @@ pub enum Budget {
 }
 
 impl Budget {
-    const fn number(self) -> u8 {
-        match self {
+    const fn quota(self) -> Quota {
+        Quota(match self {
             Self::Records => 0,
             Self::Snapshots => 1,
             Self::Archive => 2,
             Self::Bookkeeping => 3,
             Self::Files => 4,
-        }
+        })
     }
 
     /// The budget's size in a stream whose `retained_bytes_limit` is `limit`.
@@ -70,29 +227,15 @@ impl Budget {
     /// # Errors
     /// When the store fails.
     pub fn used(self, source: &dyn Read) -> Result<u64> {
-        self.used_by(source, Member::NOBODY)
-    }
-
-    fn used_by(self, source: &dyn Read, member: Member) -> Result<u64> {
-        Ok(USAGE.get(source, (self.number(), member))?.unwrap_or(0))
+        self.quota().held(source, Member::NOBODY)
     }
 
     pub(crate) fn charge(self, transaction: &Transaction<'_>, member: Member, bytes: u64) -> Result<()> {
-        self.adjust(transaction, member, |used| used.saturating_add(bytes))
+        self.quota().charge(transaction, member, bytes)
     }
 
     pub(crate) fn refund(self, transaction: &Transaction<'_>, member: Member, bytes: u64) -> Result<()> {
-        self.adjust(transaction, member, |used| used.saturating_sub(bytes))
-    }
-
-    fn adjust(self, transaction: &Transaction<'_>, member: Member, change: impl Fn(u64) -> u64) -> Result<()> {
-        for member in [Member::NOBODY].into_iter().chain((member != Member::NOBODY).then_some(member)) {
-            match change(self.used_by(transaction, member)?) {
-                0 => USAGE.delete(transaction, (self.number(), member)),
-                used => USAGE.put(transaction, (self.number(), member), &used),
-            }
-        }
-        Ok(())
+        self.quota().refund(transaction, member, bytes)
     }
 
     /// Whether `member` may add `bytes`. The inner error is 3914.
@@ -117,17 +260,10 @@ impl Budget {
     ) -> Result<Result<(), Refusal>> {
         let limit = self.size(limit);
         let used = self.used(source)?.saturating_add(pending);
-        // The share is judged as after the write, so one large write cannot take the others' room.
-        let after = used.saturating_add(bytes);
-        let share = limit.saturating_sub(after).saturating_mul(SHARE);
-        // A member who holds nothing is within any share. Every write that fits the limit can therefore be made at some time.
-        let is_beyond = |held: u64| held > 0 && held.saturating_add(bytes) > share;
-        let cause = if after > limit {
-            "the stream's retained bytes are used up"
-        } else if member != Member::NOBODY && after > share && is_beyond(self.used_by(source, member)? + pending) {
-            "this member's share of the stream's retained bytes is used up"
-        } else {
-            return Ok(Ok(()));
+        let cause = match self.quota().check(source, (limit, used), member, pending, bytes)? {
+            None => return Ok(Ok(())),
+            Some(Exceeded::Limit) => "the stream's retained bytes are used up",
+            Some(Exceeded::Share) => "this member's share of the stream's retained bytes is used up",
         };
         let (data, fix) = match self {
             Self::Records => ("records", "wait for retention"),
@@ -140,5 +276,78 @@ impl Budget {
         };
         let message = format!("{cause} by {data} ({used} of {limit}); {fix} or raise retainedBytesLimit");
         Ok(Err(Refusal::new(Code::Backpressure, message)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use remuda_store::Store;
+
+    use super::*;
+
+    const LIMIT: u64 = 1_000;
+    const ALICE: Member = Member { high: 1, low: 0 };
+    const MALLORY: Member = Member { high: 2, low: 0 };
+    const TRUDY: Member = Member { high: 3, low: 0 };
+
+    /// Adds one at a time until the member is refused, and returns how many it added.
+    fn fill(store: &Store, quota: Quota, member: Member) -> u64 {
+        let work = |transaction: &Transaction<'_>| {
+            let mut added = 0;
+            while quota.check(transaction, (LIMIT, quota.held(transaction, Member::NOBODY)?), member, 0, 1)?.is_none() {
+                quota.charge(transaction, member, 1)?;
+                added += 1;
+            }
+            anyhow::Ok(added)
+        };
+        store.write(work).unwrap()
+    }
+
+    fn remove(store: &Store, members: &[Member]) {
+        store.write(|transaction| set_removed(transaction, members.iter().copied())).unwrap();
+    }
+
+    #[test]
+    fn every_quota_has_a_share_that_a_removal_frees() {
+        for quota in Quota::all() {
+            let store = Store::in_memory();
+            assert_eq!([fill(&store, quota, MALLORY), fill(&store, quota, TRUDY)], [800, 160]);
+            remove(&store, &[MALLORY, TRUDY]);
+            assert_eq!(fill(&store, quota, ALICE), 800);
+            // At most one more limit goes uncounted.
+            remove(&store, &[MALLORY, TRUDY, ALICE]);
+            assert_eq!(fill(&store, quota, Member::LAST), 192);
+        }
+    }
+
+    #[test]
+    fn a_readmitted_member_counts_again_and_one_without_data_is_forgotten() {
+        let (store, quota) = (Store::in_memory(), Budget::Files.quota());
+        fill(&store, quota, MALLORY);
+        remove(&store, &[MALLORY]);
+        remove(&store, &[]);
+        assert_eq!([fill(&store, quota, MALLORY), fill(&store, quota, ALICE)], [0, 160]);
+        remove(&store, &[MALLORY]);
+        store
+            .write(|transaction| quota.refund(transaction, MALLORY, 800).and_then(|()| count_released(transaction)))
+            .unwrap();
+        assert!(!has_removed(&store).unwrap());
+        assert_eq!(fill(&store, quota, ALICE), 800 - 160);
+    }
+
+    #[test]
+    fn growth_after_admission_delays_only_its_member() {
+        for budget in [Budget::Archive, Budget::Bookkeeping] {
+            let store = Store::in_memory();
+            store.write(|transaction| budget.charge(transaction, MALLORY, 3 * LIMIT)).unwrap();
+            assert_eq!([fill(&store, budget.quota(), MALLORY), fill(&store, budget.quota(), ALICE)], [0, 160]);
+        }
+    }
+
+    #[test]
+    fn a_row_of_an_earlier_release_belongs_to_nobody() {
+        let Charged { number, payer } = Charged::from_row(7_u64.to_bytes()).unwrap();
+        assert_eq!((number, payer), (7, Member::NOBODY));
+        assert!(Charged::from_row(vec![0; 9]).is_err());
     }
 }

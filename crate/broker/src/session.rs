@@ -1,6 +1,7 @@
 //! Sessions (§7.1): a challenge answered by the grant's holder, then requests with rising counters, one at a time.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use remuda_wire::context::SigningContext;
@@ -9,17 +10,23 @@ use remuda_wire::{Bytes32, Signed};
 
 use crate::grant::{check_context, AdmittedGrant, MAX_CLOCK_SKEW_MS};
 use crate::pipeline::Pipeline;
+use crate::quota::{exceeded, largest_share, Member};
 use crate::refusal::{Code, Refusal};
+use crate::signal::Signal;
 use crate::subscription::{GroupCursors, Subscription};
+use crate::table::size;
 
 /// How long a challenge can be answered.
 pub const CHALLENGE_MS: u64 = 30_000;
-/// Challenges and sessions held at once.
-const MAX_SESSIONS: usize = 4_096;
+/// Open sessions of one stream.
+const MAX_SESSIONS: u64 = 4_096;
+/// Unanswered challenges of one stream.
+const MAX_CHALLENGES: usize = 4_096;
 
 /// A challenge that nobody answered yet.
 #[derive(Clone, Debug)]
 struct Pending {
+    session_id: Bytes32,
     admitted: AdmittedGrant,
     challenge: Bytes32,
     expires_at_ms: u64,
@@ -45,6 +52,8 @@ pub struct Session {
     pub expires_at_ms: u64,
     /// The time at which it opened, and the steady clock's reading then.
     opened: (u64, u64),
+    /// Set when it had to make room for the session of another member.
+    is_displaced: AtomicBool,
     /// What carries it: requests over another transport are none of its own.
     pub transport: Transport,
     /// Held by the one request in flight.
@@ -62,8 +71,6 @@ pub struct SessionState {
     pub group_cursors: GroupCursors,
     /// Whose turn is next.
     pub turn: usize,
-    /// A second, and the payload bytes appended in it.
-    pub append_window: (u64, u64),
     /// The pipelined appends that were accepted lately.
     pub pipeline: Pipeline,
 }
@@ -79,6 +86,11 @@ impl Session {
     /// The time as if the system's clock had not been set since the session opened.
     pub const fn now_ms(&self, steady_ms: u64) -> u64 {
         self.opened.0.saturating_add(steady_ms.saturating_sub(self.opened.1))
+    }
+
+    /// Whether it has expired, or made room for another.
+    pub(crate) fn has_ended(&self, now_ms: u64) -> bool {
+        self.expires_at_ms < now_ms || self.is_displaced.load(Ordering::Relaxed)
     }
 
     /// Checks a proof of this session and spends its counter.
@@ -104,62 +116,108 @@ impl Session {
 }
 
 /// Every challenge and session.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Sessions {
     tables: Mutex<Tables>,
+    /// Wakes the connection of a session that is displaced.
+    signal: Signal,
 }
 
 #[derive(Debug, Default)]
 struct Tables {
-    pending: HashMap<Bytes32, Pending>,
+    /// Oldest first.
+    pending: VecDeque<Pending>,
     open: HashMap<Bytes32, Arc<Session>>,
 }
 
+impl Tables {
+    /// Makes room for a session of `member`. Beyond a share, it takes the oldest session of a member who has more.
+    fn make_room(
+        &mut self,
+        member: Member,
+        is_valid: impl Fn(&AdmittedGrant) -> bool,
+        signal: &Signal,
+    ) -> Result<(), Refusal> {
+        if size(self.open.len()) < largest_share(MAX_SESSIONS) {
+            return Ok(());
+        }
+        // A long-poll session would otherwise outlast its revoked grant.
+        self.open.retain(|_, session| is_valid(&session.admitted));
+        let members = || self.open.values().map(|session| session.admitted.member());
+        let held = members().filter(|other| *other == member).count();
+        if exceeded(MAX_SESSIONS, size(self.open.len()), member, size(held), 1).is_none() {
+            return Ok(());
+        }
+        let Some((largest, _)) = most_frequent(members()).filter(|(_, count)| *count > held + 1) else {
+            return Err(Refusal::new(Code::Backpressure, "this member's share of the stream's sessions is used up"));
+        };
+        let theirs = self.open.values().filter(|session| session.admitted.member() == largest);
+        if let Some(oldest) = theirs.min_by_key(|session| (session.opened.1, session.id)).cloned() {
+            oldest.is_displaced.store(true, Ordering::Relaxed);
+            self.open.remove(&oldest.id);
+            signal.raise();
+        }
+        Ok(())
+    }
+
+    fn take_challenge(&mut self, is_wanted: impl Fn(&Pending) -> bool) -> Option<Pending> {
+        let index = self.pending.iter().position(is_wanted)?;
+        self.pending.remove(index)
+    }
+}
+
+fn most_frequent(members: impl Iterator<Item = Member>) -> Option<(Member, usize)> {
+    let mut counts = BTreeMap::new();
+    members.for_each(|member| *counts.entry(member).or_insert(0) += 1);
+    counts.into_iter().max_by_key(|(_, count)| *count)
+}
+
 impl Sessions {
+    pub(crate) fn new(signal: Signal) -> Self {
+        Self { tables: Mutex::default(), signal }
+    }
+
     fn tables(&self, now_ms: u64) -> MutexGuard<'_, Tables> {
         let mut tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
-        tables.pending.retain(|_, pending| {
+        tables.pending.retain(|pending| {
             (now_ms..=now_ms.saturating_add(CHALLENGE_MS + MAX_CLOCK_SKEW_MS)).contains(&pending.expires_at_ms)
         });
         tables.open.retain(|_, session| now_ms <= session.expires_at_ms);
         tables
     }
 
-    /// Remembers a challenge under a fresh session id.
+    /// Remembers a challenge under a fresh session id, and returns its expiry.
     ///
-    /// # Errors
-    /// 3914 when too many are held.
-    pub fn challenge(
-        &self,
-        admitted: AdmittedGrant,
-        (session_id, challenge): (Bytes32, Bytes32),
-        now_ms: u64,
-    ) -> Result<u64, Refusal> {
+    /// Anybody who has seen a grant can ask for its challenge. A full table therefore refuses nobody, and forgets the
+    /// oldest challenge of the member who has most.
+    pub fn challenge(&self, admitted: AdmittedGrant, (session_id, challenge): (Bytes32, Bytes32), now_ms: u64) -> u64 {
         let mut tables = self.tables(now_ms);
-        if tables.pending.len() + tables.open.len() >= MAX_SESSIONS {
-            return Err(Refusal::new(Code::Backpressure, "too many sessions"));
+        if tables.pending.len() >= MAX_CHALLENGES {
+            let largest = most_frequent(tables.pending.iter().map(|it| it.admitted.member())).map(|(member, _)| member);
+            tables.take_challenge(|it| Some(it.admitted.member()) == largest);
         }
         let expires_at_ms = now_ms.saturating_add(CHALLENGE_MS);
-        tables.pending.insert(session_id, Pending { admitted, challenge, expires_at_ms });
-        Ok(expires_at_ms)
+        tables.pending.push_back(Pending { session_id, admitted, challenge, expires_at_ms });
+        expires_at_ms
     }
 
     /// Opens the session whose challenge this answers. A challenge can be answered once.
     ///
     /// # Errors
-    /// 3938; 3910 for an unknown, expired or wrongly answered challenge.
+    /// 3938; 3910 for an unknown, expired or wrongly answered challenge; 3914 beyond the member's share.
     pub fn complete(
         &self,
         proof: &SessionProof,
         context: &SigningContext,
         transport: Transport,
         (now_ms, steady_ms, life_ms): (u64, u64, u64),
+        is_valid: impl Fn(&AdmittedGrant) -> bool,
     ) -> Result<Arc<Session>, Refusal> {
         check_context(&proof.context, context)?;
         let refused =
             || Refusal::new(Code::InvalidProofOfPossession, "no such challenge, or not the holder's answer to it");
         let mut tables = self.tables(now_ms);
-        let pending = tables.pending.remove(&proof.session_id).ok_or_else(refused)?;
+        let pending = tables.take_challenge(|it| it.session_id == proof.session_id).ok_or_else(refused)?;
         let answers = proof.challenge == pending.challenge
             && proof.grant_id == pending.admitted.id
             && proof.stream_id == pending.admitted.grant.stream_id
@@ -167,6 +225,7 @@ impl Sessions {
         if !answers {
             return Err(refused());
         }
+        tables.make_room(pending.admitted.member(), is_valid, &self.signal)?;
         let expires_at_ms =
             now_ms.saturating_add(life_ms).min(pending.admitted.grant.expires_at_ms.saturating_add(MAX_CLOCK_SKEW_MS));
         let session = Arc::new(Session {
@@ -174,6 +233,7 @@ impl Sessions {
             admitted: pending.admitted,
             expires_at_ms,
             opened: (now_ms, steady_ms),
+            is_displaced: AtomicBool::new(false),
             transport,
             state: Default::default(),
         });
@@ -187,9 +247,9 @@ impl Sessions {
         tables.open.get(session_id).filter(|session| session.transport == Transport::LongPoll).cloned()
     }
 
-    /// The number of open sessions.
-    pub fn count(&self, now_ms: u64) -> usize {
-        self.tables(now_ms).open.len()
+    /// The number of open sessions whose grant is valid.
+    pub fn count(&self, now_ms: u64, is_valid: impl Fn(&AdmittedGrant) -> bool) -> usize {
+        self.tables(now_ms).open.values().filter(|session| is_valid(&session.admitted)).count()
     }
 
     /// Whether any open session is on a WebSocket.

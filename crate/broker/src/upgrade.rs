@@ -148,7 +148,11 @@ fn accepted(_: &Env, transaction: &Transaction<'_>, step: &mut Step, _: &mut Pla
         let ((holder, message), OldAccepted { body_hash, received_at_ms, result }) = row?;
         let RecordId::Standard(id) = result.record_id else { anyhow::bail!("a retry entry has a fast record id") };
         let key = Accepted::key(&holder, &message);
-        Accepted { key, body_hash, received_at_ms, receipt: result.append_receipt }.insert(transaction, id.sequence)?;
+        Accepted { key, body_hash, received_at_ms, receipt: result.append_receipt }.insert(
+            transaction,
+            id.sequence,
+            Member::NOBODY,
+        )?;
         OLD_ACCEPTED.delete(transaction, (holder, message));
         step.spend(0);
         if step.is_full() {

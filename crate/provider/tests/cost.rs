@@ -172,12 +172,12 @@ fn has_queue(world: &World, id: Bytes32, group: GroupId, depth: Depth) -> bool {
     world.registry.figures().iter().any(|stream| stream.id == id && stream.queues.contains(&queue))
 }
 
-async fn lease(worker: &mut Peer<'_>, subscription: Bytes32) -> DeliveryLeaseRef {
+pub async fn lease(worker: &mut Peer<'_>, subscription: Bytes32) -> DeliveryLeaseRef {
     worker.credit(subscription, 1).await;
     worker.delivered.pop().expect("a job").lease.expect("a lease").reference
 }
 
-async fn create_group(peer: &mut Peer<'_>) -> GroupId {
+pub async fn create_group(peer: &mut Peer<'_>) -> GroupId {
     let (lane_id, group_id) = (peer.create_lane().await, Bytes32([9; 32]));
     let config = GroupConfig {
         group_id,
@@ -196,7 +196,7 @@ async fn create_group(peer: &mut Peer<'_>) -> GroupId {
     GroupId { lane_id, group_id }
 }
 
-const fn leases(GroupId { lane_id, group_id }: GroupId) -> SubscriptionSource {
+pub const fn leases(GroupId { lane_id, group_id }: GroupId) -> SubscriptionSource {
     SubscriptionSource::StandardGroup(StandardGroupSource { lane_id, group_id })
 }
 

@@ -9,5 +9,6 @@ mod idle;
 mod peer;
 mod presence;
 mod retention;
+mod shares;
 mod topics;
 mod world;

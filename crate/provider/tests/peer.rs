@@ -19,12 +19,11 @@ use remuda_wire::{Bytes, Bytes24, Bytes32, ProviderEpoch, Signature, Signed};
 
 use crate::world::World;
 
-const HOLDER: u8 = 2;
-
 pub struct Peer<'a> {
     exchange: &'a Exchange,
     connection: Connection<'a>,
     pub grant: StreamGrant,
+    holder: SigningKey,
     session_id: Bytes32,
     counter: u64,
     pub delivered: Vec<RecordDelivery>,
@@ -38,6 +37,11 @@ fn parse(frames: Vec<Vec<u8>>) -> Vec<ServerMessage> {
 impl<'a> Peer<'a> {
     /// Its grant has every verb, and no limit that a test reaches.
     pub async fn connect(world: &World, exchange: &'a Exchange, lane_scope: LaneScope) -> Self {
+        Self::connect_as(world, exchange, lane_scope, 2).await
+    }
+
+    /// The same for the holder key of `seed`.
+    pub async fn connect_as(world: &World, exchange: &'a Exchange, lane_scope: LaneScope, seed: u8) -> Self {
         use Verb::{Acknowledge, Append, Consume, GroupAdmin, LaneAdmin, Replay};
         let (stream_id, request_id) = (exchange.env.stream_id(), Bytes32::ZERO);
         let mut grant = StreamGrant {
@@ -46,7 +50,7 @@ impl<'a> Peer<'a> {
             max_append_bytes_per_sec: 1 << 20,
             max_in_flight: 1_000,
             max_lane_creates_per_min: 100,
-            ..world.admit(stream_id, HOLDER, &[Append, Consume, Acknowledge, Replay, GroupAdmin, LaneAdmin]).grant
+            ..world.admit(stream_id, seed, &[Append, Consume, Acknowledge, Replay, GroupAdmin, LaneAdmin]).grant
         };
         grant.signature = sign(&SigningKey::from_bytes(&[1; 32]), &grant);
         let (connection, open) =
@@ -55,6 +59,7 @@ impl<'a> Peer<'a> {
             exchange,
             connection,
             grant,
+            holder: SigningKey::from_bytes(&[seed; 32]),
             session_id: Bytes32::ZERO,
             counter: 0,
             delivered: Vec::new(),
@@ -71,13 +76,14 @@ impl<'a> Peer<'a> {
             challenge: challenge.challenge,
             signature: Signature::ZERO,
         };
-        proof.signature = sign(&SigningKey::from_bytes(&[HOLDER; 32]), &proof);
-        peer.send(ClientMessage::CompleteSession(CompleteSession { request_id, proof })).await;
+        proof.signature = sign(&peer.holder, &proof);
+        let answer = peer.send(ClientMessage::CompleteSession(CompleteSession { request_id, proof })).await;
+        assert!(matches!(answer, ServerMessage::SessionOpened(_)), "{answer:?}");
         Self { session_id: challenge.session_id, ..peer }
     }
 
     /// Returns the answer.
-    async fn send(&mut self, message: ClientMessage) -> ServerMessage {
+    pub async fn send(&mut self, message: ClientMessage) -> ServerMessage {
         let mut frames = parse(self.connection.receive(vec![ClientFrame(message)]).await.unwrap());
         let rest = frames.split_off(1);
         self.take(rest);
@@ -102,6 +108,11 @@ impl<'a> Peer<'a> {
         }
     }
 
+    /// Whether the provider has ended the connection.
+    pub fn has_ended(&mut self) -> bool {
+        self.connection.ready().now_or_never().is_some_and(|frames| frames.unwrap().is_empty())
+    }
+
     pub async fn try_ask(&mut self, body: RequestBody) -> ServerMessage {
         self.counter += 1;
         let mut proof = RequestProof {
@@ -112,7 +123,7 @@ impl<'a> Peer<'a> {
             body_hash: request_body_hash(&body),
             signature: Signature::ZERO,
         };
-        proof.signature = sign(&SigningKey::from_bytes(&[HOLDER; 32]), &proof);
+        proof.signature = sign(&self.holder, &proof);
         self.send(ClientMessage::Request(AuthenticatedRequest { request_id: random32().unwrap(), proof, body })).await
     }
 

@@ -102,7 +102,7 @@ impl World {
         self.call("GET", path, Vec::new()).await
     }
 
-    async fn submit(&self, action: Action) -> (u16, Value) {
+    pub async fn submit(&self, action: Action) -> (u16, Value) {
         let body = Instruction { version: VersionOne, action }.to_bytes();
         self.call("POST", &format!("/instructions?sender={}", "00".repeat(20)), body).await
     }

@@ -13,7 +13,7 @@ export const DEFAULT_VERBS: readonly Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE
 
 /** The rights that a grant gives. */
 export interface Permissions {
-  /** Defaults to all but `GROUP_ADMIN` and `REDRIVE`. A reader needs `CONSUME` and `REPLAY`. */
+  /** Defaults to all but `GROUP_ADMIN` and `REDRIVE`. A reader needs `CONSUME` and `REPLAY`, and a worker also `ACKNOWLEDGE`. */
   verbs?: readonly Verb[];
   /** Names or ids. Without `lanes` and `documents`, the grant covers every lane. */
   lanes?: readonly string[] | "all";
@@ -30,11 +30,11 @@ export interface Permissions {
   ttlMs?: number;
   /** Defaults to the stream's limit. */
   maxMessageBytes?: number;
-  /** Defaults to the stream's limit. */
+  /** For all of the user's devices together. Defaults to the stream's limit. */
   maxAppendBytesPerSec?: Whole;
   /** Leases held at once. Defaults to 64. */
   maxInFlight?: number;
-  /** Defaults to 256, the maximum. */
+  /** For all of the user's devices together. Defaults to 256, the maximum. */
   maxLaneCreatesPerMin?: number;
 }
 

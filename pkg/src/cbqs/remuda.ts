@@ -364,7 +364,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /**
    * The dead letters of a group, with their records: those that there are, then each as it dies, once, in every tab. They are kept in the database,
-   * so `after` goes on behind the last that you are done with. Nothing is leased for it, and it needs CONSUME, as {@link group} does; to bring one
+   * so `after` goes on behind the last that you are done with. Nothing is leased for it, and it needs only CONSUME, while {@link group} also needs ACKNOWLEDGE; to bring one
    * back needs REDRIVE.
    *
    * Iterating ends when the client is closed. After the last stored item, `next` throws the error that ended the

@@ -36,14 +36,6 @@ export const KNOWN_FAILURES: KnownFailure[] = [
     after: [/^repeat m chat/],
   },
   {
-    title: "a viewer's leases use up the attempts of a job",
-    symptom: "delivery/durable-job-lost",
-    seed: 33,
-    setup: "standard",
-    steps: ["post a1 +106", "lease v +7301", "waitLong +20"],
-    after: [/^lease/],
-  },
-  {
     title: "an editor writes under another member's Yjs id",
     symptom: "delivery/durable-edit-lost",
     seed: 1,

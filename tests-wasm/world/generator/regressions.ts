@@ -193,6 +193,13 @@ export const REGRESSIONS: Failure[] = [
     steps: ["send a1 +1500", "signIn a bob +1500", "send a2 +1500", "signOut a1 unnamed +3000"],
   },
   {
+    title: "a viewer's leases use up the attempts of a job",
+    symptom: "delivery/durable-job-lost",
+    seed: 33,
+    setup: "standard",
+    steps: ["post a1 +106", "lease v +7301", "waitLong +20"],
+  },
+  {
     title: "a client with an expired grant writes under a removed member's key",
     symptom: "access/removed-member-reads",
     seed: 1,

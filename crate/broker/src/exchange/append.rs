@@ -1,5 +1,6 @@
 //! `Append` (§10): answered provisionally on a fast stream, with the durable watermark; durably on a standard one.
 
+use std::collections::HashMap;
 use std::sync::PoisonError;
 
 use remuda_wire::chain::{DeliveryClass, Purpose};
@@ -14,11 +15,19 @@ use super::{Exchange, Staged};
 use crate::lane_book;
 use crate::lane_index::LaneState;
 use crate::log::check_generation;
-use crate::quota::{Budget, Member};
+use crate::quota::{exceeded, Budget, Exceeded, Member};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::retries;
 use crate::session::{Session, SessionState};
+
+/// The payload bytes that were appended in one second.
+#[derive(Debug, Default)]
+pub(super) struct AppendWindow {
+    second: u64,
+    total: u64,
+    by_member: HashMap<Member, u64>,
+}
 
 impl Exchange {
     /// A staged append counts as accepted: a store makes its transactions durable in order, and a failed commit ends the connection.
@@ -32,22 +41,17 @@ impl Exchange {
         if let Err(refusal) = state.pipeline.check(position) {
             return Ok((Err(refusal), None));
         }
-        let staged = self.append(body, session, state).await?;
+        let staged = self.append(body, session).await?;
         if staged.0.is_ok() {
             state.pipeline.accepted(position);
         }
         Ok(staged)
     }
 
-    pub(super) async fn append(
-        &self,
-        body: AppendRequest,
-        session: &Session,
-        state: &mut SessionState,
-    ) -> anyhow::Result<Staged> {
+    pub(super) async fn append(&self, body: AppendRequest, session: &Session) -> anyhow::Result<Staged> {
         let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
         let admitted =
-            self.check_append(&body, session).and_then(|class| self.spend_rate(session, state, bytes).map(|()| class));
+            self.check_append(&body, session).and_then(|class| self.spend_rate(session, bytes).map(|()| class));
         match admitted {
             Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
             Ok(DeliveryClass::Standard) => {
@@ -136,29 +140,27 @@ impl Exchange {
         Ok(stream.delivery_class)
     }
 
-    /// The grant's bytes per second of this session and the stream's of all, by whole seconds.
-    fn spend_rate(&self, session: &Session, state: &mut SessionState, bytes: u64) -> Result<(), Refusal> {
-        let second = self.env.now_ms() / 1_000;
+    /// The stream's bytes per second and the grant's, by whole seconds. All sessions of a member count together.
+    fn spend_rate(&self, session: &Session, bytes: u64) -> Result<(), Refusal> {
+        let (second, member) = (self.env.now_ms() / 1_000, session.admitted.member());
         let limit = self.env.chain.records().stream.config.max_append_bytes_per_sec;
-        let mut of_stream = self.append_window.lock().unwrap_or_else(PoisonError::into_inner);
-        let total = spent(*of_stream, second).saturating_add(bytes);
-        if total > limit {
-            return Err(Refusal::new(Code::RateLimited, "the stream's append rate is used up for this second"));
+        let mut window = self.append_window.lock().unwrap_or_else(PoisonError::into_inner);
+        if window.second != second {
+            *window = AppendWindow { second, ..AppendWindow::default() };
         }
-        let of_session = spent(state.append_window, second).saturating_add(bytes);
-        if of_session > session.admitted.grant.max_append_bytes_per_sec {
-            return Err(Refusal::new(Code::RateLimited, "the grant's append rate is used up for this second"));
-        }
-        *of_stream = (second, total);
-        state.append_window = (second, of_session);
-        Ok(())
-    }
-}
-
-const fn spent(window: (u64, u64), second: u64) -> u64 {
-    if window.0 == second {
-        window.1
-    } else {
-        0
+        let spent = window.by_member.get(&member).copied().unwrap_or(0);
+        let rate = match exceeded(limit, window.total, member, spent, bytes) {
+            Some(Exceeded::Limit) => "the stream's append rate",
+            _ if spent.saturating_add(bytes) > session.admitted.grant.max_append_bytes_per_sec => {
+                "the grant's append rate"
+            }
+            Some(Exceeded::Share) => "this member's share of the stream's append rate",
+            None => {
+                window.total += bytes;
+                window.by_member.insert(member, spent + bytes);
+                return Ok(());
+            }
+        };
+        Err(Refusal::new(Code::RateLimited, format!("{rate} is used up for this second")))
     }
 }

@@ -15,11 +15,12 @@ use crate::session::{Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::pipelining::{self, Position};
 use remuda_wire::request::{AuthenticatedRequest, RequestBody};
+use remuda_wire::session::OpenSession;
 use remuda_wire::Bytes32;
 
 /// RFC 6455 §7.4.1.
 const PROTOCOL_ERROR: u16 = 1002;
-/// Sessions of one connection.
+/// Sessions and unanswered challenges of one connection.
 const MAX_SESSIONS: usize = 16;
 
 /// The close code and reason that end a connection.
@@ -30,6 +31,8 @@ pub type Ended = (u16, &'static str);
 pub struct Connection<'a> {
     exchange: &'a Exchange,
     sessions: Vec<Arc<Session>>,
+    /// The session id and the expiry of each unanswered challenge.
+    challenges: Vec<(Bytes32, u64)>,
     /// Whose turn is next.
     turn: usize,
     /// A connection without a session ends then.
@@ -41,7 +44,14 @@ impl<'a> Connection<'a> {
     /// A connection that nothing was said on.
     pub fn new(exchange: &'a Exchange) -> Self {
         let idle_until_ms = exchange.env.now_ms().saturating_add(CHALLENGE_MS);
-        Self { exchange, sessions: Vec::new(), turn: 0, idle_until_ms, wait: Wait::new(exchange) }
+        Self {
+            exchange,
+            sessions: Vec::new(),
+            challenges: Vec::new(),
+            turn: 0,
+            idle_until_ms,
+            wait: Wait::new(exchange),
+        }
     }
 
     /// The grant of the newest session of the main stream that is still valid.
@@ -75,14 +85,9 @@ impl<'a> Connection<'a> {
             let continues = is_pipelined(&frame) && frames.peek().is_some_and(is_pipelined);
             match frame.0 {
                 ClientMessage::Request(request) => staged.push(self.request(request).await?),
-                ClientMessage::OpenSession(open) if self.sessions.len() >= MAX_SESSIONS => {
-                    let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
-                    sent.extend(single(&self.exchange.refuse(refusal, open.request_id)));
-                }
-                ClientMessage::OpenSession(open) => {
-                    sent.extend(single(&self.exchange.challenge(open, Transport::WebSocket)?))
-                }
+                ClientMessage::OpenSession(open) => sent.extend(single(&self.challenge(open)?)),
                 ClientMessage::CompleteSession(complete) => {
+                    self.challenges.retain(|(session_id, _)| *session_id != complete.proof.session_id);
                     let (message, session) = self.exchange.complete(&complete, Transport::WebSocket);
                     self.sessions.extend(session);
                     sent.extend(single(&message));
@@ -93,6 +98,20 @@ impl<'a> Connection<'a> {
             }
         }
         Ok(sent)
+    }
+
+    fn challenge(&mut self, open: OpenSession) -> anyhow::Result<ServerMessage> {
+        let now_ms = self.exchange.env.now_ms();
+        self.challenges.retain(|(_, expires_at_ms)| *expires_at_ms >= now_ms);
+        if self.sessions.len() + self.challenges.len() >= MAX_SESSIONS {
+            let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
+            return Ok(self.exchange.refuse(refusal, open.request_id));
+        }
+        let message = self.exchange.challenge(open, Transport::WebSocket)?;
+        if let ServerMessage::SessionChallenge(challenge) = &message {
+            self.challenges.push((challenge.session_id, challenge.expires_at_ms));
+        }
+        Ok(message)
     }
 
     /// Performs a request. The session is returned if it admitted the request.
@@ -175,7 +194,7 @@ impl<'a> Connection<'a> {
     }
 
     fn standing(&self, session: &Session, now: u64) -> Result<(), Refusal> {
-        if session.expires_at_ms < now {
+        if session.has_ended(now) {
             return Err(Refusal::new(Code::InvalidProofOfPossession, "the session has ended"));
         }
         let (grant, records) = (&session.admitted.grant, self.exchange.env.chain.records());

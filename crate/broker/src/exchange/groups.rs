@@ -14,6 +14,7 @@ use remuda_wire::{Bytes32, Canonical};
 
 use super::{Exchange, Staged};
 use crate::groups::{GroupId, Groups, Settlement};
+use crate::quota::Member;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState};
 use crate::subscription::{Group, Source};
@@ -33,7 +34,7 @@ impl Exchange {
             }
         }
         let holder = signing_key_id(&session.admitted.grant.holder_signing_key);
-        self.stage(session, |transaction| perform(&self.groups, transaction, body, &holder))
+        self.stage(session, |transaction| perform(&self.groups, transaction, body, &holder, session.admitted.member()))
     }
 
     fn check_about_groups(&self, body: &RequestBody, session: &Session) -> Result<(), Refusal> {
@@ -110,7 +111,7 @@ impl Exchange {
                 let message = "this holder has as many leases as its grant allows";
                 return Ok(Err(Refusal::new(Code::HolderInFlightLimitExceeded, message)));
             }
-            None => Group::leases(groups, group, row.updates, holder, grant.max_in_flight),
+            None => Group::leases(groups, group, row.updates, (holder, session.admitted.member()), grant.max_in_flight),
         };
         // Another subscription of this session may follow the group already.
         state.subscriptions.retain(|it| *it.id() != body.subscription_id);
@@ -130,19 +131,22 @@ fn perform(
     transaction: &Transaction<'_>,
     body: RequestBody,
     holder: &Bytes32,
+    by: Member,
 ) -> anyhow::Result<Result<ResponseBody, Refusal>> {
     let settle = |lease: &DeliveryLeaseRef, settlement, answer: fn(DeliveryStateUpdate) -> ResponseBody| {
         Ok(groups.settle(transaction, lease, holder, settlement)?.map(answer))
     };
     match body {
-        RequestBody::CreateGroup(body) => Ok(groups.create(transaction, body.config)?.map(ResponseBody::CreateGroup)),
+        RequestBody::CreateGroup(body) => {
+            Ok(groups.create(transaction, body.config, by)?.map(ResponseBody::CreateGroup))
+        }
         RequestBody::UpdateGroup(body) => {
             let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };
-            Ok(groups.update_config(transaction, &group, &body.config)?.map(ResponseBody::UpdateGroup))
+            Ok(groups.update_config(transaction, &group, &body.config, by)?.map(ResponseBody::UpdateGroup))
         }
         RequestBody::DeleteGroup(body) => {
             let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };
-            Ok(groups.delete(transaction, &group)?.map(ResponseBody::DeleteGroup))
+            Ok(groups.delete(transaction, &group, by)?.map(ResponseBody::DeleteGroup))
         }
         RequestBody::Ack(body) => settle(&body.lease, Settlement::Ack, ResponseBody::Ack),
         RequestBody::Nack(body) => {
@@ -150,14 +154,14 @@ fn perform(
             settle(&body.lease, settlement, ResponseBody::Nack)
         }
         RequestBody::Extend(body) => {
-            let settlement = Settlement::Extend { extend_by_ms: body.extend_by_ms };
+            let settlement = Settlement::Extend { extend_by_ms: body.extend_by_ms, by };
             settle(&body.lease, settlement, ResponseBody::Extend)
         }
         RequestBody::Reject(body) => {
             let settlement = Settlement::Reject { reason_hash: body.reason_hash };
             settle(&body.lease, settlement, ResponseBody::Reject)
         }
-        RequestBody::Redrive(body) => Ok(groups.redrive(transaction, &body)?.map(ResponseBody::Redrive)),
+        RequestBody::Redrive(body) => Ok(groups.redrive(transaction, &body, by)?.map(ResponseBody::Redrive)),
         _ => anyhow::bail!("no request about a group"),
     }
 }

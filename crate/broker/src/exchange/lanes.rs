@@ -32,9 +32,8 @@ impl Exchange {
         let _one_at_a_time = self.lane_changes.lock().await;
         let (chain, admitted) = (&self.env.chain, &session.admitted);
         let max_lanes = chain.records().stream.config.max_lanes;
-        let grant = (&admitted.id, &admitted.grant);
-        let planned = self.lanes.plan_creation(body, grant, max_lanes, self.env.now_ms())?;
-        self.change_lane(planned).await
+        let planned = self.lanes.plan_creation(body, admitted, max_lanes, self.env.now_ms())?;
+        self.change_lane(planned, admitted.member()).await
     }
 
     pub(super) async fn close_lane(
@@ -50,19 +49,20 @@ impl Exchange {
         }
         let _one_at_a_time = self.lane_changes.lock().await;
         let planned = self.lanes.plan_closing(&body.lane_id, self.env.now_ms())?;
-        self.change_lane(planned).await
+        self.change_lane(planned, session.admitted.member()).await
     }
 
     pub(super) async fn change_lane(
         &self,
         planned: Result<LaneChange, Refusal>,
+        member: Member,
     ) -> anyhow::Result<Result<LaneMutation, Refusal>> {
         let (lane, event) = match planned {
             Err(refusal) => return Ok(Err(refusal)),
             Ok(LaneChange::Repeated(mutation)) => return Ok(Ok(*mutation)),
             Ok(LaneChange::New(change)) => *change,
         };
-        let receipt = self.commit_event(lane.clone(), event).await?;
+        let receipt = self.commit_event(lane.clone(), event, member).await?;
         self.env.signal.raise();
         if lane.status == remuda_wire::lane::LaneStatus::Closed {
             tracing::info!(stream = %lane.stream_id, lane = %lane.lane_id, "a lane was closed");
@@ -71,14 +71,19 @@ impl Exchange {
     }
 
     /// The lane, its event, the event's receipt and both tails: one transaction, also on a fast stream.
-    async fn commit_event(&self, lane: LaneRecord, event: StoredRecord) -> anyhow::Result<AppendReceipt> {
+    async fn commit_event(
+        &self,
+        lane: LaneRecord,
+        event: StoredRecord,
+        member: Member,
+    ) -> anyhow::Result<AppendReceipt> {
         let (log, class) = (&self.log, self.env.chain.records().stream.delivery_class);
         match class {
             DeliveryClass::Fast => {
                 let linked = event.clone();
                 let commit = self.broker.append_event(event, move |transaction, id| {
                     let receipt = log.link_in(transaction, log.state(transaction)?, &linked, RecordId::Fast(id))?;
-                    LaneBook::put_in(transaction, &lane, &receipt)?;
+                    LaneBook::put_in(transaction, &lane, &receipt, member)?;
                     Ok(receipt)
                 });
                 commit.await
@@ -87,7 +92,7 @@ impl Exchange {
                 let commit = move || {
                     log.env.store.write(|transaction| {
                         let receipt = log.append_in(transaction, event, Member::NOBODY)?;
-                        LaneBook::put_in(transaction, &lane, &receipt)?;
+                        LaneBook::put_in(transaction, &lane, &receipt, member)?;
                         Ok(receipt)
                     })
                 };
@@ -105,6 +110,10 @@ impl Exchange {
         let grant = &session.admitted.grant;
         if ![Verb::Consume, Verb::Replay, Verb::LaneAdmin].into_iter().any(|verb| grant.verbs.contains(verb)) {
             return Ok(Err(Refusal::new(Code::VerbDenied, "listing needs CONSUME, REPLAY or LANE_ADMIN")));
+        }
+        // A key stream has only its default lane. Its grant must not list the lanes of the main stream.
+        if grant.stream_id != self.env.stream_id() {
+            return Ok(Ok(LanePage { lanes: List::new(Vec::new())?, next_after_lane_id: None }));
         }
         let limit = usize::try_from(body.limit.clamp(1, MAX_PAGE))?;
         let (lanes, has_more) = self.lanes.page(body.after_lane_id.as_ref(), limit, &grant.lane_scope)?;

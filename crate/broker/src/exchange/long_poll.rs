@@ -98,7 +98,7 @@ impl Exchange {
             }
             filled?;
             wait.change(left).await;
-            if session.expires_at_ms < self.env.now_ms() {
+            if session.has_ended(self.env.now_ms()) {
                 let refusal = Refusal::new(Code::InvalidProofOfPossession, "the session has ended");
                 return Ok(Outbox::batch(&refusal.frame(request_id)).into_bytes());
             }

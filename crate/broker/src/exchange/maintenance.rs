@@ -15,7 +15,7 @@ use crate::documents::retention;
 use crate::documents::versions::DELETED;
 use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
 use crate::lane_index::{Place, BATCHES};
-use crate::quota::Budget;
+use crate::quota::{self, Budget, Member};
 use crate::table::{Cell, Step};
 use crate::{files, floor, lane_book};
 
@@ -135,6 +135,9 @@ impl Exchange {
         retention::prune(&self.env, cutoff(self.options.history_ms))?;
         files::expire_uploads(&self.env, cutoff(files::UPLOAD_MS))?;
         self.erase_deleted()?;
+        if quota::has_removed(&*self.env.store)? {
+            self.env.store.write(quota::count_released)?;
+        }
         Ok(has_pruned)
     }
 
@@ -245,7 +248,7 @@ impl Exchange {
         let mut known = Vec::new();
         for lane in lanes {
             if let Ok(change) = self.lanes.plan_closing(lane, self.env.now_ms())? {
-                self.change_lane(Ok(change)).await?.map_err(|refusal| anyhow!(refusal.message))?;
+                self.change_lane(Ok(change), Member::NOBODY).await?.map_err(|refusal| anyhow!(refusal.message))?;
                 known.push(*lane);
             }
         }
@@ -291,7 +294,7 @@ impl Exchange {
         }
         for lane in lanes {
             if let Some(change) = self.lanes.plan_reopening(lane, self.env.now_ms())? {
-                self.change_lane(Ok(change)).await?.map_err(|refusal| anyhow!(refusal.message))?;
+                self.change_lane(Ok(change), Member::NOBODY).await?.map_err(|refusal| anyhow!(refusal.message))?;
                 tracing::info!(stream = %self.log.stream_id, %lane, "a lane was reopened");
             }
         }
@@ -305,7 +308,7 @@ impl Exchange {
 
     /// Whether any session is open. A long-poll session can outlast its client by an hour.
     pub fn has_sessions(&self) -> bool {
-        self.sessions.count(self.env.now_ms()) > 0
+        self.sessions.count(self.env.now_ms(), self.validity()) > 0
     }
 
     /// What the stream holds now.
@@ -324,7 +327,7 @@ impl Exchange {
             disk_bytes: store.stored_bytes()?,
             lanes: lane_book::count(store)?,
             deleted_lanes: DELETED.count(store)?,
-            sessions: self.sessions.count(self.env.now_ms()),
+            sessions: self.sessions.count(self.env.now_ms(), self.validity()),
         })
     }
 }

@@ -11,13 +11,13 @@ use remuda_wire::scope::LaneScope;
 
 use super::index::Order;
 use super::rows::{GroupId, GroupRow, Phase};
-use super::{Groups, Said, GROUPS};
+use super::{Groups, Said, CREATORS, GROUPS};
 use crate::log::cursor_too_old;
-use crate::quota::{Budget, Member};
+use crate::quota::{Budget, Exceeded, Member, Quota};
 use crate::refusal::{Code, Refusal};
 
 /// `cbqs.max_groups_per_stream`, default.
-const MAX_GROUPS: usize = 4_096;
+const MAX_GROUPS: u64 = 4_096;
 
 type Decided = anyhow::Result<Result<GroupStateUpdate, Refusal>>;
 
@@ -26,7 +26,7 @@ impl Groups {
     ///
     /// # Errors
     /// The outer when the store fails; the inner: 3939, 3915, 3914, 3917.
-    pub fn create(&self, transaction: &Transaction<'_>, config: GroupConfig) -> Decided {
+    pub fn create(&self, transaction: &Transaction<'_>, config: GroupConfig, by: Member) -> Decided {
         let group = GroupId { lane_id: config.lane_id, group_id: config.group_id };
         if let Some(row) = GROUPS.get(transaction, group)? {
             // Only the first receipt can answer a creation (§13.2), and it names the first settings.
@@ -41,12 +41,16 @@ impl Groups {
             };
             return Ok(Err(Refusal::new(Code::IdempotencyConflict, message)));
         }
-        if let Err(refusal) = self.check_config(&mutable_part(&config)).and(self.admit_in(transaction)?) {
+        if let Err(refusal) = self.check_config(&mutable_part(&config)).and(self.admit_in(transaction, by)?) {
             return Ok(Err(refusal));
         }
-        let mut groups = GROUPS.all(transaction);
-        if groups.try_fold(0, |live, row| row.map(|(_, row)| live + usize::from(!row.deleted)))? >= MAX_GROUPS {
-            return Ok(Err(Refusal::new(Code::Backpressure, "the stream has as many groups as it may")));
+        let live = count_in(transaction)?;
+        if let Some(exceeded) = Quota::GROUPS.check(transaction, (MAX_GROUPS, live), by, 0, 1)? {
+            let message = match exceeded {
+                Exceeded::Limit => "the stream has as many groups as it may",
+                Exceeded::Share => "this member's share of the stream's groups is used up",
+            };
+            return Ok(Err(Refusal::new(Code::Backpressure, message)));
         }
         let log = self.log.state(transaction)?;
         let next_record = match &config.start {
@@ -72,7 +76,9 @@ impl Groups {
             first_live: 1,
             in_flight: 0,
         };
-        self.mutate_in(transaction, &group, &mut row, DeliveryStateAction::GroupCreate).map(Ok)
+        CREATORS.put(transaction, group, &by);
+        Quota::GROUPS.charge(transaction, by, 1)?;
+        self.mutate_in(transaction, &group, &mut row, DeliveryStateAction::GroupCreate, by).map(Ok)
     }
 
     /// Replaces what can change. Cycles that entered before keep their terms.
@@ -84,12 +90,13 @@ impl Groups {
         transaction: &Transaction<'_>,
         group: &GroupId,
         config: &GroupMutableConfig,
+        by: Member,
     ) -> Decided {
         let mut row = match self.live_row_in(transaction, group)? {
             Ok(row) => row,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        if let Err(refusal) = self.check_config(config).and(self.admit_in(transaction)?) {
+        if let Err(refusal) = self.check_config(config).and(self.admit_in(transaction, by)?) {
             return Ok(Err(refusal));
         }
         self.sweep_in(transaction, group, &mut row)?;
@@ -109,14 +116,14 @@ impl Groups {
             dead_letter_ttl_ms: config.dead_letter_ttl_ms,
             retention_pin_until_ms: config.retention_pin_until_ms,
         };
-        self.mutate_in(transaction, group, &mut row, DeliveryStateAction::GroupUpdate).map(Ok)
+        self.mutate_in(transaction, group, &mut row, DeliveryStateAction::GroupUpdate, by).map(Ok)
     }
 
     /// Deletes a group: its leases are over, its name stays taken.
     ///
     /// # Errors
     /// The outer when the store fails; the inner: 3918.
-    pub fn delete(&self, transaction: &Transaction<'_>, group: &GroupId) -> Decided {
+    pub fn delete(&self, transaction: &Transaction<'_>, group: &GroupId, by: Member) -> Decided {
         let Some(mut row) = GROUPS.get(transaction, *group)? else { return Ok(Err(not_found())) };
         if row.deleted {
             let last = row.updates.saturating_sub(1);
@@ -130,14 +137,20 @@ impl Groups {
                 Self::release_lease_in(transaction, &mut row, &lease.holder)?;
             }
         }
+        Quota::GROUPS.refund(transaction, CREATORS.get(transaction, *group)?.unwrap_or(Member::NOBODY), 1)?;
+        CREATORS.delete(transaction, *group);
         row.deleted = true;
         self.set_due(group, u64::MAX);
-        self.mutate_in(transaction, group, &mut row, DeliveryStateAction::GroupDelete).map(Ok)
+        self.mutate_in(transaction, group, &mut row, DeliveryStateAction::GroupDelete, by).map(Ok)
     }
 
     /// Whether there is room for a receipt that a client could request any number of times.
-    pub(super) fn admit_in(&self, transaction: &Transaction<'_>) -> anyhow::Result<Result<(), Refusal>> {
-        Budget::Bookkeeping.admit(transaction, self.log.env.limit(), Member::NOBODY, 0)
+    pub(super) fn admit_in(
+        &self,
+        transaction: &Transaction<'_>,
+        member: Member,
+    ) -> anyhow::Result<Result<(), Refusal>> {
+        Budget::Bookkeeping.admit(transaction, self.log.env.limit(), member, 0)
     }
 
     /// The row of a group that is not deleted.
@@ -155,6 +168,7 @@ impl Groups {
         group: &GroupId,
         row: &mut GroupRow,
         action: DeliveryStateAction,
+        payer: Member,
     ) -> anyhow::Result<GroupStateUpdate> {
         let (context, stream_id) = (self.log.env.chain.context(), &self.log.stream_id);
         let config = (action != DeliveryStateAction::GroupDelete).then(|| row.config.clone());
@@ -165,7 +179,7 @@ impl Groups {
         let receipt = self.receipt(group, row.tail, Said { action, record_id: None, lease_id: None, digest });
         let update = GroupStateUpdate { config, receipt };
         let frame = ServerMessage::GroupState(update.clone());
-        self.publish_in(transaction, group, row, &update.receipt, &frame)?;
+        self.publish_in(transaction, group, row, &update.receipt, &frame, payer)?;
         GROUPS.put(transaction, *group, row);
         Ok(update)
     }
@@ -177,6 +191,15 @@ impl Groups {
             Some(field) => Err(invalid(field)),
         }
     }
+}
+
+/// The groups that are not deleted. Those of an earlier release are counted at the first call, and belong to nobody.
+fn count_in(transaction: &Transaction<'_>) -> anyhow::Result<u64> {
+    if Quota::GROUPS.held(transaction, Member::NOBODY)? == 0 {
+        let live = GROUPS.all(transaction).try_fold(0, |live, row| row.map(|(_, it)| live + u64::from(!it.deleted)))?;
+        Quota::GROUPS.charge(transaction, Member::NOBODY, live)?;
+    }
+    Quota::GROUPS.held(transaction, Member::NOBODY)
 }
 
 fn first_update(transaction: &Transaction<'_>, group: &GroupId) -> anyhow::Result<GroupStateUpdate> {

@@ -14,7 +14,7 @@ use super::index::{self, Order};
 use super::rows::{CycleRow, End, Ended, GroupId, GroupRow, Phase, Waiting};
 use super::{Groups, Said, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS};
 use crate::log::{LogRecord, LANES};
-use crate::quota::{Budget, Member};
+use crate::quota::{stored_member, Budget, Charged, Member};
 use crate::table::{Step, STEP_ROWS};
 
 pub(super) const fn record_id(sequence: u64) -> StandardRecordId {
@@ -36,16 +36,22 @@ impl Groups {
         index::replace(transaction, key, old, Some(cycle), now)
     }
 
+    /// Stores a new cycle. `payer` also pays for its updates, except extensions.
     pub(super) fn add_cycle_in(
         &self,
         transaction: &Transaction<'_>,
         group: &GroupId,
         queue: u64,
         cycle: &CycleRow,
+        payer: Member,
     ) -> anyhow::Result<()> {
         self.put_cycle_in(transaction, (*group, queue), None, cycle)?;
-        CYCLE_IDS.put(transaction, (*group, cycle.cycle_id), &queue);
-        Budget::Bookkeeping.charge(transaction, Member::NOBODY, CYCLE_BYTES)
+        CYCLE_IDS.put(transaction, (*group, cycle.cycle_id), &Charged { number: queue, payer });
+        Budget::Bookkeeping.charge(transaction, payer, CYCLE_BYTES)
+    }
+
+    pub(super) fn payer_in(transaction: &Transaction<'_>, group: &GroupId, cycle: &CycleRow) -> anyhow::Result<Member> {
+        Ok(CYCLE_IDS.get(transaction, (*group, cycle.cycle_id))?.map_or(Member::NOBODY, |it| it.payer))
     }
 
     /// A cycle by its id, with its queue sequence.
@@ -54,7 +60,9 @@ impl Groups {
         group: &GroupId,
         cycle_id: &Bytes32,
     ) -> anyhow::Result<Option<(u64, CycleRow)>> {
-        let Some(queue) = CYCLE_IDS.get(transaction, (*group, *cycle_id))? else { return Ok(None) };
+        let Some(Charged { number: queue, .. }) = CYCLE_IDS.get(transaction, (*group, *cycle_id))? else {
+            return Ok(None);
+        };
         Ok(CYCLES.get(transaction, (*group, queue))?.map(|cycle| (queue, cycle)))
     }
 
@@ -100,11 +108,11 @@ impl Groups {
         for entry in
             LANES.range(transaction, (number, group.lane_id, row.next_record)..=(number, group.lane_id, u64::MAX))
         {
-            let ((_, _, sequence), _) = entry?;
+            let ((_, _, sequence), author) = entry?;
             let Some(record) = self.log.record(transaction, sequence)?.filter(|_| !step.is_full()) else { break };
             step.spend(record.payload.len());
             let cycle = self.first_cycle(group, row, sequence, &record);
-            self.add_cycle_in(transaction, group, row.next_queue, &cycle)?;
+            self.add_cycle_in(transaction, group, row.next_queue, &cycle, stored_member(&author.0)?)?;
             row.next_queue = row.next_queue.saturating_add(1);
             row.next_record = sequence.saturating_add(1);
         }
@@ -228,12 +236,25 @@ impl Groups {
         (queue, cycle): (u64, &CycleRow),
         state: DeliveryResultState,
     ) -> anyhow::Result<(u64, DeliveryStateUpdate)> {
+        self.change_paid_by(transaction, group, row, (queue, cycle), state, Self::payer_in(transaction, group, cycle)?)
+    }
+
+    /// The same, charged to `payer`.
+    pub(super) fn change_paid_by(
+        &self,
+        transaction: &Transaction<'_>,
+        group: &GroupId,
+        row: &mut GroupRow,
+        (queue, cycle): (u64, &CycleRow),
+        state: DeliveryResultState,
+        payer: Member,
+    ) -> anyhow::Result<(u64, DeliveryStateUpdate)> {
         let digest = delivery_result_state_digest(self.log.env.chain.context(), &state);
         let (record_id, lease_id) = (Some(state.record_id), state.lease_id);
         let receipt = self.receipt(group, row.tail, Said { action: state.action, record_id, lease_id, digest });
         let update = DeliveryStateUpdate { state, receipt };
         let frame = ServerMessage::DeliveryState(update.clone());
-        let index = self.publish_in(transaction, group, row, &update.receipt, &frame)?;
+        let index = self.publish_in(transaction, group, row, &update.receipt, &frame, payer)?;
         if cycle.is_dead_letter(0) {
             DEAD_LETTERS.put(transaction, (*group, index), &queue);
         }

@@ -3,13 +3,14 @@
 use anyhow::Result;
 use remuda_store::Transaction;
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::Signed;
 
 use super::index::{self, Order};
 use super::rows::{Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
 use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
 use crate::log::LANES;
-use crate::quota::{Budget, Member};
+use crate::quota::{largest_share, Budget, Member};
 use crate::table::{Step, STEP_ROWS};
 
 impl Groups {
@@ -17,6 +18,7 @@ impl Groups {
     pub(crate) fn collect(&self, cutoff: Cutoff) -> Result<bool> {
         let store = &*self.log.env.store;
         self.log.forget_accepted()?;
+        self.forget_idle_lessees()?;
         self.each_group(|transaction, step, group, row| self.expire_dead_letters_in(transaction, step, group, row))?;
         let mut has_changed =
             self.each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;
@@ -163,8 +165,8 @@ impl Groups {
             }
             CYCLES.delete(transaction, key);
             index::replace(transaction, key, Some(&cycle), None, now)?;
+            Budget::Bookkeeping.refund(transaction, Self::payer_in(transaction, &group, &cycle)?, CYCLE_BYTES)?;
             CYCLE_IDS.delete(transaction, (group, cycle.cycle_id));
-            Budget::Bookkeeping.refund(transaction, Member::NOBODY, CYCLE_BYTES)?;
             step.spend(0);
         }
         Ok(())
@@ -179,9 +181,13 @@ impl Groups {
         row: &GroupRow,
         cutoff: Cutoff,
     ) -> Result<()> {
-        // A reader that restarts at the anchor could not learn how a dead letter died. Only a full budget outweighs that.
+        // A reader that restarts at the anchor could not learn how a dead letter died. Only a used-up share outweighs that.
         let has_dead_letters = DEAD_LETTERS.first(transaction, (group, 0)..=(group, u64::MAX))?.is_some();
-        if row.updates < 3 || self.is_pinning(row) || has_dead_letters && self.admit_in(transaction)?.is_ok() {
+        let roomy = largest_share(Budget::Bookkeeping.size(self.log.env.limit()));
+        if row.updates < 3
+            || self.is_pinning(row)
+            || has_dead_letters && Budget::Bookkeeping.used(transaction)? <= roomy
+        {
             return Ok(());
         }
         for update in UPDATES.range(transaction, (group, 1)..=(group, row.updates - 2)) {
@@ -197,9 +203,10 @@ impl Groups {
             {
                 break;
             }
+            let payer = RECEIPTS.get(transaction, (group, receipt.digest()))?.map_or(Member::NOBODY, |it| it.payer);
             UPDATES.delete(transaction, key);
             RECEIPTS.delete(transaction, (group, receipt.previous_group_receipt));
-            Budget::Bookkeeping.refund(transaction, Member::NOBODY, UPDATE_BYTES)?;
+            Budget::Bookkeeping.refund(transaction, payer, UPDATE_BYTES)?;
             step.spend(0);
         }
         Ok(())

@@ -10,6 +10,7 @@ use remuda_wire::Bytes32;
 
 use super::rows::{CycleRow, End, Ended, GroupId, GroupRow, Leased, Phase, Settled, Waiting};
 use super::Groups;
+use crate::quota::Member;
 use crate::refusal::{Code, Refusal};
 
 /// What is said of a lease.
@@ -26,6 +27,8 @@ pub enum Settlement {
     Extend {
         /// For so long from now.
         extend_by_ms: u64,
+        /// The worker, who pays for the receipt. A lease can be extended any number of times.
+        by: Member,
     },
     /// Never.
     Reject {
@@ -80,8 +83,10 @@ impl Groups {
             }
             Phase::Leased(_) | Phase::Waiting(_) => return Ok(Err(stale())),
         };
-        if let (Settlement::Extend { .. }, Err(refusal)) = (settlement, self.admit_in(transaction)?) {
-            return Ok(Err(refusal));
+        if let Settlement::Extend { by, .. } = settlement {
+            if let Err(refusal) = self.admit_in(transaction, by)? {
+                return Ok(Err(refusal));
+            }
         }
         let update = self.apply_in(transaction, &group, &mut row, (queue, &mut cycle), &lease, settlement)?;
         self.refresh_in(transaction, &group, &mut row)?;
@@ -117,12 +122,13 @@ impl Groups {
                 state.available_at_ms = Some(available_at_ms);
                 cycle.phase = Phase::Waiting(Waiting { available_at_ms });
             }
-            Settlement::Extend { extend_by_ms } => {
+            Settlement::Extend { extend_by_ms, by } => {
                 let longest = lease.issued_at_ms.saturating_add(terms.max_visibility_ms);
                 let expires_at_ms = now.saturating_add(extend_by_ms).min(longest).max(lease.expires_at_ms);
                 state.holder_signing_key_id = Some(lease.holder);
                 (state.issued_at_ms, state.lease_expires_at_ms) = (Some(lease.issued_at_ms), Some(expires_at_ms));
                 cycle.phase = Phase::Leased(Leased { expires_at_ms, ..lease.clone() });
+                return Ok(self.change_paid_by(transaction, group, row, (queue, cycle), state, by)?.1);
             }
             Settlement::Reject { reason_hash } => {
                 (state.terminal_at_ms, state.terminal_expires_at_ms) = (Some(now), Some(dead_until));
@@ -130,13 +136,10 @@ impl Groups {
                 cycle.phase = dead(dead_until);
             }
         }
-        let ends = !matches!(cycle.phase, Phase::Leased(_));
-        if ends {
-            Self::release_lease_in(transaction, row, &lease.holder)?;
-            // Where the update will be.
-            let (lease_id, action, index) = (lease.lease_id, settlement.action().tag(), row.updates);
-            cycle.settled = Some(Settled { lease_id, action, index });
-        }
+        Self::release_lease_in(transaction, row, &lease.holder)?;
+        // Where the update will be.
+        let (lease_id, action, index) = (lease.lease_id, settlement.action().tag(), row.updates);
+        cycle.settled = Some(Settled { lease_id, action, index });
         Ok(self.change_in(transaction, group, row, (queue, cycle), state)?.1)
     }
 
@@ -144,7 +147,7 @@ impl Groups {
     ///
     /// # Errors
     /// The outer when the store fails; the inner: 3918, 3919, 3920 for one that can no longer be brought back.
-    pub fn redrive(&self, transaction: &Transaction<'_>, body: &RedriveRequest) -> Decided {
+    pub fn redrive(&self, transaction: &Transaction<'_>, body: &RedriveRequest, by: Member) -> Decided {
         let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };
         let mut row = match self.live_row_in(transaction, &group)? {
             Ok(row) => row,
@@ -165,7 +168,7 @@ impl Groups {
         if self.log.record(transaction, body.record_id.sequence)?.is_none() {
             return Ok(Err(Refusal::new(Code::DeliveryTerminal, "this record is no longer retained")));
         }
-        if let Err(refusal) = self.admit_in(transaction)? {
+        if let Err(refusal) = self.admit_in(transaction, by)? {
             return Ok(Err(refusal));
         }
         ended.redriven = Some(row.updates);
@@ -182,7 +185,7 @@ impl Groups {
             phase: Phase::Waiting(Waiting { available_at_ms: now }),
             settled: None,
         };
-        self.add_cycle_in(transaction, &group, position, &successor)?;
+        self.add_cycle_in(transaction, &group, position, &successor, by)?;
         let mut state = self.state_of(&group, position, &cycle, DeliveryStateAction::Redrive);
         (state.available_at_ms, state.successor_cycle_id) = (Some(now), Some(successor_id));
         let (_, update) = self.change_in(transaction, &group, &mut row, (queue, &cycle), state)?;

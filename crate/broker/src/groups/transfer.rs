@@ -15,6 +15,7 @@ use super::index::Order;
 use super::rows::{CycleRow, GroupId, GroupRow, Phase};
 use super::{Groups, Settlement, GROUPS};
 use crate::documents::{parse_lane, Denied};
+use crate::quota::Member;
 use crate::refusal::Refusal;
 
 /// The jobs of one request. Each may need 200 signatures.
@@ -161,7 +162,10 @@ impl Groups {
             if !exported.is_deleted {
                 return Ok(Ok(()));
             }
-            Ok(self.delete(transaction, &group)?.map(drop).map_err(|refusal| Denied::Forbidden(refusal.message)))
+            Ok(self
+                .delete(transaction, &group, Member::NOBODY)?
+                .map(drop)
+                .map_err(|refusal| Denied::Forbidden(refusal.message)))
         };
         self.log.env.write(import)?
     }
@@ -181,7 +185,7 @@ impl Groups {
         if let Err(refusal) = self.check_config(&mutable_part(config)) {
             return Ok(Err(refusal));
         }
-        if let Err(refusal) = self.create(transaction, created)? {
+        if let Err(refusal) = self.create(transaction, created, Member::NOBODY)? {
             return Ok(Err(refusal));
         }
         let mut row = GROUPS.get(transaction, *group)?.context("the group was just created")?;
@@ -190,7 +194,7 @@ impl Groups {
         if created == *config {
             return Ok(Ok(()));
         }
-        Ok(self.update_config(transaction, group, &mutable_part(config))?.map(drop))
+        Ok(self.update_config(transaction, group, &mutable_part(config), Member::NOBODY)?.map(drop))
     }
 
     fn import_job_in(
@@ -207,7 +211,7 @@ impl Groups {
             return Ok(());
         }
         let queue = row.next_queue;
-        self.add_cycle_in(transaction, group, queue, &cycle)?;
+        self.add_cycle_in(transaction, group, queue, &cycle, Member::NOBODY)?;
         row.next_queue = queue.saturating_add(1);
         // The job may have entered under other settings.
         let most = cycle.terms.max_attempts;

@@ -12,14 +12,14 @@ use super::Log;
 use crate::expiry::Cutoff;
 use crate::grant::MAX_CLOCK_SKEW_MS;
 use crate::lane_book;
-use crate::quota::{Budget, Member};
+use crate::quota::{Budget, Charged, Member};
 use crate::refusal::{Code, Refusal};
 use crate::table::{size, Step, Table};
 
 /// By sequence, which is also the order in which they expire.
 pub(super) const ACCEPTED: Table<u64, Accepted> = Table::new("retry-entries");
 /// key -> sequence. Its order is random, so its rows are kept small: each one dirties another page.
-const KEYS: Table<Bytes32, u64> = Table::new("retry-keys");
+const KEYS: Table<Bytes32, Charged> = Table::new("retry-keys");
 
 object! {
     /// A message that may be retried.
@@ -37,16 +37,18 @@ impl Accepted {
         keccak256([holder.0, message_id.0].as_flattened())
     }
 
-    pub(crate) fn insert(&self, transaction: &Transaction<'_>, sequence: u64) -> anyhow::Result<()> {
-        KEYS.put(transaction, self.key, &sequence);
+    pub(crate) fn insert(&self, transaction: &Transaction<'_>, sequence: u64, payer: Member) -> anyhow::Result<()> {
+        KEYS.put(transaction, self.key, &Charged { number: sequence, payer });
         ACCEPTED.put(transaction, sequence, self);
-        Budget::Bookkeeping.charge(transaction, Member::NOBODY, self.bytes())
+        Budget::Bookkeeping.charge(transaction, payer, self.bytes())
     }
 
-    pub(super) fn remove(&self, transaction: &Transaction<'_>, sequence: u64) -> anyhow::Result<()> {
+    /// Returns the member who paid for it.
+    pub(super) fn remove(&self, transaction: &Transaction<'_>, sequence: u64) -> anyhow::Result<Member> {
+        let payer = KEYS.get(transaction, self.key)?.map_or(Member::NOBODY, |key| key.payer);
         KEYS.delete(transaction, self.key);
         ACCEPTED.delete(transaction, sequence);
-        Budget::Bookkeeping.refund(transaction, Member::NOBODY, self.bytes())
+        Budget::Bookkeeping.refund(transaction, payer, self.bytes()).map(|()| payer)
     }
 
     const fn bytes(&self) -> u64 {
@@ -78,7 +80,7 @@ impl Log {
             durable_watermark: None,
         };
         let key = Accepted::key(holder, &body.client_message_id);
-        if let Some(sequence) = KEYS.get(transaction, key)? {
+        if let Some(Charged { number: sequence, .. }) = KEYS.get(transaction, key)? {
             let before = ACCEPTED.get(transaction, sequence)?.context("a retry key has no entry")?;
             if let Err(refusal) = judge_retry(&before, &body_hash, now_ms, horizon) {
                 return Ok(Err(refusal));
@@ -99,12 +101,15 @@ impl Log {
             check_generation(body.encryption_generation, self.env.chain.records().stream.encryption_generation)
                 .and(lane_book::check_open(transaction, &body.lane_id)?)
                 .and(Budget::Records.admit(transaction, self.env.limit(), member, size(body.payload.len()))?)
-                .and(Budget::Bookkeeping.admit(transaction, self.env.limit(), Member::NOBODY, 0)?);
+                .and(Budget::Bookkeeping.admit(transaction, self.env.limit(), member, 0)?);
         if let Err(refusal) = admitted {
             return Ok(Err(refusal));
         }
-        Accepted { key, body_hash, received_at_ms, receipt: None }
-            .insert(transaction, self.state(transaction)?.next_sequence)?;
+        Accepted { key, body_hash, received_at_ms, receipt: None }.insert(
+            transaction,
+            self.state(transaction)?.next_sequence,
+            member,
+        )?;
         Ok(Ok(answer(self.append_in(transaction, body.into(), member)?)))
     }
 

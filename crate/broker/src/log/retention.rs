@@ -18,7 +18,7 @@ use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 use super::append::{Accepted, ACCEPTED};
 use super::{record_bytes, Log, LogOf, LogRecord, LANES, LOG, STATE};
 use crate::expiry::Cutoff;
-use crate::quota::{Budget, Member};
+use crate::quota::{stored_member, Budget};
 use crate::refusal::{Code, Refusal};
 use crate::table::{size, Step, Table};
 
@@ -78,12 +78,11 @@ impl Log {
     fn remove_in(&self, transaction: &Transaction<'_>, sequence: u64, record: LogRecord) -> anyhow::Result<()> {
         let key = (self.of.number(), record.header.lane_id, sequence);
         if self.of == LogOf::Main {
-            let author = LANES.get(transaction, key)?.filter(|row| !row.0.is_empty());
-            let author = author.map_or(Ok(Member::NOBODY), |row| Member::from_bytes(&row.0))?;
+            let author = stored_member(&LANES.get(transaction, key)?.unwrap_or_default().0)?;
             Budget::Records.refund(transaction, author, record_bytes(record.payload.len()))?;
             if let Some(accepted) = ACCEPTED.get(transaction, sequence)? {
-                accepted.remove(transaction, sequence)?;
-                Accepted { receipt: Some(record.receipt), ..accepted }.insert(transaction, sequence)?;
+                let payer = accepted.remove(transaction, sequence)?;
+                Accepted { receipt: Some(record.receipt), ..accepted }.insert(transaction, sequence, payer)?;
             }
         }
         LOG.delete(transaction, (key.0, sequence));

@@ -12,6 +12,7 @@ use remuda_wire::Bytes32;
 use super::Owed;
 use crate::groups::{Attempt, Consumer, GroupId, Groups};
 use crate::outbox::{Outbox, Window};
+use crate::quota::Member;
 
 /// Which update of each group a session is sent next.
 pub type GroupCursors = HashMap<GroupId, u64>;
@@ -31,6 +32,7 @@ pub struct Group {
     groups: Arc<Groups>,
     group: GroupId,
     holder: Bytes32,
+    member: Member,
     max_in_flight: u32,
     /// How many updates there were when it was opened: what opening it owes (§13.2).
     follow_ons: u64,
@@ -50,16 +52,16 @@ impl Group {
         groups: Arc<Groups>,
         group: GroupId,
         follow_ons: u64,
-        holder: Bytes32,
+        (holder, member): (Bytes32, Member),
         max_in_flight: u32,
     ) -> Self {
-        Self { groups, group, holder, max_in_flight, follow_ons, reads: Reads::Leases }
+        Self { groups, group, holder, member, max_in_flight, follow_ons, reads: Reads::Leases }
     }
 
     /// The dead letters of records above a sequence.
     pub const fn dead_letters(groups: Arc<Groups>, group: GroupId, follow_ons: u64, above: Option<u64>) -> Self {
         let reads = Reads::DeadLetters { next_update: 0, above };
-        Self { groups, group, holder: Bytes32::ZERO, max_in_flight: 0, follow_ons, reads }
+        Self { groups, group, holder: Bytes32::ZERO, member: Member::NOBODY, max_in_flight: 0, follow_ons, reads }
     }
 
     /// The group.
@@ -103,6 +105,7 @@ impl Group {
                     match self.groups.lease(&self.group, cursor, &consumer, outbox)? {
                         Attempt::Moved => {}
                         Attempt::Leased(delivery) => {
+                            self.groups.note_lessee(self.holder, self.member);
                             let bytes = u64::try_from(delivery.payload.len())?;
                             return owed(ServerMessage::Delivery(*delivery), Then::Leased { bytes });
                         }

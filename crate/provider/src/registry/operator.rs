@@ -9,8 +9,9 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_broker::exchange::{Exchange, Usage};
+use remuda_broker::quota::Member;
 use remuda_wire::chain::{DeliveryClass, StreamStatus};
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
@@ -122,6 +123,7 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         .route("/admin/streams/{id}/compact", post(compact))
         .route("/admin/backups", post(back_up))
         .layer(DefaultBodyLimit::max(32 << 10))
+        .route("/admin/streams/{id}/removed-members", post(set_removed).layer(DefaultBodyLimit::max(1 << 20)))
 }
 
 fn bad_request(message: impl Into<String>) -> Problem {
@@ -205,6 +207,30 @@ async fn reopen_lanes(
         Problem::new(StatusCode::CONFLICT, "lane-deleted", format!("The lane {lane} was deleted. Use another name."))
     };
     exchange.reopen_lanes(&lanes).await?.map(|()| StatusCode::NO_CONTENT).map_err(deleted)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Members {
+    members: Vec<String>,
+}
+
+async fn set_removed(
+    State(registry): State<Arc<Registry>>,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<StatusCode, Problem> {
+    let Members { members } = serde_json::from_slice(&body)
+        .map_err(|error| bad_request(format!("Send JSON such as {{ \"members\": [TAG] }}: {error}")))?;
+    let parse = |tag: &String| Member::from_bytes(&hex::decode(tag).ok()?).ok();
+    let members = members.iter().map(parse).collect::<Option<_>>();
+    let members = members.ok_or_else(|| bad_request("A member's tag is 24 hexadecimal digits."))?;
+    registry.main_stream(&id)?;
+    // A closed or quarantined stream takes no writes, so it has no shares to free.
+    if let Ok(exchange) = registry.active_stream(&id) {
+        registry.options.clock.write(move || exchange.set_removed(members)).await?;
+    }
+    Ok(StatusCode::NO_CONTENT)
 }
 
 async fn exchange_certificates(

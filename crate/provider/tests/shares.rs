@@ -1,0 +1,177 @@
+//! The shares of sessions, challenges, groups and bookkeeping. The world's `shares.test.ts` has the other limits.
+
+use ed25519_dalek::SigningKey;
+use remuda_broker::exchange::Exchange;
+use remuda_broker::groups::Settlement;
+use remuda_broker::signer::{random32, sign};
+use remuda_registry::instruction::{Action, RotationKeyUpdate, UpdateStream};
+use remuda_wire::chain::DeliveryClass::{Fast, Standard};
+use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrameBatch, ServerMessage};
+use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::group::GroupConfig;
+use remuda_wire::preimage::signing_key_id;
+use remuda_wire::request::{CreateGroupRequest, FastSource, RequestBody, SubscriptionSource};
+use remuda_wire::scope::LaneScope;
+use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionProof};
+use remuda_wire::{Bytes32, ProviderEpoch, Signature};
+
+use crate::cost::{create_group, lease, leases};
+use crate::peer::Peer;
+use crate::world::World;
+
+const ALICE: u8 = 2;
+const MALLORY: u8 = 3;
+/// Four fifths of 4,096.
+const SHARE: usize = 3_276;
+
+fn refusal(answer: ServerMessage) -> String {
+    let ServerMessage::Error(error) = answer else { panic!("{answer:?}") };
+    format!("{error:?}")
+}
+
+fn opening(grant: &StreamGrant) -> ClientMessage {
+    ClientMessage::OpenSession(OpenSession {
+        request_id: Bytes32::ZERO,
+        stream_id: grant.stream_id,
+        grant: grant.clone(),
+    })
+}
+
+async fn poll(exchange: &Exchange, message: ClientMessage) -> ServerMessage {
+    ServerFrameBatch::from_bytes(&exchange.answer(ClientFrame(message)).await.unwrap()).unwrap().0.remove(0).0
+}
+
+async fn challenge(exchange: &Exchange, grant: &StreamGrant) -> SessionChallenge {
+    let ServerMessage::SessionChallenge(challenge) = poll(exchange, opening(grant)).await else { panic!("refused") };
+    challenge
+}
+
+/// Whether a long-poll session opens.
+async fn complete(exchange: &Exchange, challenge: SessionChallenge, seed: u8) -> bool {
+    let SessionChallenge { context, stream_id, grant_id, session_id, challenge, request_id, .. } = challenge;
+    let (provider_epoch, signature) = (ProviderEpoch, Signature::ZERO);
+    let mut proof = SessionProof { context, stream_id, provider_epoch, grant_id, session_id, challenge, signature };
+    proof.signature = sign(&SigningKey::from_bytes(&[seed; 32]), &proof);
+    let answer = poll(exchange, ClientMessage::CompleteSession(CompleteSession { request_id, proof })).await;
+    matches!(answer, ServerMessage::SessionOpened(_))
+}
+
+/// Opens sessions until one is refused or `most` are open, and returns their number.
+async fn open_sessions(exchange: &Exchange, grant: &StreamGrant, seed: u8, most: usize) -> usize {
+    let mut count = 0;
+    while count < most && complete(exchange, challenge(exchange, grant).await, seed).await {
+        count += 1;
+    }
+    count
+}
+
+#[tokio::test(start_paused = true)]
+async fn flooding_members_lose_sessions_to_the_others_and_a_revocation_frees_all() {
+    let world = World::new();
+    let stream_id = world.create(1, Fast).await;
+    let (exchange, grant) = (world.exchange(stream_id), |seed| world.admit(stream_id, seed, &[Verb::Consume]).grant);
+    let mut oldest = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, usize::MAX).await, SHARE - 1);
+    // Beyond 656 sessions, the second member takes the first one's.
+    assert_eq!(open_sessions(&exchange, &grant(4), 4, 660).await, 660);
+    assert_eq!(exchange.usage().unwrap().sessions, SHARE + 656);
+    assert!(oldest.has_ended());
+    assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, 1).await, 0);
+    assert_eq!(open_sessions(&exchange, &grant(ALICE), ALICE, 3).await, 3);
+
+    let revocation = UpdateStream {
+        stream_id,
+        config: None,
+        admin_key: None,
+        rotation_key: RotationKeyUpdate::Keep,
+        price_quote: None,
+        bump_authorization_generation: true,
+    };
+    let mut renewed = StreamGrant { authorization_generation: 2, ..grant(MALLORY) };
+    renewed.signature = sign(&SigningKey::from_bytes(&[1; 32]), &renewed);
+    assert_eq!(world.submit(Action::UpdateStream(revocation)).await.0, 204);
+    assert_eq!(exchange.usage().unwrap().sessions, 0);
+    assert_eq!(open_sessions(&exchange, &renewed, MALLORY, 5).await, 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unanswered_challenges_keep_nobody_out() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    let (exchange, grant) = (world.exchange(id), |seed| world.admit(id, seed, &[Verb::Consume]).grant);
+    let (alices, mallorys) = (challenge(&exchange, &grant(ALICE)).await, grant(MALLORY));
+    let first = challenge(&exchange, &mallorys).await;
+    for _ in 0..4_096 {
+        challenge(&exchange, &mallorys).await;
+    }
+    assert!(complete(&exchange, alices, ALICE).await);
+    assert!(!complete(&exchange, first, MALLORY).await);
+    // A snapshot shows its writer's grant, so another member may have asked for those challenges.
+    assert_eq!(open_sessions(&exchange, &mallorys, MALLORY, 1).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_connection_and_a_session_fill_only_their_own_limits() {
+    let world = World::new();
+    let exchange = world.exchange(world.create(1, Fast).await);
+    let source = || SubscriptionSource::Fast(FastSource { scope: LaneScope::Exact(Bytes32::ZERO), after: None });
+    let mallory = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    for peer in &mut [mallory, Peer::connect(&world, &exchange, LaneScope::Any).await] {
+        for _ in 1..16 {
+            assert!(matches!(peer.send(opening(&peer.grant)).await, ServerMessage::SessionChallenge(_)));
+        }
+        assert!(refusal(peer.send(opening(&peer.grant)).await).contains("too many sessions on this connection"));
+        for _ in 0..256 {
+            peer.subscribe(source()).await;
+        }
+        let more = peer.opening(random32().unwrap(), source(), None);
+        assert!(refusal(peer.try_ask(more).await).contains("too many subscriptions"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_has_a_share_of_the_groups_and_a_deletion_returns_one() {
+    let world = World::new();
+    let stream_id = world.create(1, Standard).await;
+    let exchange = world.exchange(stream_id);
+    let mut mallory = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    let (first, groups) = (create_group(&mut mallory).await, &exchange.groups);
+    let (config, member) = (groups.row(&first).unwrap().unwrap().config, world.admit(stream_id, MALLORY, &[]).member());
+    let another = || GroupConfig { group_id: random32().unwrap(), ..config.clone() };
+    let creation = || RequestBody::CreateGroup(CreateGroupRequest { stream_id, config: another() });
+    let fill = |transaction: &remuda_store::Transaction<'_>| {
+        anyhow::Ok((1..).find(|_| groups.create(transaction, another(), member).unwrap().is_err()))
+    };
+    assert_eq!(exchange.env.write(fill).unwrap(), Some(SHARE));
+    assert!(refusal(mallory.try_ask(creation()).await).contains("share of the stream's groups"));
+    exchange.env.write(|transaction| groups.delete(transaction, &first, member)).unwrap().unwrap();
+    mallory.ask(creation()).await;
+    Peer::connect(&world, &exchange, LaneScope::Any).await.ask(creation()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_worker_pays_for_its_extensions_until_they_are_pruned() {
+    let world = World::new();
+    let id = world.create(1, Standard).await;
+    let exchange = world.exchange(id);
+    let mut alice = Peer::connect(&world, &exchange, LaneScope::Any).await;
+    let mut mallory = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    let group = create_group(&mut alice).await;
+    alice.append(group.lane_id).await;
+    let subscription = mallory.subscribe(leases(group)).await;
+    let (held, holder) = (lease(&mut mallory, subscription).await, signing_key_id(&mallory.grant.holder_signing_key));
+    drop(mallory);
+    let extension = Settlement::Extend { extend_by_ms: 1, by: world.admit(id, MALLORY, &[]).member() };
+    let flood = |transaction: &remuda_store::Transaction<'_>| loop {
+        if let Err(refusal) = exchange.groups.settle(transaction, &held, &holder, extension)? {
+            return anyhow::Ok(refusal.message);
+        }
+    };
+    assert!(exchange.env.write(flood).unwrap().starts_with("this member's share"));
+    alice.append(group.lane_id).await;
+
+    tokio::time::sleep(std::time::Duration::from_secs(15)).await;
+    assert!(exchange.usage().unwrap().bookkeeping_bytes < 10_000);
+    Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await.append(group.lane_id).await;
+}

@@ -1,0 +1,197 @@
+/** A viewer changes nothing, and no member uses up a limit of `limits.md`. `crate/provider/tests/shares.rs` has sessions and groups. */
+import type { Remuda } from "remuda";
+import { intercept } from "../support/interception.js";
+import { put, refusal, startTeam, type Team } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const CHAT = { lane: "chat" };
+const QUEUE = { lane: "jobs", group: "workers" };
+const KIB = 1 << 10;
+
+/** Repeats `action` on two devices of a user in turn. Returns how often it succeeded, and the refusal that ended it. */
+async function fill(team: Team, user: string, action: (client: Remuda) => Promise<unknown>): Promise<[number, string]> {
+  const devices = [await team.join(user), await team.join(user)];
+  for (const device of devices) await device.lanes().next();
+  for (let count = 0; ; count++) {
+    const outcome = await refusal(action(devices[count % 2]));
+    if (outcome === "accepted") continue;
+    await Promise.all(devices.map((device) => device.close()));
+    return [count, outcome];
+  }
+}
+
+async function startQueue(world: World, settings = {}) {
+  const team = await startTeam(world, { class: "standard" });
+  team.rights = { admin: { role: "admin" }, victor: { role: "viewer" } };
+  const admin = await team.join("admin");
+  await admin.createGroup({ ...QUEUE, ...settings });
+  for (const job of ["a", "b", "c"]) await put(admin, job, QUEUE.lane);
+  return { team, admin };
+}
+
+test("a viewer reads a queue, but neither leases nor changes anything", async (world) => {
+  const { team, admin } = await startQueue(world);
+  const { files } = team.node.imports;
+  await (await admin.group(QUEUE).next()).value.reject("dead");
+  const file = await files.putFile(admin, "a file", CHAT);
+  const victor = await team.join("victor");
+  const stored = async () => ({ ...(await team.admin.usage()), sessions: 0, ...(await victor.readGroup(QUEUE)) });
+  const before = await stored();
+  const { value: letter } = await victor.deadLetters(QUEUE).next();
+  expect(await refusal(victor.group(QUEUE).next())).toMatch(/^provider\/verb-denied.*ACKNOWLEDGE/);
+  for (const change of [
+    () => letter.redrive(),
+    () => victor.createGroup({ ...QUEUE, group: "mine" }),
+    () => victor.updateGroup({ ...QUEUE, maxAttempts: 1 }),
+    () => victor.deleteGroup(QUEUE),
+    () => victor.createLane(),
+    () => victor.closeLane(QUEUE.lane),
+    () => put(victor, "job", QUEUE.lane),
+    () => victor.send({ lane: QUEUE.lane, payload: "job" }),
+    () => files.putFile(victor, "a file", CHAT),
+    () => files.deleteFile(victor, file),
+  ])
+    expect(await refusal(change())).toMatch(/^(provider\/verb|client\/file)-denied/);
+  expect(await stored()).toEqual(before);
+});
+
+test("a removal returns the member's jobs at once, and leaves the other leases", async (world) => {
+  const { team, admin } = await startQueue(world, { visibilityTimeoutMs: 900_000 });
+  const jobs = admin.group(QUEUE);
+  const { value: own } = await jobs.next();
+  const taken = (await team.join("mallory")).group(QUEUE);
+  await Promise.all([taken.next(), taken.next()]);
+  const startMs = world.now;
+  await team.admin.removeMember("mallory");
+  const returned = [(await jobs.next()).value, (await jobs.next()).value];
+  const settled = await Promise.all([own, ...returned].map((job) => job.ack()));
+  expect(settled.map(({ attempt }) => attempt)).toEqual([1, 2, 2]);
+  expect(world.now - startMs).toBeLessThan(60_000);
+});
+
+for (const kind of ["fast", "standard"] as const) {
+  test(`lanes of a ${kind} stream have shares, which outlast a restart and end with a removal`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { maxLanes: 26 } });
+    const create = (user: string) => fill(team, user, (client) => client.createLane());
+    const share = expect.stringMatching(/^provider\/lane-limit-exceeded.*member's share/);
+    expect([await create("mallory"), await create("trudy")]).toEqual([
+      [20, share],
+      [4, share],
+    ]);
+    team.provider.restart();
+    expect(await create("mallory")).toEqual([0, share]);
+    await team.admin.removeMember("mallory");
+    expect(await create("alice")).toEqual([16, share]);
+    await team.admin.addMember({ user: "mallory" });
+    expect(await create("mallory")).toEqual([0, expect.stringMatching(/^provider\/lane-limit-exceeded/)]);
+  });
+
+  test(`records of a ${kind} stream have shares, which a removal frees`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retainedBytesLimit: 1_000 * KIB } });
+    await put(await team.join("alice"), "the lane exists");
+    const payload = new Uint8Array(48 * KIB);
+    const write = (user: string) =>
+      fill(team, user, (client) => client.send({ ...CHAT, payload }).then(() => world.sleep(500)));
+    const share = expect.stringMatching(/member's share.*records/);
+    expect([await write("mallory"), await write("alice")]).toEqual([
+      [16, share],
+      [3, share],
+    ]);
+    await team.admin.removeMember("mallory");
+    expect(await write("alice")).toEqual([13, share]);
+  });
+
+  test(`the append rate of a ${kind} stream has shares, and a grant's rate covers all devices`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { maxAppendBytesPerSec: 100 * KIB } });
+    team.rights.slow = { maxAppendBytesPerSec: 10 * KIB };
+    const clients = await Promise.all(["mallory", "mallory", "alice", "slow", "slow"].map((user) => team.join(user)));
+    for (const client of clients) await put(client, "");
+    const send = (client: Remuda, kib: number) => refusal(client.send({ ...CHAT, payload: new Uint8Array(kib * KIB) }));
+    await world.sleep(1_000 - (world.now % 1_000));
+    const outcomes = [];
+    for (const [index, kib] of [70, 20, 10, 6, 6].entries()) outcomes.push(await send(clients[index], kib));
+    const refused = (cause: RegExp) => expect.stringMatching(cause);
+    expect(outcomes).toEqual(["accepted", refused(/member's share/), "accepted", "accepted", refused(/grant's/)]);
+  });
+}
+
+test("a member's devices share one rate of new lanes", async (world) => {
+  const team = await startTeam(world);
+  team.rights.mallory = { maxLaneCreatesPerMin: 5 };
+  const create = () => fill(team, "mallory", (client) => client.createLane());
+  expect(await create()).toEqual([5, expect.stringMatching(/^provider\/rate-limited/)]);
+  await put(await team.join("alice"), "a new lane");
+  await world.sleep(60_000);
+  expect((await create())[0]).toBe(5);
+});
+
+test("files have shares, and a removal deletes unfinished uploads but keeps files", async (world) => {
+  const team = await startTeam(world, { config: { retainedBytesLimit: 1_000 * KIB } });
+  const [{ files }, network] = [team.node.imports, intercept(team)];
+  const upload = (user: string) => fill(team, user, (client) => files.putFile(client, new Uint8Array(48 * KIB), CHAT));
+  const mallory = await team.join("mallory");
+  const kept = await files.putFile(mallory, "kept", CHAT);
+  network.handle = async ({ route }, forward) => (/put|delete/.test(route) ? new Promise(() => {}) : forward());
+  const unfinished = refusal(files.putFile(mallory, new Uint8Array(480 * KIB), CHAT));
+  await world.eventually(async () => expect((await team.admin.usage()).fileBytes).toBeGreaterThan(480 * KIB));
+  network.handle = null;
+  await mallory.close();
+  await unfinished;
+  const share = expect.stringMatching(/^client\/file-quota.*member's share of the stream/);
+  expect([await upload("mallory"), await upload("alice")]).toEqual([
+    [6, share],
+    [3, share],
+  ]);
+  await team.admin.removeMember("mallory");
+  expect((await team.admin.usage()).fileBytes).toBeLessThan(10 * 48 * KIB);
+  expect(await upload("alice")).toEqual([13, share]);
+  expect(await (await files.getFileBlob(await team.join("alice"), kept)).text()).toBe("kept");
+});
+
+test("snapshots have shares, which a removal frees", async (world) => {
+  const team = await startTeam(world, { config: { retainedBytesLimit: 200 * KIB, retentionMs: 1_000 } });
+  let documents = 0;
+  const publish = (user: string) =>
+    fill(team, user, async (client) => {
+      const page = team.open(client, `page ${documents++}`);
+      await page.whenSynced;
+      page.doc.getMap("map").set("data", world.random.bytes(18 * KIB));
+      await page.whenArchived().finally(() => page.destroy());
+    });
+  const share = expect.stringMatching(/^client\/snapshot-refused.*member's share/);
+  expect([await publish("mallory"), await publish("alice")]).toEqual([
+    [8, share],
+    [2, share],
+  ]);
+  await team.admin.removeMember("mallory");
+  expect(await publish("alice")).toEqual([6, share]);
+});
+
+test("a member's devices share 32 peers of a lane, which a removal dismisses", async (world) => {
+  const team = await startTeam(world);
+  team.rights.victor = { role: "viewer" };
+  const { presence } = team.node.imports.presence;
+  const devices = [await team.join("victor"), await team.join("victor")];
+  const rooms = Array.from({ length: 33 }, (_, index) => presence(devices[index % 2], { ...CHAT, state: index }));
+  const errors = () => rooms.flatMap(({ error }) => error?.code ?? []);
+  await world.eventually(() => expect(errors()).toEqual(["client/presence-full"]));
+  presence(await team.join("bob"), { ...CHAT, state: "bob" });
+  const watching = presence(await team.join("alice"), CHAT);
+  await world.eventually(() => expect(watching.peers.length).toBe(33));
+  await team.admin.removeMember("victor");
+  await world.eventually(() => expect(watching.peers.map(({ state }) => state)).toEqual(["bob"]), 5_000);
+});
+
+test("a member's devices share 256 peers of a stream", async (world) => {
+  const team = await startTeam(world);
+  const { presence } = team.node.imports.presence;
+  const devices = await Promise.all(Array.from({ length: 5 }, () => team.join("mallory")));
+  const join = (_: unknown, index: number) => presence(devices[index % 5], { lane: `lane ${index}`, state: 0 });
+  const rooms = Array.from({ length: 257 }, join);
+  const errors = () => rooms.flatMap(({ error }) => error?.message ?? []);
+  await world.eventually(() => expect(errors()).toEqual([expect.stringContaining("256 peers in a stream")]));
+  presence(await team.join("bob"), { ...CHAT, state: "bob" });
+  const watching = presence(await team.join("alice"), CHAT);
+  await world.eventually(() => expect(watching.peers.length).toBe(1));
+});
