@@ -5,11 +5,12 @@ import type { Abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import { settleDeletions } from "./deleted-documents.js";
+import { admitDevice, admittedDevice } from "./devices.js";
 import { adminError, nullFor } from "./error.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "./generation.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "./grants.js";
 import { publicKeyHex } from "./keys.js";
-import { addDevice, checkUser, memberOf, requireAdmitted } from "./members.js";
+import { checkUser, memberOf, requireAdmitted } from "./members.js";
 import type { Owner } from "./owner.js";
 import { lacksRemovalPlace } from "./removal-place.js";
 import { settle } from "./revocation.js";
@@ -104,13 +105,13 @@ export class Access {
       answer.authors = await certificates.answer(state.authors, user, publicKeyHex(holderKey, "holderKey"), authorIds);
     }
     if (!keyStream || !memberKey) return answer;
-    const first = history ? 0 : registered.firstKeys?.[memberKey];
-    const dataKeys = await owner.dataKeys(stream, first === undefined ? stream.encryptionGeneration : BigInt(first));
+    const device = history ? { firstKey: 0 } : admittedDevice(memberOf(registered, user), memberKey, history);
+    const dataKeys = await owner.dataKeys(stream, BigInt(device?.firstKey ?? stream.encryptionGeneration));
     return {
       ...answer,
       keyGrant: bytesToHex(await owner.grant(keyStream, { holderKey, user, verbs: ["REPLAY"] })),
       dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
-      hasAllKeys: first !== undefined,
+      hasAllKeys: !device?.hasEarlierKeys,
     };
   }
 
@@ -122,16 +123,15 @@ export class Access {
     memberKey: string | null,
   ): Promise<StreamState> {
     const known = seen.members.find((member) => member.user === user);
-    if (known && (!memberKey || known.memberKeys.includes(memberKey)) && seen.generation !== undefined) return seen;
+    if (known && (!memberKey || admittedDevice(known, memberKey, history)) && seen.generation !== undefined)
+      return seen;
     if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
     return this.file.change((state) => {
       signal?.throwIfAborted();
       check(state, stream, user);
       account(state, stream);
       const member = memberOf(state, user);
-      if (!memberKey || member.memberKeys.includes(memberKey)) return state;
-      addDevice(state, member, memberKey);
-      if (!history) state.firstKeys = { ...state.firstKeys, [memberKey]: Number(stream.encryptionGeneration) };
+      if (memberKey) admitDevice(state, member, memberKey, history ? null : Number(stream.encryptionGeneration));
       return state;
     });
   }

@@ -1,10 +1,7 @@
 /** The member list in the owner's state. These functions change the state that they are given, and store nothing. */
 import { invalid } from "../common/arguments.js";
 import { adminError } from "./error.js";
-import type { Member, StreamState } from "./state.js";
-
-/** An older device is added again when it next asks for access. */
-const MAX_DEVICES = 16;
+import type { StoredMember, StreamState } from "./state.js";
 
 export function checkUser(user: string): string {
   if (typeof user === "string" && user && user.length <= 256) return user;
@@ -17,7 +14,7 @@ export function checkUsers(users: readonly string[], name: string): string[] {
 }
 
 /** Finds or adds a member. */
-export function memberOf(state: StreamState, user: string): Member {
+export function memberOf(state: StreamState, user: string): StoredMember {
   const known = state.members.find((it) => it.user === user);
   const member = known ?? { user: checkUser(user), memberKeys: [], isRemoved: false };
   if (!known) state.members.push(member);
@@ -31,19 +28,12 @@ export function requireAdmitted(state: StreamState, user: string): void {
   if (!member && state.isListOnly) throw adminError("admin/member-unlisted");
 }
 
-/** The device gets an envelope at each later rotation. */
-export function addDevice(state: StreamState, member: Member, memberKey: string): void {
-  if (member.memberKeys.includes(memberKey)) return;
-  member.memberKeys.push(memberKey);
-  for (const dropped of member.memberKeys.splice(0, member.memberKeys.length - MAX_DEVICES))
-    delete state.firstKeys?.[dropped];
-}
-
 export function markRemoved(state: StreamState, user: string): void {
   if (state.members.some((it) => it.user === user && !it.isRemoved))
     state.authors?.removals.push({ user, until: null });
   const member = memberOf(state, user);
-  for (const memberKey of member.memberKeys.splice(0)) delete state.firstKeys?.[memberKey];
+  member.memberKeys = [];
+  delete member.devices;
   member.isRemoved = true;
 }
 

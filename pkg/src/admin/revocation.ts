@@ -3,12 +3,14 @@
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
+import { enrolledKeys } from "./devices.js";
 import { adminError } from "./error.js";
 import { noteAdminKey } from "./facts.js";
 import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "./generation.js";
 import { publishKeys } from "./key-batches.js";
 import type { Owner } from "./owner.js";
 import { placeRemovals } from "./removal-place.js";
+import { freeShares } from "./shares.js";
 import type { Change, StreamState } from "./state.js";
 import type { Instruction, StreamRecord } from "./types.js";
 
@@ -40,10 +42,14 @@ export async function revoke(
 
 /** Finishes a revocation, if one is stored. Several processes may do so at once. */
 export async function settle(owner: Owner, change: Change): Promise<void> {
-  for (;;) {
+  for (let hasRevoked = false; ; hasRevoked = true) {
     const { stream } = await owner.read();
     const step = await change((state) => nextStep(state, stream));
-    if (!step) return placeRemovals(owner, change, stream);
+    if (!step) {
+      await placeRemovals(owner, change, stream);
+      if (hasRevoked) await freeShares(owner);
+      return;
+    }
     try {
       const instruction: Instruction = step.recipients
         ? {
@@ -115,7 +121,7 @@ function nextStep(state: StreamState, stream: StreamRecord): { recipients?: stri
     (ownKey(state, stream) <= key || (state.isDoubted && stream.encryptionGeneration <= claimedKey))
   ) {
     notePublished(state, stream);
-    return { recipients: state.members.flatMap(({ memberKeys }) => memberKeys) };
+    return { recipients: enrolledKeys(state) };
   }
   if (Math.min(Number(stream.authorizationGeneration), state.generation ?? NONE) <= authorization) return {};
   delete state.revoked;

@@ -30,9 +30,24 @@ export interface Member {
   isRemoved: boolean;
 }
 
+/** How a device gets its data keys. */
+export interface Device {
+  /** The owner has passed it to `addMember`, so each rotation encrypts the new key to it on the key stream. */
+  isEnrolled?: true;
+  /** The first key generation that the endpoint gives it, if it gets no history. */
+  firstKey?: number;
+  /** It may have keys from before `firstKey`, which only the key stream gives. */
+  hasEarlierKeys?: true;
+}
+
+export interface StoredMember extends Member {
+  /** By member key, unless there is nothing to record. Release 0.5.0 had no such field, and enrolled every device. */
+  devices?: Record<string, Device>;
+}
+
 export interface StreamState extends NameState {
   version: 1;
-  members: Member[];
+  members: StoredMember[];
   /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
   name?: string;
   /** How many instructions to create the stream were submitted and not refused. It goes when the stream is opened. */
@@ -61,7 +76,7 @@ export interface StreamState extends NameState {
   isDoubted?: true;
   /** Only users in `members` are admitted. */
   isListOnly?: true;
-  /** By member key: the first key generation of a device that gets no history. */
+  /** By member key: the `firstKey` of a device that an earlier release has admitted. */
   firstKeys?: Record<string, number>;
   migration?: {
     target: string;

@@ -15,6 +15,7 @@ import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
 import { toNumbers } from "./config.js";
 import { deleteSelected } from "./delete-stream.js";
+import { enrolDevice } from "./devices.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
 import { adminError } from "./error.js";
@@ -23,13 +24,14 @@ import { account, isClosed, requireCurrent } from "./generation.js";
 import type { GrantRequest } from "./grants.js";
 import { publishKeys } from "./key-batches.js";
 import { publicKeyHex } from "./keys.js";
-import { addDevice, checkUser, checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
+import { checkUser, checkUsers, confirmList, markRemoved, memberOf } from "./members.js";
 import type { StreamUsage } from "./operator.js";
 import { readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
 import { effectsOf, revoke, settle, submitAccounted } from "./revocation.js";
 import { configure } from "./settings.js";
 import { sharedRead } from "./shared-read.js";
+import { freeShares } from "./shares.js";
 import { requireArrived, requireInCharge, requireNotDeleted } from "./standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "./state.js";
 import type { BrokerState, Instruction } from "./types.js";
@@ -96,10 +98,15 @@ export class StreamAdmin {
 
   /** Every user who was ever admitted or removed. */
   members(options: Abortable = {}): Promise<Member[]> {
-    return abortable(options, async () => (await (await this.latest()).state.load()).members);
+    return abortable(options, async () =>
+      (await (await this.latest()).state.load()).members.map(({ devices, ...member }) => member),
+    );
   }
 
-  /** Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream. */
+  /**
+   * Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream, and every later one
+   * until the user is removed. A client of `connect(url)` needs no `memberKey`.
+   */
   addMember({
     user,
     memberKey,
@@ -111,17 +118,20 @@ export class StreamAdmin {
       const { stream } = await owner.read();
       const device = memberKey && stream.encrypted ? publicKeyHex(memberKey, "memberKey") : null;
       if (device) await owner.chain.platform.use((wasm) => wasm.checkMemberKey(device));
+      let wasRemoved = false;
       const stored = await change((state) => {
         requireInCharge(state);
         requireCurrent(state, stream);
         account(state, stream);
-        const member = Object.assign(memberOf(state, user), { isRemoved: false });
-        if (device) addDevice(state, member, device);
+        const member = memberOf(state, user);
+        [wasRemoved, member.isRemoved] = [member.isRemoved, false];
+        if (device) enrolDevice(member, device);
         return state;
       });
       // The index has its own writes, which must not wait for this task.
       await owner.directory.indexMembers({ change }, stored);
       if (device) await publishKeys(owner, stream.encryptionGeneration, [device]);
+      if (wasRemoved) await freeShares(owner);
     });
   }
 
@@ -165,7 +175,10 @@ export class StreamAdmin {
     });
   }
 
-  /** Voids every grant and rotates the data key, for instance after a user's rights were reduced. */
+  /**
+   * Voids every grant and rotates the data key, for instance after a user's rights were reduced or a device was lost.
+   * A client of the access endpoint gets the new key only once `authorize` has admitted it again.
+   */
   revokeGrants(options: Abortable = {}): Promise<void> {
     return this.#changeMembers(options, (owner, change) => revoke(owner, change, requireInCharge));
   }
