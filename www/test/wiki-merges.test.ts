@@ -24,8 +24,8 @@ class Device {
   readonly whenLoaded = Promise.resolve();
   readonly editor: Editor;
   pendingDurable = 0;
-  synced: (isSynced: boolean) => void = () => undefined;
-  on = (_name: string, listener: never): never => (this.synced = listener);
+  durable: () => void = () => undefined;
+  on = (_name: string, listener: never): never => (this.durable = listener);
 
   constructor(name: string, stored?: Y.Doc) {
     const onError = (error: unknown): never => expect.unreachable(String(error));
@@ -130,7 +130,9 @@ it("the member who removed the block offline keeps the text of an author who has
   Y.applyUpdate(ada.durableDoc, Y.encodeStateAsUpdate(ben.doc));
   await ada.receive(ben);
   ada.pendingDurable = 1;
-  ada.synced(true);
+  ada.durable();
+  ada.pendingDurable = 0;
+  ada.durable();
   expect(ada.losses).toMatchObject([{ by: "ben", text: " Agreed." }]);
   await ben.receive(ada);
   expect(ben.losses).toEqual(ada.losses);

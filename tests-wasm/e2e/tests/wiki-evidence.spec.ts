@@ -47,7 +47,6 @@ test("evidence saved after a lie has stopped is judged by file://", async ({
     await ada.write("This one is not.");
     await expect(ada.part("alarm")).toHaveAttribute("data-blame", blame);
     await provider.control("lies", { lies: [], after: 0 });
-    await look(ada.page, `alarm-${blame}`);
     await ada.part("alarm").getByRole("button", { name: "Dismiss" }).click();
     await ada.page.reload();
     await ada.connected();
@@ -55,6 +54,7 @@ test("evidence saved after a lie has stopped is judged by file://", async ({
     await ada.part("reopen-alarm").click();
     await ada.page.keyboard.press("Escape");
     await expect(ada.part("alarm")).toContainText(words);
+    await look(ada.page, `alarm-${blame}`);
     const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.part("evidence").click()]);
     const { providerKey } = await (await fetch(`${provider.url}/demo/info`)).json();
     await provider.end("SIGTERM");

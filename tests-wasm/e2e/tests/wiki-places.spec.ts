@@ -2,6 +2,7 @@
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
+import { WIKI } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
 test.describe.configure({ timeout: 240_000 });
@@ -66,43 +67,39 @@ test("text that was saved is kept when a member who was offline removes its bloc
   await ben.page.goto("about:blank");
   await ada.context.setOffline(false);
   await ada.verified();
-  await ada.menu("history");
-  await expect(ada.part("version-preview")).toContainText("A merge removed this text: Agreed.");
+  await expect(async () => {
+    await ada.closeDialogs();
+    await ada.menu("history");
+    await expect(ada.part("version-preview")).toContainText("A merge removed this text: Agreed.", { timeout: 1_000 });
+  }).toPass({ timeout: 60_000 });
   await ben.page.goto(address);
   await expect(ben.part("displaced")).toContainText("Agreed.");
 });
 
-test("a page whose text has not been sent says so, and a new page can be written offline", async ({ team }) => {
-  const ada = await team.join("Ada", team.ownerLink);
-  await ada.addPage("Rules", "Be kind.");
-  await ada.verified();
-  const ben = await team.join("Ben", await ada.invite());
-  await ben.sees("Be kind.");
-  await expect(ben.page.locator("body")).toHaveAttribute("data-offline", "ready");
-  await ben.context.setOffline(true);
-  await ben.addPage("Offline");
+test("a page whose text has not been sent says so, and a new page can be written offline", async ({
+  join,
+  provide,
+}) => {
+  // The tree names a new page, but the stream has no lane for its text.
+  const provider = await provide({ ...WIKI, more: ["--encrypted", "--max-lanes", "512"] });
+  const [ada, ben] = [await join(provider, "Ada"), await join(provider, "Ben")];
+  await ada.addPage("Late", "Not sent.");
+  await ben.part("tree").getByText("Late").click();
   await ben.page.reload();
-  await expect(ben.editor).toHaveAttribute("contenteditable", "true");
-  await ben.context.setOffline(false);
-  await ben.connected();
-
-  // The provider creates 256 lanes a minute, so the last pages wait on Ada's device.
-  const page = (n: number) => ({ name: `Page ${n}.md`, mimeType: "text/markdown", buffer: Buffer.from("Text.") });
-  await ada.part("more").click();
-  await ada.choose(
-    ada.part("import"),
-    Array.from({ length: 300 }, (_, n) => page(n)),
-  );
-  const last = ben.part("tree").getByText("Page 299");
-  await expect(last).toBeAttached({ timeout: 120_000 });
-  await ada.context.setOffline(true);
-  await last.click();
-  await expect(ben.part("note")).toContainText("has not sent the text yet", { timeout: 60_000 });
+  await expect(ben.part("note")).toContainText("has not sent the text yet");
   await expect(ben.part("badge")).toHaveText("Waiting");
   await expect(ben.editor).toBeHidden();
   await look(ben.page, "waiting");
   await ben.part("write-anyway").click();
   await expect(ben.editor).toBeFocused();
+
+  await expect(ben.page.locator("body")).toHaveAttribute("data-offline", "ready");
+  await ben.context.setOffline(true);
+  await ben.addPage("Offline");
+  await expect(ben.part("badge")).toHaveText("Offline, saved here");
+  await ben.page.reload();
+  await expect(ben.part("title")).toHaveValue("Offline");
+  await expect(ben.editor).toHaveAttribute("contenteditable", "true");
 });
 
 test("a reader returns to their place, finds comments and can focus code", async ({ team }) => {

@@ -1,4 +1,5 @@
 /** Stores displaced text in the history of its page. */
+import type { JSONContent } from "@tiptap/core";
 import type { RemudaProvider } from "remuda/yjs";
 import type * as Y from "yjs";
 import { History } from "../history/versions.js";
@@ -39,9 +40,16 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
       for (const [lane, field] of fields) keepField(lane ? keeper.page(lane) : provider, field).catch(keeper.onError);
     });
   });
-  // A block that was deleted offline may have got text meanwhile, from a member who has left.
-  provider.on("sync", (isSynced) => {
-    if (!isSynced || provider.pendingDurable === 0 || !hasUnsavedRemovals(doc, provider.durableDoc)) return;
-    for (const text of displacedText(provider.durableDoc, doc)) keep(doc, provider.durableDoc, text);
+  // While a block's deletion is on its way, the saved page can get text in that block, from a member who then leaves.
+  let doomed: { content: JSONContent; texts: Displaced[] } | null = null;
+  provider.on("durable", () => {
+    if (provider.pendingDurable > 0 && hasUnsavedRemovals(doc, provider.durableDoc)) {
+      const texts = displacedText(provider.durableDoc, doc);
+      if (texts.length > 0) doomed = { content: contentOf(provider.durableDoc), texts };
+    } else if (doomed) {
+      const { content, texts } = doomed;
+      doomed = null;
+      if (doc.store.clients.size > 0) for (const text of texts) new History(doc).saveDisplaced(content, text);
+    }
   });
 }
