@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import * as Y from "yjs";
 import { tableRecords } from "../src/admin/copy-authors.js";
 import { deriveSecret, signingKey } from "../src/admin/keys.js";
+import { encodeRights } from "../src/admin/write-rights.js";
 import { DocumentChecks } from "../src/authors/documents.js";
 import {
   certificateId,
@@ -15,11 +16,14 @@ import { Signer } from "../src/authors/signer.js";
 import { Verifier } from "../src/authors/verifier.js";
 import { RemudaError } from "../src/common/error.js";
 import { bytesToHex, hexToBytes } from "../src/common/hex.js";
+import { datedId } from "../src/common/message-id.js";
+import { placeKey } from "../src/common/place.js";
 import { readTable, tableEntry } from "../src/documents/author-table.js";
 import { pack } from "../src/documents/content.js";
 import { encode, split, UPDATE } from "../src/documents/message.js";
 import { Replica } from "../src/yjs/replica.js";
 import file from "./vectors/authors.json" with { type: "json" };
+import rights from "./vectors/authors-rights.json" with { type: "json" };
 
 const { streamId, lane, messageId, authority } = file;
 
@@ -45,7 +49,7 @@ function reader(certificates = file.certificates) {
   const remuda = {
     session: { streamId },
     port: { call: send },
-    status: { connection: "waiting" },
+    status: { connection: "waiting", clockOffsetMs: 0 },
     report: ({ code }) => reported.push(code),
   };
   const current = { authority, isStrict: true, revision: 1, certificates: [] };
@@ -64,8 +68,12 @@ const subjectOf = ({ payload, place, isSnapshot }) => ({
   ...{ lane, place, carrier: isSnapshot ? "snapshot" : "record", payload: hexToBytes(payload) },
   messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
 });
-const signerOf = async ({ remuda }) =>
-  new Signer(remuda, { key: await signingKey(file.signerSeed), certificateId: async () => file.certificates[0].id });
+const signerOf = async ({ remuda, verifier }) =>
+  new Signer(remuda, verifier.source, {
+    key: await signingKey(file.signerSeed),
+    certificateId: async () => file.certificates[0].id,
+    stamp: async () => null,
+  });
 
 test.each(file.vectors)("$name", async (vector) => {
   const [{ payload, author, authorship }] = await reader().verifier.check([subjectOf(vector)]);
@@ -82,6 +90,31 @@ test("the owner's certificates and a member's payloads have the bytes of the vec
   const signed = (await signerOf(reader())).record(record, async ({ payload }) => bytesToHex(payload));
   record.payload.fill(0);
   expect(await signed).toBe(file.vectors[0].payload);
+});
+
+test("a date, a stamp and rights have the bytes of their vectors", async () => {
+  const vector = (name: string) => rights.vectors.find((it) => it.name === name);
+  const own = reader();
+  own.current.format = 2;
+  const signer = await signerOf(own);
+  const [dated, payload] = [vector("a date in the payload"), new TextEncoder().encode("hello")];
+  const sign = (more) => signer.record({ lane, payload, ...more }, async (signed) => bytesToHex(signed.payload));
+  expect(await sign({ messageId, signedAtMs: BigInt(dated.signedAtMs) })).toBe(dated.payload);
+  const inId = vector("a date in the message id");
+  expect(datedId(inId.signedAtMs).slice(36)).toBe(inId.messageId.slice(36));
+  expect(await sign({ messageId: inId.messageId })).toBe(inId.payload);
+
+  const stamped = vector("a stamped snapshot of a former editor");
+  signer.identity.stamp = async () => stamped.payload.slice(-128);
+  const snapshot = await signer.snapshot(lane, hexToBytes(stamped.receipt), pack([[new Uint8Array(3), 0]]));
+  expect(bytesToHex(snapshot)).toBe(stamped.payload);
+
+  const spans = [
+    { lanes: "all", after: "", generation: 1 },
+    { lanes: "all", after: placeKey(1, 6), generation: 2 },
+  ];
+  const state = { revocations: [{ generation: 2, place: placeKey(1, 3) }] };
+  expect(encodeRights({ spans, needsStamps: true }, state)).toBe(vector("the first place after a promotion").rights);
 });
 
 test("a certificate is fetched once, and again after a removal", async () => {
@@ -166,7 +199,7 @@ test("a snapshot's authors are the word of its verified publisher", async () => 
     replica.hydrate((await own.documents.snapshot(lane, { content, end })).content, end);
     return replica.attribution.authorOf(1, 0);
   };
-  const signed = await (await signerOf(own)).snapshot(lane, content);
+  const signed = await (await signerOf(own)).snapshot(lane, new Uint8Array(), content);
   expect(await authorIn(signed)).toEqual({ user: "ada", vouchedBy: ["bob", "Zoë"] });
   await expect(authorIn(content)).rejects.toMatchObject({ code: "client/author-rejected" });
   own.current.isStrict = false;

@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_verify::authors::{
-    point_after, signed_payload, AuthorVerifier, Binding, Carrier, Certificate, CertificateId, Envelope, Subject,
-    OWNER_ID,
+    point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, CertificateId, Envelope,
+    Subject, OWNER_ID,
 };
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Signature};
@@ -51,14 +51,25 @@ impl Authors {
         let envelopes = records(items.iter().map(|(item, _)| item))
             .filter_map(|record| Envelope::parse(record.payload.as_ref().ok()?));
         self.fetch(envelopes.map(|envelope| envelope.certificate_id).collect()).await?;
+        let mut rechecked = BTreeSet::new();
         for (item, verdict) in items {
             let Item::Record(record) = item else { continue };
             let Ok(payload) = &mut record.payload else { continue };
             let binding = Binding { lane_id: record.header.lane_id, message_id: record.header.client_message_id };
             let end = StreamPoint::before(record.id).next();
-            let authorship =
-                self.verifier.borrow_mut().judge(&Subject { binding, carrier: Carrier::Record, end, payload });
+            let subject = Subject { binding, carrier: Carrier::Record, end, payload };
+            let mut authorship = self.verifier.borrow_mut().judge(&subject);
             if let Some(envelope) = Envelope::parse(payload) {
+                // The signer may have gained the right since its certificate was fetched.
+                if authorship == Authorship::Removed && rechecked.insert(envelope.certificate_id) {
+                    self.fetched.borrow_mut().1.remove(&envelope.certificate_id);
+                    self.fetch(BTreeSet::from([envelope.certificate_id])).await?;
+                    authorship = self.verifier.borrow_mut().judge(&subject);
+                }
+                if matches!(authorship, Authorship::User(_) | Authorship::Owner) {
+                    let header = &mut record.header;
+                    header.created_at_ms = envelope.signed_at_ms(&binding.message_id).unwrap_or(header.created_at_ms);
+                }
                 *payload = envelope.content.to_vec();
             }
             *verdict = Some(authorship);
@@ -75,6 +86,16 @@ impl Authors {
         }
     }
 
+    fn admit(&self, given: &Value) -> Result<CertificateId, Failure> {
+        let (certificate, mut verifier) = (certificate(given)?, self.verifier.borrow_mut());
+        let id = certificate.id(&self.stream_id);
+        verifier.admit(vec![certificate]).map_err(|_| invalid_certificate())?;
+        if let Some(rights) = given["rights"].as_str() {
+            verifier.restrict(&id, hex::decode(rights).map_err(|_| invalid("rights"))?);
+        }
+        Ok(id)
+    }
+
     async fn fetch(&self, mut ids: BTreeSet<CertificateId>) -> Result<(), Failure> {
         let revision = self.source.authors()["revision"].as_u64().ok_or_else(|| invalid("revision"))?;
         {
@@ -87,9 +108,7 @@ impl Authors {
         for asked in Vec::from_iter(ids).chunks(MAX_LOOKUP) {
             let answer = self.source.fetch_patiently(asked).await?;
             let found = answer["authors"]["certificates"].as_array().ok_or_else(|| invalid("authors"))?;
-            let found: Vec<_> = found.iter().map(certificate).collect::<Result<_, _>>()?;
-            let ids: Vec<_> = found.iter().map(|certificate| certificate.id(&self.stream_id)).collect();
-            self.verifier.borrow_mut().admit(found).map_err(|_| invalid_certificate())?;
+            let ids: Vec<_> = found.iter().map(|given| self.admit(given)).collect::<Result<_, _>>()?;
             let mut fetched = self.fetched.borrow_mut();
             if fetched.0 == revision {
                 fetched.1.extend(ids);

@@ -222,14 +222,14 @@ impl Remuda {
     async fn enqueue(&self, lane_id: Bytes32, payload: Vec<u8>, order: AppendOrder) -> Result<Ticket, Failure> {
         let progress = &self.0.progress;
         progress.borrow().ended.clone().map_or(Ok(()), Err)?;
-        let client_message_id = Bytes32(random()?);
+        let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
+        let client_message_id = remuda_verify::authors::dated_id(client_created_at_ms, Bytes32(random()?));
         #[cfg(feature = "access")]
         let payload = match self.0.authors.get() {
             Some(authors) => authors.sign(lane_id, client_message_id, &payload)?,
             None => payload,
         };
         let payload = Bytes::new(payload).map_err(|_| Failure::argument("The payload exceeds 1 MiB. Split it."))?;
-        let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
         let (sender, outcome) = oneshot::channel();
         progress.borrow_mut().tickets.insert(client_message_id, sender);
         let append = Append { lane_id, client_message_id, client_created_at_ms, expires_at_ms: 0, payload };

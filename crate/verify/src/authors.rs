@@ -21,6 +21,12 @@ pub const OWNER_ID: CertificateId = [0; 16];
 const SIGNS_CONTENT: [u8; 3] = [0xa7, 0x52, 1];
 /// The start of a payload whose signature covers the digest of its content.
 const SIGNS_DIGEST: [u8; 3] = [0xa7, 0x44, 1];
+/// The start of a payload that has a date before its content. The signature covers the date and the content's digest.
+const SIGNS_DATE: [u8; 3] = [0xa7, 0x44, 2];
+/// Precedes the last six bytes of a message id if they are a date.
+const DATED_ID: [u8; 8] = *b"remuda\x02\0";
+/// The start of a stamp, which is an entry of a snapshot: its length, the time zero and its kind.
+const STAMP: [u8; 13] = [0, 0, 0, 65, 0, 0, 0, 0, 0, 0, 0, 0, 252];
 /// Writers sign content up to this size directly, so that readers of release 0.3.0 can check it.
 const MAX_DIRECTLY_SIGNED_BYTES: usize = 60 << 10;
 
@@ -72,6 +78,55 @@ pub fn point_after(place: &str) -> Option<StreamPoint> {
     Some(StreamPoint { broker_epoch: number(epoch)?, next_sequence: number(sequence)? }.next())
 }
 
+/// A message id that carries a date, so that the record's signature covers the date. It has the first 18 bytes of `random`.
+pub fn dated_id(at_ms: u64, random: Bytes32) -> Bytes32 {
+    let mut id = random;
+    let end = DATED_ID.into_iter().chain(at_ms.to_be_bytes().into_iter().skip(2));
+    id.0.iter_mut().skip(18).zip(end).for_each(|(to, from)| *to = from);
+    id
+}
+
+/// The lanes that a certificate's key may write, by stretch of the stream. `spec/AUTHORS.md` has the encoding.
+#[derive(Clone, Copy, Debug)]
+struct Rights<'a>(&'a [u8]);
+
+impl Rights<'_> {
+    /// Whether a span has the lane, starts before `start` and lasts through `end`. A malformed span allows nothing.
+    fn allow(self, lane_id: &Bytes32, start: u128, end: u128) -> bool {
+        let mut rest = self.0.get(16..).unwrap_or_default();
+        while let Some((after, until, lanes)) = take_span(&mut rest) {
+            let has_lane = lanes.is_empty() || lanes.chunks(16).any(|lane| lane_id.0.starts_with(lane));
+            if has_lane && after < start && end <= until {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Anybody can sign for an old checkpoint later. A snapshot without a stamp therefore needs a right that has not ended.
+    fn place_of_unstamped(self, checkpoint: u128) -> u128 {
+        let exempt_through = self.0.first_chunk().map_or(0, |point| u128::from_be_bytes(*point));
+        if checkpoint <= exempt_through {
+            checkpoint
+        } else {
+            u128::MAX
+        }
+    }
+}
+
+fn take_span<'a>(bytes: &mut &'a [u8]) -> Option<(u128, u128, &'a [u8])> {
+    let (after, rest) = bytes.split_first_chunk()?;
+    let (until, rest) = rest.split_first_chunk()?;
+    let (count, rest) = rest.split_first_chunk()?;
+    let (lanes, rest) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*count)).ok()?.checked_mul(16)?)?;
+    *bytes = rest;
+    Some((u128::from_be_bytes(*after), u128::from_be_bytes(*until), lanes))
+}
+
+fn number(point: StreamPoint) -> u128 {
+    u128::from(point.broker_epoch) << 64 | u128::from(point.next_sequence)
+}
+
 /// The lane and the message id that a signature covers. A snapshot's message id is zero.
 #[derive(Clone, Copy, Debug)]
 pub struct Binding {
@@ -89,6 +144,8 @@ pub struct Envelope<'a> {
     /// The certificate that it claims.
     pub certificate_id: CertificateId,
     signature: Signature,
+    /// Empty unless the magic is [`SIGNS_DATE`].
+    date: &'a [u8],
     /// The application's payload.
     pub content: &'a [u8],
 }
@@ -99,18 +156,27 @@ impl<'a> Envelope<'a> {
         let (&magic, rest) = payload.split_first_chunk()?;
         let (&kind, rest) = rest.split_first()?;
         let (&certificate_id, rest) = rest.split_first_chunk()?;
-        let (&signature, content) = rest.split_first_chunk()?;
-        let envelope = Self { magic, kind, certificate_id, signature: Signature(signature), content };
-        matches!(magic, SIGNS_CONTENT | SIGNS_DIGEST).then_some(envelope)
+        let (&signature, rest) = rest.split_first_chunk()?;
+        let (date, content) = rest.split_at_checked(if magic == SIGNS_DATE { 6 } else { 0 })?;
+        let envelope = Self { magic, kind, certificate_id, signature: Signature(signature), date, content };
+        matches!(magic, SIGNS_CONTENT | SIGNS_DIGEST | SIGNS_DATE).then_some(envelope)
+    }
+
+    /// The date that the signature covers, in milliseconds since 1970. A reader shows it in place of the header's.
+    pub fn signed_at_ms(&self, message_id: &Bytes32) -> Option<u64> {
+        let date = if self.date.is_empty() { message_id.0.get(18..)?.strip_prefix(&DATED_ID)? } else { self.date };
+        Some(date.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
     }
 
     fn message(&self, stream_id: &Bytes32, Binding { lane_id, message_id }: &Binding) -> Vec<u8> {
-        let digest = (self.magic == SIGNS_DIGEST).then(|| Sha256::digest(self.content));
+        let digest = (self.magic != SIGNS_CONTENT).then(|| Sha256::digest(self.content));
         let (domain, signed) = match &digest {
+            Some(digest) if self.magic == SIGNS_DATE => (&b"remuda/authored-digest/v2\n"[..], &digest[..]),
             Some(digest) => (&b"remuda/authored-digest/v1\n"[..], &digest[..]),
             None => (&b"remuda/authored-payload/v1\n"[..], self.content),
         };
-        [domain, &stream_id.0[..], &lane_id.0, &message_id.0, &self.certificate_id, &[self.kind], signed].concat()
+        [domain, &stream_id.0[..], &lane_id.0, &message_id.0, &self.certificate_id, &[self.kind], self.date, signed]
+            .concat()
     }
 }
 
@@ -123,7 +189,7 @@ pub fn signed_payload(
     sign: impl FnOnce(&[u8]) -> Signature,
 ) -> Vec<u8> {
     let magic = if content.len() > MAX_DIRECTLY_SIGNED_BYTES { SIGNS_DIGEST } else { SIGNS_CONTENT };
-    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature: Signature::ZERO, content };
+    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature: Signature::ZERO, date: &[], content };
     let signature = sign(&unsigned.message(stream_id, binding));
     [&magic[..], &[RECORD], &certificate_id, &signature.0, content].concat()
 }
@@ -143,7 +209,7 @@ pub enum Authorship {
     Forged,
     /// The same signed record was seen at another place.
     Repeated,
-    /// It lies after its signer's removal.
+    /// Its signer could not write this lane at this place: after a removal or a downgrade, or never.
     Removed,
     /// Its certificate was not admitted.
     UnknownKey,
@@ -204,7 +270,8 @@ pub struct Subject<'a> {
 pub struct AuthorVerifier {
     stream_id: Bytes32,
     authority: Bytes32,
-    certificates: SortedMap<CertificateId, Certificate>,
+    /// Each with its rights. A certificate without any is not restricted.
+    certificates: SortedMap<CertificateId, (Certificate, Option<Vec<u8>>)>,
     /// The first place of each signature, by its first bytes: the recent ones, and those before them.
     seen: [SortedMap<[u8; 16], StreamPoint>; 2],
 }
@@ -225,18 +292,30 @@ impl AuthorVerifier {
         }
         for certificate in certificates {
             let id = certificate.id(&self.stream_id);
-            if let Some(known) = self.certificates.get_mut(&id) {
+            if let Some((known, _)) = self.certificates.get_mut(&id) {
                 known.until = known.until.or(certificate.until);
             } else {
                 verify_signature(&self.authority, &certificate.statement(&self.stream_id), &certificate.signature)?;
-                self.certificates.insert(id, certificate);
+                self.certificates.insert(id, (certificate, None));
             }
         }
         Ok(())
     }
 
-    /// Applies the table of verdicts in `spec/AUTHORS.md`.
+    /// Sets the rights of an admitted certificate, as the access endpoint has encoded them.
+    pub fn restrict(&mut self, id: &CertificateId, rights: Vec<u8>) {
+        if let Some((_, known)) = self.certificates.get_mut(id) {
+            *known = Some(rights);
+        }
+    }
+
+    /// Applies the table of verdicts in `spec/AUTHORS.md`. A snapshot with a stamp needs [`Self::judge_anchored`].
     pub fn judge(&mut self, subject: &Subject<'_>) -> Authorship {
+        self.judge_anchored(subject, &[])
+    }
+
+    /// As [`Self::judge`]. For a snapshot, `receipt` is the encoding of its checkpoint.
+    pub fn judge_anchored(&mut self, subject: &Subject<'_>, receipt: &[u8]) -> Authorship {
         let Some(envelope) = Envelope::parse(subject.payload) else { return Authorship::Unsigned };
         let is_legal = match subject.carrier {
             Carrier::Snapshot => envelope.kind == SNAPSHOT,
@@ -245,7 +324,8 @@ impl AuthorVerifier {
         if !is_legal {
             return Authorship::Forged;
         }
-        let certificate = self.certificates.get(&envelope.certificate_id);
+        let known = self.certificates.get(&envelope.certificate_id);
+        let certificate = known.map(|(certificate, _)| certificate);
         if certificate.is_none() && envelope.certificate_id != OWNER_ID {
             return Authorship::UnknownKey;
         }
@@ -253,7 +333,22 @@ impl AuthorVerifier {
         if verify_signature(key, &envelope.message(&self.stream_id, &subject.binding), &envelope.signature).is_err() {
             return Authorship::Forged;
         }
-        if certificate.and_then(|it| it.until).is_some_and(|until| subject.end > until) {
+        let (lane_id, place) = (&subject.binding.lane_id, number(subject.end));
+        let rights = known.and_then(|(_, rights)| rights.as_deref()).map(Rights);
+        let (place, may_write) = if subject.carrier == Carrier::Snapshot {
+            match self.is_stamped(&envelope, lane_id, receipt) {
+                Some(false) => return Authorship::Forged,
+                Some(true) => (place, true),
+                None => {
+                    let place = rights.map_or(place, |it| it.place_of_unstamped(place));
+                    // A snapshot is published after its checkpoint, so the right may start after that.
+                    (place, rights.is_none_or(|it| it.allow(lane_id, u128::MAX, place)))
+                }
+            }
+        } else {
+            (place, rights.is_none_or(|it| it.allow(lane_id, place, place)))
+        };
+        if !may_write || certificate.and_then(|it| it.until).is_some_and(|until| place > number(until)) {
             return Authorship::Removed;
         }
         if envelope.kind == RELAYED {
@@ -276,6 +371,15 @@ impl AuthorVerifier {
         if let Some(envelope) = Envelope::parse(payload) {
             self.see(&envelope, end);
         }
+    }
+
+    /// Whether the authority has stamped this snapshot for its signer, lane and checkpoint. `None` if it has no stamp.
+    fn is_stamped(&self, envelope: &Envelope<'_>, lane_id: &Bytes32, receipt: &[u8]) -> Option<bool> {
+        let (rest, &stamp) = envelope.content.split_last_chunk()?;
+        let digest = Sha256::digest([&Sha256::digest(rest.strip_suffix(&STAMP)?)[..], receipt].concat());
+        let domain = &b"remuda/snapshot-stamp/v1\n"[..];
+        let message = [domain, &self.stream_id.0, &lane_id.0, &envelope.certificate_id, &digest[..]].concat();
+        Some(verify_signature(&self.authority, &message, &Signature(stamp)).is_ok())
     }
 
     fn first_seen(&self, envelope: &Envelope<'_>) -> Option<StreamPoint> {

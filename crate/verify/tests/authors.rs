@@ -2,7 +2,7 @@
 
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_verify::authors::{
-    point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Subject,
+    dated_id, point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Envelope, Subject,
 };
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Canonical, Signature};
@@ -58,6 +58,35 @@ fn each_vector_gets_its_verdict() {
         let verdict = verifier(&file).judge(&subject);
         let expected = (vector["authorship"].as_str().unwrap(), vector["author"].as_str());
         assert_eq!((verdict.name(), verdict.author()), expected, "{}", vector["name"]);
+    }
+}
+
+#[test]
+fn rights_dates_and_stamps_decide_as_in_their_vectors() {
+    let file = file();
+    let rights: Value = serde_json::from_str(include_str!("../../../pkg/test/vectors/authors-rights.json")).unwrap();
+    for vector in rights["vectors"].as_array().unwrap() {
+        let (mut verifier, payload) = (verifier(&file), bytes(&vector["payload"]));
+        let until = vector["until"].as_str().and_then(point_after);
+        let signer = Certificate { until, ..certificate(&file["certificates"][0]) };
+        verifier.restrict(&signer.id(&id(&file["streamId"])), bytes(&vector["rights"]));
+        verifier.admit(vec![signer]).unwrap();
+        let mut subject = record(&file, &payload, 0);
+        subject.end = point_after(vector["place"].as_str().unwrap()).unwrap();
+        subject.binding.message_id = id(vector.get("messageId").unwrap_or(&file["messageId"]));
+        let receipt = vector.get("receipt").map(bytes);
+        if receipt.is_some() {
+            (subject.carrier, subject.binding.message_id) = (Carrier::Snapshot, Bytes32::ZERO);
+        }
+        let verdict = verifier.judge_anchored(&subject, &receipt.unwrap_or_default());
+        assert_eq!(verdict.name(), vector["authorship"], "{}", vector["name"]);
+        if verdict.author().is_some() {
+            let date = Envelope::parse(&payload).unwrap().signed_at_ms(&subject.binding.message_id);
+            assert_eq!(date, vector["signedAtMs"].as_u64(), "{}", vector["name"]);
+            if let Some(expected) = vector.get("messageId") {
+                assert_eq!(dated_id(date.unwrap(), id(&file["messageId"])), id(expected));
+            }
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 /** Verified authors for a client of an access endpoint. `connect(url)` loads it only for a stream with `authors`. */
 
 import type { CertificateSource } from "../authors/directory.js";
-import { certificateId } from "../authors/format.js";
+import { certificateId, STAMP_REQUEST } from "../authors/format.js";
 import { AuthorLayer } from "../authors/layer.js";
 import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -23,7 +23,7 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
   const own = (): AuthorCertificate => latest.certificates[0] as AuthorCertificate;
   const adopt = (answer: AccessAnswer | null | undefined): void => {
     const authors = answer?.streamId === streamId && answer.authors;
-    if (authors && authors.revision > latest.revision && authors.certificates[0]?.key === own().key) latest = authors;
+    if (authors && authors.revision >= latest.revision && authors.certificates[0]?.key === own().key) latest = authors;
   };
   const certificates = remuda.session.table("author");
   const source: CertificateSource = {
@@ -51,6 +51,13 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
       const id = ids.get(certificate) ?? (await certificateId(streamId, certificate));
       ids.set(certificate, id);
       return id;
+    },
+    async stamp(lane, digest) {
+      if (!(await source.current()).format) return null;
+      const answer = await source.fetch?.((STAMP_REQUEST + lane + digest).match(/.{32}/g) as string[]);
+      if (answer?.stamp && answer.certificates[0]?.signature === own().signature) return answer.stamp;
+      const cause = "the access endpoint gave no stamp; it must let this user write the lane, and pass on `authorIds`";
+      throw RemudaError.client("client/snapshot-refused", cause);
     },
   });
 }

@@ -102,7 +102,8 @@ export class Access {
     await owner.directory.indexMembers(this.file, registered);
     if (state.authors) {
       const certificates = await owner.certificates();
-      answer.authors = await certificates.answer(state.authors, user, publicKeyHex(holderKey, "holderKey"), authorIds);
+      const caller = { user, key: publicKeyHex(holderKey, "holderKey"), grant: answer.grant, stream };
+      answer.authors = await certificates.answer(state.authors, caller, authorIds);
     }
     if (!keyStream || !memberKey) return answer;
     const device = history ? { firstKey: 0 } : admittedDevice(memberOf(registered, user), memberKey, history);

@@ -7,6 +7,12 @@ import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { nullFor } from "./error.js";
 import type { Owner } from "./owner.js";
+import type { WriteRights } from "./write-rights.js";
+
+/** An earlier release stored no `rights`. */
+export interface StoredCertificate extends Statement {
+  rights?: WriteRights;
+}
 
 const IV_BYTES = 12;
 /** Hides the length of the user's id. */
@@ -17,24 +23,25 @@ const nullIfUnavailable = nullFor("admin/refused", "admin/operator-token");
 export class CertificateCopies {
   constructor(private readonly owner: Owner) {}
 
-  async store(id: string, statement: Statement): Promise<void> {
-    const [text, iv] = [JSON.stringify(statement), crypto.getRandomValues(new Uint8Array(IV_BYTES))];
+  async store(id: string, certificate: StoredCertificate): Promise<void> {
+    const [text, iv] = [JSON.stringify(certificate), crypto.getRandomValues(new Uint8Array(IV_BYTES))];
     const padded = new TextEncoder().encode(text.padEnd(Math.ceil(text.length / PADDING) * PADDING));
     const sealed = await crypto.subtle.encrypt(algorithm(id, iv), await this.#key(), padded);
     await this.#exchange({ put: { [id]: bytesToHex(concatenate([iv, new Uint8Array(sealed)])) } });
   }
 
-  /** A copy that does not decrypt counts as missing. */
-  async find(ids: readonly string[]): Promise<Statement[]> {
+  /** One result for each id. It is null if the copy is missing or does not decrypt. */
+  async find(ids: readonly string[]): Promise<(StoredCertificate | null)[]> {
     if (ids.length === 0) return [];
     const [copies, key] = await Promise.all([this.#exchange({ get: ids }), this.#key()]);
-    const open = async (id: string): Promise<Statement> => {
-      const bytes = hexToBytes(String(copies?.[id]));
+    const open = async (id: string): Promise<StoredCertificate | null> => {
+      if (!copies?.[id]) return null;
+      const bytes = hexToBytes(String(copies[id]));
       const text = await crypto.subtle.decrypt(algorithm(id, bytes.slice(0, IV_BYTES)), key, bytes.slice(IV_BYTES));
       return JSON.parse(new TextDecoder().decode(text));
     };
-    const results = await Promise.allSettled(ids.filter((id) => copies?.[id]).map(open));
-    return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+    const results = await Promise.allSettled(ids.map(open));
+    return results.map((result) => (result.status === "fulfilled" ? result.value : null));
   }
 
   async #exchange(request: object): Promise<Record<string, unknown> | null> {

@@ -8,11 +8,12 @@ import type { AppendRecord } from "../cbqs/types.js";
 import { readTable, tableEntry } from "../documents/author-table.js";
 import { type Entry, PART_BYTES } from "../documents/message.js";
 
-export type Copy = Pick<AppendRecord, "signAs" | "messageId"> & { payload: Uint8Array };
+export type Copy = Pick<AppendRecord, "signAs" | "signedAtMs" | "messageId"> & { payload: Uint8Array };
 
 /** A signature holds for one stream, so the owner signs the copy for the author whom it has verified. */
-export function signatureOf({ author = null, authorship }: AuthorFields): Pick<AppendRecord, "signAs"> {
-  return authorship === "owner" ? {} : { signAs: author };
+export function signatureOf({ author = null, authorship, ...record }: AuthorFields): Omit<Copy, "payload"> {
+  const signedAtMs = record.signedAtMs ?? null;
+  return authorship === "owner" ? { signedAtMs } : { signAs: author, signedAtMs };
 }
 
 /** A fast lane's history is not checked for repeats, so only the first record of each author and message id keeps its name. */
@@ -28,9 +29,9 @@ export function copiesOf(entries: Entry[]): Copy[] {
 }
 
 /** Splits a document's table of authors into records of about `maxBytes` at most. */
-export function tableRecords(payload: Uint8Array, maxBytes = PART_BYTES): { payload: Uint8Array }[] {
+export function tableRecords(payload: Uint8Array, maxBytes = PART_BYTES): Copy[] {
   const { vouchers = [], claims = [] } = readTable(payload) ?? {};
-  if (payload.length <= maxBytes || claims.length < 2) return [{ payload }];
+  if (payload.length <= maxBytes || claims.length < 2) return [{ payload, signedAtMs: null }];
   const halves = [claims.slice(0, claims.length >> 1), claims.slice(claims.length >> 1)];
   return halves.flatMap((half) => tableRecords(tableEntry({ vouchers, claims: half })[0], maxBytes));
 }

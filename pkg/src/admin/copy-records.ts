@@ -2,6 +2,7 @@
 import { substituteId } from "../access/place-map.js";
 import { placeBefore, placeOf } from "../access/stored-items.js";
 import { mayApply } from "../authors/documents.js";
+import { REFUSED_AUTHORSHIPS } from "../cbqs/message.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { storeClient } from "../cbqs/store/client.js";
 import type { AppendRecord, GapItem } from "../cbqs/types.js";
@@ -200,6 +201,8 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     requireChecked(store, item);
     // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
     if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
+    // Readers skip these records, and would show a relayed copy.
+    if (REFUSED_AUTHORSHIPS.includes(item.authorship)) continue;
     if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
     if (!item.payload) continue;
     const parts = (await copy.splitter?.records(item.lane, item as Readable)) ?? [item as Readable];

@@ -60,7 +60,7 @@ export async function create(
         config: settingsOf({ deliveryClass }, options.config),
         atMs: background.startedAtMs ?? Date.now(),
       };
-      if (options.authors) state.authors ??= { isStrict: true, removals: [] };
+      if (options.authors) state.authors ??= { isStrict: true, removals: [], format2After: 0 };
       if (background.awaits) state.awaits = background.awaits;
     });
     await owner

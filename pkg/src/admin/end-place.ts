@@ -28,13 +28,15 @@ export async function markEnd(remuda: Remuda, streamClass: StreamClass): Promise
 }
 
 /** The place of a removal. If the provider refuses the new lane, it rests on the provider's word. */
-export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
+export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<{ place: PlaceKey; isSigned: boolean }> {
   try {
-    return (await markEnd(remuda, stream.deliveryClass)).place;
+    return { place: (await markEnd(remuda, stream.deliveryClass)).place, isSigned: true };
   } catch (thrown) {
     // A full stream must not prevent a removal.
     if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
-    return claimedEnd(remuda, stream);
+    // The last records may still await their checkpoint.
+    if (stream.deliveryClass === "fast") await remuda.wait(1_000 + stream.config.fastBatchMaxMs);
+    return { place: await claimedHead(remuda, stream.deliveryClass), isSigned: false };
   }
 }
 
@@ -57,12 +59,8 @@ async function provenEnd(remuda: Remuda): Promise<End> {
   return { place: goal.place, receipt, goal };
 }
 
-async function claimedEnd(remuda: Remuda, { deliveryClass, config }: StreamRecord): Promise<PlaceKey> {
-  if (deliveryClass === "fast") {
-    // The last records may still await their checkpoint.
-    await remuda.wait(1_000 + config.fastBatchMaxMs);
-    return (await storeClient(remuda).heads({ lanes: [] })).checkpoint?.place ?? "";
-  }
+export async function claimedHead(remuda: Remuda, streamClass: StreamClass): Promise<PlaceKey> {
+  if (streamClass === "fast") return (await storeClient(remuda).heads({ lanes: [] })).checkpoint?.place ?? "";
   // Once every record has expired, the signed floor is the end.
   const subscription = remuda.subscribe({ lanes: "all", from: { last: 1 }, onGap: "accept" });
   await subscription.caughtUp();

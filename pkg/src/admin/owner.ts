@@ -6,7 +6,6 @@ import { bytesToHex } from "../common/hex.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey } from "../keys/holder-key.js";
 import { Certificates } from "./authors.js";
-import { CertificateCopies } from "./certificate-copies.js";
 import type { Chain } from "./chain.js";
 import { Directory } from "./directory.js";
 import { adminError } from "./error.js";
@@ -128,7 +127,7 @@ export class Owner {
     const seed = await deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
     const publicKey = await this.chain.platform.use((wasm) => wasm.publicKey(seed));
     const authority = { publicKey, privateKey: await signingKey(seed) };
-    this.#certificates = new Certificates(this.streamId, this.state, authority, new CertificateCopies(this));
+    this.#certificates = new Certificates(this, authority);
     return this.#certificates;
   }
 

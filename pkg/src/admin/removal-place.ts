@@ -1,14 +1,16 @@
-/** Finds the place in the stream after which a removed member's signatures no longer count. */
+/** Finds the place in the stream after which the signatures of removed members and of void grants no longer count. */
+import type { Remuda } from "../cbqs/remuda.js";
 import { abortable } from "../common/abort.js";
+import { later, type PlaceKey } from "../common/place.js";
 import { TIMEOUT_MS } from "./chain.js";
-import { endPlace } from "./end-place.js";
+import { claimedHead, endPlace } from "./end-place.js";
 import { adminError } from "./error.js";
 import type { Owner } from "./owner.js";
 import type { Change, StreamState } from "./state.js";
 import type { StreamRecord } from "./types.js";
 
 export function lacksRemovalPlace({ authors }: StreamState): boolean {
-  return Boolean(authors?.removals.some(({ until }) => until === null));
+  return Boolean(authors?.lacksRevocationPlace || authors?.removals.some(({ until }) => until === null));
 }
 
 /** Call it after the grants are void. Removals that are stored meanwhile have a revocation of their own. */
@@ -16,13 +18,28 @@ export async function placeRemovals(owner: Owner, change: Change, stream: Stream
   const state = await owner.state.load();
   if (state.revoked || !lacksRemovalPlace(state)) return;
   const count = state.authors?.removals.length;
+  const { place, isSigned } = await askProvider(owner, (remuda) => endPlace(remuda, stream));
+  await change(({ authors, revoked, generation = 0 }) => {
+    for (const removal of authors?.removals.slice(0, count) ?? []) removal.until ??= place;
+    if (!authors?.lacksRevocationPlace || revoked || generation !== state.generation) return;
+    delete authors.lacksRevocationPlace;
+    // This place ends the rights of every device that does not return. A provider's word could void all their records.
+    if (!isSigned) return;
+    const earlier = authors.revocations ?? [];
+    authors.revocations = [...earlier, { generation, place: later(place, earlier.at(-1)?.place ?? "") }];
+  });
+}
+
+/** The stream's last place by the provider's word. It is signed, so it can only be too early. */
+export function headPlace(owner: Owner, stream: StreamRecord): Promise<PlaceKey> {
+  return askProvider(owner, (remuda) => claimedHead(remuda, stream.deliveryClass));
+}
+
+function askProvider<T>(owner: Owner, ask: (remuda: Remuda) => Promise<T>): Promise<T> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const place = await owner.withClient((remuda) =>
-    abortable({ signal }, () => endPlace(remuda, stream)).catch((thrown: unknown) => {
+  return owner.withClient((remuda) =>
+    abortable({ signal }, () => ask(remuda)).catch((thrown: unknown) => {
       throw signal.aborted ? adminError("admin/unreachable", "it did not name the stream's last record") : thrown;
     }),
   );
-  await change(({ authors }) => {
-    for (const removal of authors?.removals.slice(0, count) ?? []) removal.until ??= place;
-  });
 }

@@ -31,6 +31,8 @@ export async function revoke(
     account(state, stream);
     const wasDoubted = state.isDoubted;
     edit(state);
+    // A stream that is being copied takes no more records.
+    if (state.authors && !keepsKey && !state.migration) state.authors.lacksRevocationPlace = true;
     if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
     // An interrupted rotation may have published the next key already.
     const key = keepsKey ? NONE : Math.max(ownKey(state, stream), state.published);

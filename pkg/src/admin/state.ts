@@ -115,6 +115,18 @@ export interface AuthorsState {
   isStrict: boolean;
   /** Oldest first. `until` is the stream's last place after the member's grants became void, or null until that is known. */
   removals: { user: string; until: string | null }[];
+  /** Oldest first. */
+  revocations?: Revocation[];
+  /** The last revocation is not in `revocations` yet. */
+  lacksRevocationPlace?: true;
+  /** The last authorization generation whose clients wrote format 1. Absent while they still do. */
+  format2After?: number;
+}
+
+/** Every grant before `generation` was void at `place`. */
+export interface Revocation {
+  generation: number;
+  place: string;
 }
 
 /** The data that a migration or recovery copied to the new stream. */
@@ -189,6 +201,7 @@ export class StateFile {
   readonly #store: StateStore;
   readonly #writes = new Queue();
   readonly #tasks = new Queue();
+  readonly #entries = new Queue();
   readonly isDurable: boolean;
 
   constructor(
@@ -210,9 +223,17 @@ export class StateFile {
     return guarded(async () => JSON.parse((await this.#store.get(key)) ?? "null"));
   }
 
-  /** Stores an entry that never changes, unless it exists. */
-  addEntry(key: string, value: object): Promise<void> {
-    return untilStored(async () => Boolean(await this.entry(key)) || this.#swap(key, null, JSON.stringify(value)));
+  /** Replaces another entry by the result of `replace`, which runs again after a conflict. */
+  async changeEntry<T>(key: string, replace: (entry: T | null) => Promise<T>): Promise<T> {
+    let result: T | undefined;
+    const write = (): Promise<void> =>
+      untilStored(async () => {
+        const expected = await this.#get(key);
+        result = await replace(await guarded(async () => JSON.parse(expected ?? "null")));
+        return this.#swap(key, expected, JSON.stringify(result));
+      });
+    await (this.#store.compareAndSet ? write() : this.#entries.add(() => this.#store.lock?.(key, write) ?? write()));
+    return result as T;
   }
 
   /** A single change. It takes the lock only if the store has no `compareAndSet`. */
@@ -239,8 +260,8 @@ export class StateFile {
     });
   }
 
-  #get(): Promise<string | null> {
-    return guarded(async () => (await this.#store.get(this.key)) ?? null);
+  #get(key = this.key): Promise<string | null> {
+    return guarded(async () => (await this.#store.get(key)) ?? null);
   }
 
   #swap(key: string, expected: string | null, value: string): Promise<boolean> {

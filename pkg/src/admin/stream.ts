@@ -184,6 +184,20 @@ export class StreamAdmin {
   }
 
   /**
+   * Switches a stream with `authors` from release 0.4.0 or earlier to the current format, and revokes every grant.
+   * Call it once no page, bot or server runs such a release. A new stream has the current format.
+   */
+  upgradeAuthors(options: Abortable = {}): Promise<void> {
+    return this.#changeMembers(options, (owner, change) =>
+      revoke(owner, change, (state) => {
+        requireInCharge(state);
+        if (!state.authors) throw invalid("authors", "true where the stream is opened", false);
+        state.authors.format2After ??= state.generation ?? 0;
+      }),
+    );
+  }
+
+  /**
    * Makes the stream name `keys.adminSeed` instead of an earlier seed, which voids every grant. Members renew by themselves.
    * Store the keys of `withNewAdminKey` and give them to every access endpoint first. If this throws, call it again.
    *

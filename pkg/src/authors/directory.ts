@@ -1,9 +1,10 @@
-/** A client's certificates. It fetches each one once, and again after a removal. */
+/** A client's certificates. It fetches each one once, and again if its rights may have changed. */
 
 import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { later } from "../common/place.js";
 import { certificateId, MAX_LOOKUP } from "./format.js";
 
 /** A missing certificate is asked for again after this long, because its device may have returned. */
@@ -14,6 +15,8 @@ const MAX_ENTRIES = 20_000;
 /** A verified certificate, and the revision at which its `until` was current. */
 export interface Known extends AuthorCertificate {
   revision: number;
+  /** It was fetched after a record at this place, so it lacks no right through there. */
+  checked?: string;
 }
 
 export interface CertificateSource {
@@ -26,6 +29,11 @@ export interface CertificateSource {
 
 export type Lookup = Known | "unknown-key" | "unchecked";
 
+/** A removed member gains no more rights. */
+function isChecked({ until, checked = "" }: Known, through: string): boolean {
+  return until !== undefined || checked >= through;
+}
+
 export class Directory {
   readonly #known = new Map<string, Known>();
   /** When each missing certificate was last asked for. */
@@ -37,12 +45,16 @@ export class Directory {
     private readonly source: CertificateSource,
   ) {}
 
-  /** While the client is connected it waits for the endpoint. With `isPatient` it also waits while offline. */
-  async find(ids: string[], isPatient: boolean): Promise<Map<string, Lookup>> {
+  /**
+   * While the client is connected it waits for the endpoint. With `isPatient` it also waits while offline.
+   * With `through`, each certificate has all rights through that place.
+   */
+  async find(ids: string[], isPatient: boolean, through = ""): Promise<Map<string, Lookup>> {
     const current = await this.source.current();
-    for (let delayMs = 250; this.#missing(ids, current).length > 0; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+    const missing = (): string[] => ids.filter((id) => this.#isMissing(id, current.revision, through));
+    for (let delayMs = 250; missing().length > 0; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
       // Concurrent readers usually lack the same certificate, so they take turns.
-      const loading = this.#turn.then(() => this.#load(ids, current));
+      const loading = this.#turn.then(() => this.#load(missing, current, through));
       this.#turn = Promise.allSettled([loading]);
       try {
         await loading;
@@ -54,30 +66,33 @@ export class Directory {
         await this.remuda.wait(delayMs);
       }
     }
-    return new Map(ids.map((id) => [id, this.#known.get(id) ?? (this.#unknown.has(id) ? "unknown-key" : "unchecked")]));
-  }
-
-  #missing(ids: string[], { revision }: AuthorsAnswer): string[] {
-    return ids.filter((id) => {
+    const lookUp = (id: string): Lookup => {
       const known = this.#known.get(id);
-      if (known && (known.until !== undefined || known.revision >= revision)) return false;
-      return performance.now() > (this.#unknown.get(id) ?? -Infinity) + UNKNOWN_MS;
-    });
+      if (known && isChecked(known, through)) return known;
+      return this.#unknown.has(id) ? (known ?? "unknown-key") : "unchecked";
+    };
+    return new Map(ids.map((id) => [id, lookUp(id)]));
   }
 
-  async #load(ids: string[], current: AuthorsAnswer): Promise<void> {
+  #isMissing(id: string, revision: number, through: string): boolean {
+    const known = this.#known.get(id);
+    if (known && (known.until !== undefined || known.revision >= revision) && isChecked(known, through)) return false;
+    return performance.now() > (this.#unknown.get(id) ?? -Infinity) + UNKNOWN_MS;
+  }
+
+  async #load(missing: () => string[], current: AuthorsAnswer, through: string): Promise<void> {
     const { fetch, store } = this.source;
     for (const map of [this.#known, this.#unknown]) if (map.size > MAX_ENTRIES) map.clear();
-    await this.#take(current, ids);
-    for (const id of this.#missing(ids, current)) {
+    if (!through) await this.#take(current, missing(), "");
+    for (const id of missing()) {
       const stored = await store?.get(id).catch((thrown: unknown) => void this.remuda.report(thrown));
       if (stored && stored.revision >= (this.#known.get(id)?.revision ?? 0)) this.#known.set(id, stored);
     }
-    const missing = this.#missing(ids, current);
-    while (fetch && missing.length > 0) {
-      const asked = missing.splice(0, MAX_LOOKUP);
+    const rest = missing();
+    while (fetch && rest.length > 0) {
+      const asked = rest.splice(0, MAX_LOOKUP);
       const answer = await fetch(asked);
-      const found = await this.#take({ ...answer, authority: current.authority }, asked);
+      const found = await this.#take({ ...answer, authority: current.authority }, asked, through);
       for (const id of asked) {
         if (found.includes(id)) this.#unknown.delete(id);
         else this.#unknown.set(id, performance.now());
@@ -86,13 +101,15 @@ export class Directory {
   }
 
   /** Verifies and stores the certificates of an answer that are among `wanted`. Returns their ids. */
-  async #take({ authority, revision, certificates }: AuthorsAnswer, wanted: string[]): Promise<string[]> {
+  async #take(answer: AuthorsAnswer, wanted: string[], through: string): Promise<string[]> {
+    const { authority, revision, certificates } = answer;
     const { port, session } = this.remuda;
     const found: string[] = [];
     for (const certificate of certificates) {
       const id = await certificateId(session.streamId, certificate);
       if (!wanted.includes(id)) continue;
-      if ((this.#known.get(id)?.revision ?? -1) >= revision) {
+      const earlier = this.#known.get(id);
+      if (earlier && earlier.revision >= revision && !through) {
         found.push(id);
         continue;
       }
@@ -105,7 +122,11 @@ export class Directory {
         continue;
       }
       found.push(id);
-      const known = { ...certificate, revision };
+      const known = {
+        ...certificate,
+        revision: Math.max(revision, earlier?.revision ?? 0),
+        checked: later(through, earlier?.checked ?? ""),
+      };
       this.#known.set(id, known);
       this.source.store?.put(id, known).catch((thrown: unknown) => port.isClosed || this.remuda.report(thrown));
     }

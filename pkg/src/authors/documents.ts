@@ -8,7 +8,7 @@ import { isTable, readTable, tableEntry } from "../documents/author-table.js";
 import { entriesOf, pack } from "../documents/content.js";
 import type { Entry } from "../documents/message.js";
 import type { CertificateSource } from "./directory.js";
-import { NO_MESSAGE_ID } from "./format.js";
+import { NO_MESSAGE_ID, STAMP } from "./format.js";
 import type { Subject, Verdict, Verifier } from "./verifier.js";
 
 /** One rule for records and snapshots, so that all readers apply the same edits. */
@@ -51,15 +51,17 @@ export class DocumentChecks {
    * The authors that it names rest on its publisher's word, so they count only if the publisher is verified.
    */
   async snapshot(lane: string, opened: OpenedSnapshot): Promise<OpenedSnapshot> {
-    const subject = { lane, messageId: NO_MESSAGE_ID, payload: opened.content, place: opened.end.place };
+    const { place, receipt } = opened.end;
+    const subject = { lane, messageId: NO_MESSAGE_ID, payload: opened.content, place, receipt };
     const [verdict] = await this.verifier.check([{ ...subject, carrier: "snapshot" }]);
     const { payload, author, authorship } = verdict as Verdict & { payload: Uint8Array };
     if (authorship === "unchecked") throw authorError("client/author-unchecked");
     if (!mayApply(authorship, (await this.source.current()).isStrict))
       throw authorError("client/author-rejected", `${authorship}, in the snapshot of lane ${lane}`);
     const entries = entriesOf(payload);
-    if (!entries?.some(isTable)) return { ...opened, content: payload };
+    if (!entries) return { ...opened, content: payload };
     const vouch = (entry: Entry): Entry[] => {
+      if (entry[1] === 0 && entry[0][0] === STAMP) return [];
       if (!isTable(entry)) return [entry];
       const table = (author !== null || authorship === "owner") && readTable(entry[0]);
       if (!table) return [];

@@ -46,7 +46,7 @@ export class AuthorLayer implements Layer {
     this.#link = port.use(this);
     this.#call = this.#link.call as Supervisor<StreamMethods>["send"];
     remuda.session.authors = this;
-    this.#signer = new Signer(remuda, identity);
+    this.#signer = new Signer(remuda, source, identity);
     this.verifier = new Verifier(remuda, source);
     this.#recall = new Recall(remuda, this.#link, this.verifier);
     this.#documents = new DocumentChecks(remuda, source, this.verifier);
@@ -96,7 +96,7 @@ export class AuthorLayer implements Layer {
       return { expired, batches: await this.#documents.batches(batches) };
     },
     sealSnapshot: async (lane, receipt, content, generation) =>
-      this.#call("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, content), generation]),
+      this.#call("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, receipt, content), generation]),
     openSnapshot: async (lane, file) => this.#documents.snapshot(lane, await this.#call("openSnapshot", [lane, file])),
   };
 

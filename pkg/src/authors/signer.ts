@@ -2,8 +2,12 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { isName, toId } from "../common/arguments.js";
-import { bytesToHex } from "../common/hex.js";
-import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, signedPayload } from "./format.js";
+import { concatenate } from "../common/concatenate.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+import { DATED_ID, datedId } from "../common/message-id.js";
+import { pack } from "../documents/content.js";
+import type { CertificateSource } from "./directory.js";
+import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, STAMP, sha256, signedPayload, type Unsigned } from "./format.js";
 
 export interface Identity {
   key: CryptoKey;
@@ -11,6 +15,8 @@ export interface Identity {
   isOwner?: boolean;
   /** The id of the certificate to sign under. */
   certificateId(user?: string): Promise<string>;
+  /** The authority's signature for a snapshot with this digest. Null if the stream's format has no stamps. */
+  stamp(lane: string, digest: string): Promise<string | null>;
 }
 
 export class Signer {
@@ -19,31 +25,48 @@ export class Signer {
 
   constructor(
     private readonly remuda: Remuda,
+    private readonly source: Pick<CertificateSource, "current">,
     private readonly identity: Identity,
   ) {}
 
   /** Calls `send` with the signed record, after the `send` of every earlier call has started. */
-  async record<T>({ signAs, ...record }: AppendRecord, send: (signed: AppendRecord) => Promise<T>): Promise<T> {
-    const messageId = toId(record.messageId ?? bytesToHex(crypto.getRandomValues(new Uint8Array(32))), "messageId");
+  async record<T>(given: AppendRecord, send: (signed: AppendRecord) => Promise<T>): Promise<T> {
+    const nowMs = Date.now() + this.remuda.status.clockOffsetMs - (given.ageMs ?? 0);
+    const { signAs, signedAtMs = nowMs, ...record } = given;
+    const messageId = toId(record.messageId ?? datedId(nowMs), "messageId");
     // The caller may reuse its buffer as soon as this method returns.
     const content = new Uint8Array(record.payload);
     const isRelayed = signAs === null || (signAs !== undefined && !this.identity.isOwner);
-    const signing = this.#sign(isRelayed ? RELAYED : RECORD, record.lane, messageId, content, signAs ?? undefined);
-    const turn = Promise.all([signing, this.#turn]).then(([payload]) => ({
+    const sign = async (): Promise<Uint8Array> => {
+      const lacksDate = !isRelayed && signedAtMs !== null && !messageId.startsWith(DATED_ID, 36);
+      const atMs = lacksDate && (await this.source.current()).format ? signedAtMs : null;
+      const unsigned = { kind: isRelayed ? RELAYED : RECORD, content, atMs };
+      return this.#sign(record.lane, messageId, unsigned, signAs ?? undefined);
+    };
+    const turn = Promise.all([sign(), this.#turn]).then(([payload]) => ({
       answer: send({ ...record, messageId, payload }),
     }));
     this.#turn = Promise.allSettled([turn, this.#turn]).then(() => undefined);
     return (await turn).answer;
   }
 
-  snapshot(lane: string, content: Uint8Array): Promise<Uint8Array> {
-    return this.#sign(SNAPSHOT, lane, NO_MESSAGE_ID, content);
+  /** `receipt` is the checkpoint that the snapshot is for. */
+  async snapshot(lane: string, receipt: Uint8Array, entries: Uint8Array): Promise<Uint8Array> {
+    const digest = bytesToHex(await sha256(concatenate([await sha256(entries), receipt])));
+    const stamp = await this.identity.stamp(lane, digest);
+    const content = stamp ? concatenate([entries, pack([[Uint8Array.of(STAMP, ...hexToBytes(stamp)), 0]])]) : entries;
+    return this.#sign(lane, NO_MESSAGE_ID, { kind: SNAPSHOT, content });
   }
 
-  async #sign(kind: number, lane: string, messageId: string, content: Uint8Array, user?: string): Promise<Uint8Array> {
+  async #sign(
+    lane: string,
+    messageId: string,
+    unsigned: Omit<Unsigned, "certificateId">,
+    user?: string,
+  ): Promise<Uint8Array> {
     const binding = { streamId: this.remuda.session.streamId, lane: await this.#laneId(lane), messageId };
-    const unsigned = { kind, certificateId: await this.identity.certificateId(user), content };
-    return signedPayload(this.identity.key, binding, unsigned);
+    const certificateId = await this.identity.certificateId(user);
+    return signedPayload(this.identity.key, binding, { ...unsigned, certificateId });
   }
 
   async #laneId(lane: string): Promise<string> {

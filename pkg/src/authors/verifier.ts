@@ -1,15 +1,20 @@
 /** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
 
-import type { AuthorCheck, AuthorFields, AuthorSubject } from "../cbqs/author-types.js";
+import type { AuthorCheck, AuthorFields, AuthorSubject, Authorship } from "../cbqs/author-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { later } from "../common/place.js";
 import { type CertificateSource, Directory } from "./directory.js";
 import { decodeEnvelope, OWNER_ID } from "./format.js";
 
 /** A null payload is still sealed. */
 export type Subject = Omit<AuthorSubject, "payload"> & { payload: Uint8Array | null };
 
-export interface Verdict extends Required<AuthorFields> {
+export interface Verdict extends AuthorFields {
+  author: string | null;
+  authorship: Authorship;
+  /** The date that the author has signed. */
+  createdAtMs?: bigint;
   /** The payload without its signature. */
   payload: Uint8Array | null;
 }
@@ -30,15 +35,25 @@ export class Verifier {
   }
 
   /** Returns one verdict for each subject. */
-  async check(all: Subject[], { isPatient = false, earlier = [] }: CheckOptions = {}): Promise<Verdict[]> {
+  async check(all: Subject[], options: CheckOptions = {}): Promise<Verdict[]> {
+    const verdicts = await this.#judge(all, options, "");
+    // The signer may have gained the right since its certificate was fetched.
+    const refused = all.filter((_, index) => verdicts[index]?.authorship === "removed");
+    if (refused.length === 0) return verdicts;
+    const through = refused.map(({ place }) => place).reduce(later);
+    const again = (await this.#judge(refused, { ...options, earlier: [] }, through)).values();
+    return verdicts.map((verdict) => (verdict.authorship === "removed" ? (again.next().value as Verdict) : verdict));
+  }
+
+  async #judge(all: Subject[], { isPatient = false, earlier = [] }: CheckOptions, through: string): Promise<Verdict[]> {
     const envelopes = all.map(({ payload }) => payload && decodeEnvelope(payload));
     const ids = new Set(envelopes.flatMap((envelope) => envelope?.certificateId ?? []));
     ids.delete(OWNER_ID);
-    const lookups = await this.#directory.find([...ids], isPatient);
+    const lookups = await this.#directory.find([...ids], isPatient, through);
     const { authority } = await this.source.current();
     const certificates = [...lookups.values()].filter((lookup) => typeof lookup === "object");
-    const subjects = all.flatMap(({ lane, messageId, place, carrier, payload }) =>
-      payload ? { lane, messageId, place, carrier, payload } : [],
+    const subjects = all.flatMap(({ lane, messageId, place, carrier, payload, receipt }) =>
+      payload ? { lane, messageId, place, carrier, payload, receipt } : [],
     );
     const check = { authority, certificates, earlier, subjects };
     const isNeeded = subjects.length + earlier.length > 0;
@@ -46,13 +61,16 @@ export class Verifier {
     const verdicts = (isNeeded ? await port.call("checkAuthors", [check]) : []).values();
     return all.map(({ payload }, index): Verdict => {
       if (!payload) return { payload, author: null, authorship: "unchecked" };
-      const [envelope, { author, authorship }] = [envelopes[index], verdicts.next().value as Verdict];
-      const isUnreachable = authorship === "unknown-key" && lookups.get(envelope?.certificateId ?? "") === "unchecked";
+      const [envelope, { author, authorship, signedAtMs }] = [envelopes[index], verdicts.next().value as Verdict];
+      const isUnreachable =
+        (through || authorship === "unknown-key") && lookups.get(envelope?.certificateId ?? "") === "unchecked";
+      const isDated = typeof signedAtMs === "bigint" && (author !== null || authorship === "owner");
       // Each payload owns its buffer, so the application may transfer it.
       return {
         payload: envelope?.content.slice() ?? payload,
         author,
-        authorship: isUnreachable ? "unchecked" : authorship,
+        authorship: isUnreachable && author === null ? "unchecked" : authorship,
+        ...(isDated && { createdAtMs: signedAtMs, ...(envelope?.hasDate && { signedAtMs }) }),
       };
     });
   }

@@ -7,7 +7,7 @@
  * - `unsigned`: it has no signature. The provider's own records have none.
  * - `forged`: its signature is false, or was made for another stream, lane or message id.
  * - `repeated`: this client has seen the same signed record at another place.
- * - `removed`: it lies after its signer's removal.
+ * - `removed`: its signer could not write this lane at this place: after a removal or a downgrade, or never.
  * - `unknown-key`: the access endpoint has no certificate for its key.
  * - `unchecked`: it is still `sealed`, or the client is offline and lacks the certificate. Read it again later.
  */
@@ -19,6 +19,8 @@ export interface AuthorFields {
   /** The user who signed the record. It is null unless `authorship` is `verified`. */
   author?: string | null;
   authorship?: Authorship;
+  /** @internal The date in a signed payload whose message id has none. */
+  signedAtMs?: bigint;
 }
 
 /** The owner's statement that a user holds a key. `spec/AUTHORS.md` has the format. */
@@ -31,6 +33,8 @@ export interface AuthorCertificate {
   signature: string;
   /** Present after a removal: the last place of the stream at which the key speaks for the user. */
   until?: string;
+  /** The lanes that the key could write in each stretch of the stream, in hexadecimal. Without it, nothing but `until` limits the key. */
+  rights?: string;
 }
 
 /** The part of an access endpoint's answer that a stream with `authors` adds. */
@@ -39,10 +43,14 @@ export interface AuthorsAnswer {
   authority: string;
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
-  /** The number of removals. A certificate that was fetched under a lower number may lack its `until`. */
+  /** 2 if writers stamp their snapshots, and sign a date for every message id. */
+  format?: number;
+  /** Counts removals and revocations. A certificate that was fetched under a lower number may have ended since. */
   revision: number;
   /** The caller's own certificate, then those that it asked for. */
   certificates: AuthorCertificate[];
+  /** The authority's signature for the snapshot that the request names, if the caller may write its lane. */
+  stamp?: string;
 }
 
 /** @internal A payload for the verifier. */
@@ -54,6 +62,8 @@ export interface AuthorSubject {
   /** A `provisional` record may become void, so it is not remembered. Repeats in a `document` change nothing. */
   carrier: "record" | "provisional" | "document" | "snapshot";
   payload: Uint8Array;
+  /** The checkpoint of a snapshot. */
+  receipt?: Uint8Array | undefined;
 }
 
 /** @internal The argument of the worker's `checkAuthors`. */

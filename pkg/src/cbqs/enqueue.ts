@@ -2,7 +2,7 @@
 import { toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { restartsWorker } from "../common/failure.js";
-import { randomId } from "../common/hex.js";
+import { datedId } from "../common/message-id.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { Enqueued } from "./events.js";
 import type { StreamMethods } from "./methods.js";
@@ -14,9 +14,10 @@ const MAX_RETRIES = 2;
 export async function enqueue(
   worker: Supervisor<StreamMethods>,
   given: AppendRecord,
+  nowMs: number,
   signal?: AbortSignal,
 ): Promise<Enqueued> {
-  const messageId = toId(given.messageId ?? randomId(), "messageId");
+  const messageId = toId(given.messageId ?? datedId(nowMs), "messageId");
   for (let retries = 0; ; retries++) {
     try {
       return await worker.call("append", [{ ...given, messageId }, retries > 0], signal);

@@ -8,7 +8,7 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   data: T;
   /** The user who signed it. It is null on a stream without `authors`. On other streams `record.authorship` says why it is null. */
   author: string | null;
-  /** By the writer's clock. */
+  /** By the writer's clock. If there is an `author`, it is the date that the author has signed. */
   createdAt: Date;
   /**
    * Its place in the lane, the same on every device and after a recovery. A later message has a greater string.
@@ -24,7 +24,7 @@ export interface Skipped {
   /**
    * - `gap`: records expired before this client read them.
    * - `sealed`: the record cannot be decrypted.
-   * - `author`: the record is forged, is a copy of another, or was appended after its author's removal.
+   * - `author`: the record is forged, is a copy of another, or its author had no right to write it.
    * - `invalid`: the payload is not JSON, or `parse` threw.
    */
   reason: "gap" | "sealed" | "author" | "invalid";
@@ -43,7 +43,7 @@ export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" 
   sequence?: bigint | null;
 };
 
-const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
+export const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
 export function decodeRecord<T, Source extends Decodable>(

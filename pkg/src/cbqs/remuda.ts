@@ -391,7 +391,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#status.halted?.code === "client/stream-deleted") throw this.ended;
-    const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), options.signal);
+    const nowMs = Date.now() + this.#status.clockOffsetMs;
+    const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), nowMs, options.signal);
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);

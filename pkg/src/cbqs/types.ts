@@ -165,6 +165,8 @@ export interface AppendRecord {
   ordered?: boolean;
   /** @internal On a stream with authors, null disclaims the record. The owner's client may name a user. */
   signAs?: string | null;
+  /** @internal The date to sign if `messageId` has none. Defaults to now. Null signs no date. */
+  signedAtMs?: bigint | null;
   /** @internal The client's user is known to have made it, so it is never held. */
   isConfirmed?: boolean;
   /** @internal How long ago it was made. */

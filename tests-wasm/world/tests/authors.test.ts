@@ -73,9 +73,8 @@ for (const kind of ["standard", "fast"]) {
 
     await alice.close();
     await recoverStream({ ...team.owner, confirm: () => true });
-    // A fast stream is copied from its document history, which leaves out rejected records.
-    const copies = kind === "fast" ? ["repeated: hello"] : verdicts;
-    const relayed = copies.map((it) => it.replace(/\w+/, "relayed"));
+    // A copy leaves out the records that readers skip. Any lane of a fast stream may be read as a document.
+    const relayed = kind === "fast" ? [] : ["relayed: plain"];
     expect([await history(await team.join("erin")), team.errors]).toEqual([expected(relayed), []]);
   });
 }

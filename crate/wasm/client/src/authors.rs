@@ -2,7 +2,7 @@
 
 use js_sys::Array;
 use remuda::{invalid_certificate, AuthorVerifier};
-use remuda_verify::authors::{point_after, Binding, Carrier, Certificate, Subject};
+use remuda_verify::authors::{point_after, Binding, Carrier, Certificate, Envelope, Subject};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Signature;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -15,7 +15,7 @@ use crate::thrown::{bad_argument, thrown};
 
 #[wasm_bindgen]
 impl Client {
-    /// Takes an `AuthorCheck` of `pkg/src/cbqs/author-types.ts`, and returns `{ author, authorship }` for each subject.
+    /// Takes an `AuthorCheck` of `pkg/src/cbqs/author-types.ts`, and returns `{ author, authorship, signedAtMs }` for each subject.
     ///
     /// # Errors
     /// Throws `client/access-invalid` for a false certificate, or `misuse/argument`.
@@ -24,22 +24,29 @@ impl Client {
         let authority = digest(&text(check, "authority")?, "authority")?;
         let mut verifier = self.2.borrow_mut();
         let verifier = verifier.get_or_insert_with(|| AuthorVerifier::new(self.0.stream_id, authority));
-        let certificates = list(check, "certificates")?.iter().map(|it| certificate(&it)).collect::<Result<_, _>>()?;
-        verifier.admit(certificates).map_err(|_| thrown(&invalid_certificate()))?;
+        for given in list(check, "certificates")?.iter() {
+            let certificate = certificate(&given)?;
+            let id = certificate.id(&self.0.stream_id);
+            verifier.admit(vec![certificate]).map_err(|_| thrown(&invalid_certificate()))?;
+            if optional(&given, "rights").is_some() {
+                verifier.restrict(&id, decode(&given, "rights")?);
+            }
+        }
         for earlier in list(check, "earlier")?.iter() {
             verifier.recall(&bytes(&earlier, "payload")?, point(&earlier, "place")?);
         }
         let verdicts = Array::new();
         for subject in list(check, "subjects")?.iter() {
             let id = |name| digest(&text(&subject, name)?, name);
-            let authorship = verifier.judge(&Subject {
-                binding: Binding { lane_id: id("lane")?, message_id: id("messageId")? },
-                carrier: carrier(&text(&subject, "carrier")?)?,
-                end: point(&subject, "place")?,
-                payload: &bytes(&subject, "payload")?,
-            });
+            let binding = Binding { lane_id: id("lane")?, message_id: id("messageId")? };
+            let (carrier, payload) = (carrier(&text(&subject, "carrier")?)?, &bytes(&subject, "payload")?);
+            let receipt = if carrier == Carrier::Snapshot { bytes(&subject, "receipt")? } else { Vec::new() };
+            let end = point(&subject, "place")?;
+            let authorship = verifier.judge_anchored(&Subject { binding, carrier, end, payload }, &receipt);
+            let signed_at_ms = Envelope::parse(payload).and_then(|it| it.signed_at_ms(&binding.message_id));
             let author = authorship.author().map_or(JsValue::NULL, JsValue::from_str);
-            verdicts.push(&Builder::new().with_value("author", &author).with("authorship", authorship.name()).build());
+            let verdict = Builder::new().with_value("author", &author).with("authorship", authorship.name());
+            verdicts.push(&verdict.with("signedAtMs", &signed_at_ms).build());
         }
         Ok(verdicts.into())
     }
@@ -63,13 +70,16 @@ fn carrier(name: &str) -> Result<Carrier, JsValue> {
     })
 }
 
+fn decode(given: &JsValue, name: &str) -> Result<Vec<u8>, JsValue> {
+    hex::decode(text(given, name)?).map_err(|_| thrown(&invalid_certificate()))
+}
+
 fn certificate(given: &JsValue) -> Result<Certificate, JsValue> {
-    let signature = hex::decode(text(given, "signature")?).map_err(|_| thrown(&invalid_certificate()))?;
     Ok(Certificate {
         user: text(given, "user")?,
         key: digest(&text(given, "key")?, "key")?,
         tenure: count(given, "tenure")?,
-        signature: Signature(fixed(&signature, "signature")?),
+        signature: Signature(fixed(&decode(given, "signature")?, "signature")?),
         until: optional(given, "until").map(|_| point(given, "until")).transpose()?,
     })
 }

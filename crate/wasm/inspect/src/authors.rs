@@ -45,7 +45,14 @@ impl AuthorAudit {
         let directory: Value = serde_json::from_str(directory).ok()?;
         let stream_id = Bytes32(bytes(&directory["stream"])?);
         let mut verifier = AuthorVerifier::new(stream_id, Bytes32(bytes(&directory["authority"])?));
-        verifier.admit(directory["certificates"].as_array()?.iter().map(certificate).collect::<Option<_>>()?).ok()?;
+        for given in directory["certificates"].as_array()? {
+            let certificate = certificate(given)?;
+            let id = certificate.id(&stream_id);
+            verifier.admit(vec![certificate]).ok()?;
+            if let Some(rights) = given["rights"].as_str() {
+                verifier.restrict(&id, hex::decode(rights).ok()?);
+            }
+        }
         let (users, counts, rejected, unknown) = Default::default();
         let (is_other_stream, is_encrypted, counted) = (false, false, StreamPoint::START);
         let tally =
