@@ -45,6 +45,7 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
   const ids = new WeakMap<AuthorCertificate, string>();
   new AuthorLayer(remuda, source, {
     key,
+    user: own().user,
     async certificateId() {
       await source.current();
       const certificate = own();

@@ -11,6 +11,8 @@ import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, STAMP, sha256, signedPayload,
 
 export interface Identity {
   key: CryptoKey;
+  /** A member's own name. */
+  user?: string;
   /** Only the owner can sign for another user. A member relays such a record. */
   isOwner?: boolean;
   /** The id of the certificate to sign under. */

@@ -26,6 +26,8 @@ export interface Row {
   isLost?: boolean;
   /** Content of an earlier stream, which may be another member's. */
   isCarried?: boolean;
+  /** The Yjs id under which this device has made the edit. */
+  client?: number | undefined;
   /** Creates the lane of an edit. */
   laneNonce?: string | undefined;
   /** The state rows together hold everything through the latest `end`. */

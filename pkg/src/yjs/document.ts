@@ -1,4 +1,5 @@
 import * as Y from "yjs";
+import type { AuthorLayer } from "../authors/layer.js";
 import type { StoreClient } from "../cbqs/store/client.js";
 import type { PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
@@ -8,6 +9,7 @@ import { documentError } from "../documents/error.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row, RowStore } from "../documents/row-store.js";
 import type { EarlyBundle } from "./bundle.js";
+import { findConflict } from "./conflicts.js";
 import { Edits, isRelayed, MANY_UPDATES } from "./edits.js";
 import { History, type HistoryClient } from "./history.js";
 import { isMarked, MARK } from "./history-mark.js";
@@ -131,10 +133,11 @@ export class Document {
     await this.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       for (const row of edits) this.edits.restore(row);
+      this.#reissue();
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
       if (this.replica.end && edits.some(({ isLost }) => isLost)) this.replica.distrust();
       const isShown = states.every(({ id }) => this.#previewed.includes(id));
-      this.#show([...(isShown ? [] : updates), ...edits.map(({ bytes }) => bytes)]);
+      this.#show([...(isShown ? [] : updates), ...this.edits.all.map(({ row }) => row.bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;
@@ -166,6 +169,7 @@ export class Document {
     this.changed();
     // Another provider of the same document may bring what the stream already has.
     if (this.isLoaded && contains(this.replica.doc, update)) return;
+    this.edits.client = this.view?.clientID;
     const { row } = this.edits.add(this.#marked(update), "own");
     this.hasEdited = true;
     this.journal?.append([...this.edits.storeDependencies(), row]);
@@ -186,7 +190,10 @@ export class Document {
   /** Appends the verified content that is not in `theirs`, unless another member does so first. */
   repair(theirs: Y.Snapshot): void {
     const missing = Y.encodeStateAsUpdate(this.replica.doc, Y.encodeStateVector(theirs.sv));
-    if (this.hub?.canAppend && !Y.snapshotContainsUpdate(theirs, missing)) this.edits.add(missing, "repair");
+    // `missing` also has the updates that wait for lost ones.
+    const isNeeded =
+      !Y.snapshotContainsUpdate(theirs, missing) && !Y.equalSnapshots(theirs, Y.snapshot(this.replica.doc));
+    if (this.hub?.canAppend && isNeeded) this.edits.add(missing, "repair");
     this.changed();
   }
 
@@ -205,6 +212,9 @@ export class Document {
     const update = message.bytes;
     // A malformed record is reported when it is verified.
     if (!isUpdate(update) || contains(this.view, update)) return;
+    // Content under the id of an unsaved edit must first be compared with that edit.
+    const clients = Y.parseUpdateMeta(update).from;
+    if (this.edits.own.some(({ row }) => clients.has(row.client as number)) || findConflict(this.view, update)) return;
     this.edits.add(update, "painted", { sent: { place, update } });
     this.#show([update]);
     this.changed();
@@ -218,7 +228,7 @@ export class Document {
 
   /** The replica has taken these updates. */
   showVerified(updates: Uint8Array[]): void {
-    this.#show(updates);
+    this.#show(updates.length > 0 ? [...updates, ...this.#reissue()] : []);
     this.edits.confirm(this.replica, updates);
     this.journal?.save();
     if (this.replica.rows.length > 1) this.#compaction.postpone(700 + this.replica.storedBytes / 2_000);
@@ -293,6 +303,11 @@ export class Document {
     const hasBase = Boolean(await this.options.base);
     const [hasItems, entries] = await Promise.all([importItems(remuda, this, hasBase), outboxOf(remuda)]);
     this.#awaitsKey = !this.#outbox.adopt(entries) || !hasItems;
+  }
+
+  #reissue(): Uint8Array[] {
+    const authors = this.hub?.remuda.session.authors as AuthorLayer | undefined;
+    return authors ? this.edits.reissue(this.replica, authors.identity.user, this.view, this.observer?.origin) : [];
   }
 
   /** Everything unverified as one compact update; null if that would repeat a large one, or claim another member's. */

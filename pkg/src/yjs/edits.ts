@@ -1,5 +1,7 @@
+import * as Y from "yjs";
 import type { PlaceKey } from "../cbqs/store/types.js";
 import { type Row, rowId } from "../documents/row-store.js";
+import { findConflict, Move } from "./conflicts.js";
 import type { Replica } from "./replica.js";
 import { contains, merge } from "./updates.js";
 
@@ -31,6 +33,8 @@ export class Edits {
   /** The number of the newest edit. */
   count = 0;
   laneNonce: string | undefined;
+  /** The Yjs id of the latest local edit. */
+  client: number | undefined;
 
   get own(): Edit[] {
     return this.all.filter(({ source }) => source === "own");
@@ -52,6 +56,7 @@ export class Edits {
 
   add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
     const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
+    if (source === "own") row.client = this.client;
     const dueMs = source === "own" ? 0 : afterAuthor(bytes) + (source === "tab" ? 2_000 : 0);
     const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
     this.all.push(edit);
@@ -96,6 +101,36 @@ export class Edits {
     }
   }
 
+  /**
+   * Moves the edits whose Yjs ids another writer has taken in `replica` to unused ids, and so has them sent again.
+   * `view` must not have got that writer's content yet. Returns the changed updates.
+   */
+  reissue({ doc, attribution }: Replica, user: string | undefined, view: Y.Doc | null, origin: unknown): Uint8Array[] {
+    const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null =>
+      findConflict(doc, bytes, (id) => {
+        const isOwn = user !== undefined && id.client === client && !isLost;
+        return isOwn && attribution.authorOf(id.client, id.clock)?.user !== user;
+      });
+    const changed = new Set<Edit>();
+    for (const edit of this.all) {
+      for (let from = conflictOf(edit.row); from; from = conflictOf(edit.row)) {
+        const isShown = view && Y.getState(view.store, from.client) > from.clock && !findConflict(view, edit.row.bytes);
+        // Other tabs choose the same id. A neighbouring one also keeps the order of concurrent insertions.
+        let move = new Move(from, from.client + 1);
+        const isTaken = ({ to }: Move): boolean =>
+          Boolean(isShown && view.store.clients.has(to)) ||
+          this.all.some(({ row }) => conflictOf(movedRow(row, move))?.client === to);
+        while (isTaken(move)) move = new Move(from, move.to + 1);
+        if (isShown) move.document(view, origin);
+        for (const other of this.all) {
+          const row = movedRow(other.row, move);
+          if (row !== other.row) changed.add(Object.assign(other, { row, sent: null }));
+        }
+      }
+    }
+    return [...changed].map(({ row }) => row.bytes);
+  }
+
   /** Removes the edits that are verified. An update that waits for an earlier one is recognised by its bytes. */
   confirm(replica: Replica, verified: Uint8Array[] = []): void {
     const isAmongVerified = (update: Uint8Array): boolean =>
@@ -114,6 +149,12 @@ export class Edits {
       edit.dueMs = edit.source === "own" ? 0 : afterAuthor(edit.row.bytes);
     }
   }
+}
+
+function movedRow(row: Row, move: Move): Row {
+  const bytes = move.update(row.bytes);
+  if (bytes === row.bytes) return row;
+  return { ...row, id: rowId(), bytes, client: row.client === move.from.client ? move.to : row.client };
 }
 
 /** The author of an update gets time to send it first. The others wait for different times, so that one is enough. */

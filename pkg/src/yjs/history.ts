@@ -13,9 +13,12 @@ import { authorProblem } from "./author-problem.js";
 import type { Contents } from "./bundle.js";
 import type { Publisher } from "./publisher.js";
 import { GAP_ACCEPTED, type Replica } from "./replica.js";
-import { backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
+import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
 import type { ProviderOptions } from "./types.js";
 import { applyAll, hasOrphans } from "./updates.js";
+
+/** An update that builds on a missing one waits this long for its author, and then as long for any other member. */
+const ORPHAN_MS = 2_500;
 
 export interface HistoryClient {
   readonly archive: Pick<StoreClient, "history" | "openSnapshot" | "getSnapshot" | "putSnapshot">;
@@ -26,6 +29,8 @@ export interface HistoryClient {
 
 export interface HistoryOwner {
   readonly hub: HistoryClient | null;
+  readonly signal: AbortSignal;
+  readonly observer: object | null;
   readonly lane: string;
   readonly options: Pick<ProviderOptions, "snapshots">;
   readonly view: Y.Doc | null;
@@ -59,8 +64,21 @@ export class History {
   #attempts = 0;
   /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
   #missingAt: string | null = null;
+  /** Since when some updates wait for others that are not there. */
+  orphanedAtMs: number | null = null;
+  readonly #alarm: Alarm;
 
-  constructor(private readonly document: HistoryOwner) {}
+  constructor(private readonly document: HistoryOwner) {
+    this.#alarm = new Alarm(document.signal, () => {
+      this.evaluate();
+      document.changed();
+    });
+  }
+
+  /** Whether other members are to be asked for content. */
+  get needsRepair(): boolean {
+    return this.error !== null || performance.now() > (this.orphanedAtMs ?? Infinity) + ORPHAN_MS;
+  }
 
   /** Whether it is known which edits the stream lacks. */
   get isCurrent(): boolean {
@@ -91,12 +109,31 @@ export class History {
     this.synced = replica.place >= this.target && replica.isExact;
     if (!this.synced) return;
     if (replica.completeness === "indexed") this.document.hub?.prover?.wake();
-    if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) {
-      this.fail(documentError("client/history-missing", "some updates build on others that are not there"));
+    const isOrphaned = !replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc);
+    if (isOrphaned && !this.#settleOrphans()) return;
+    this.#attempts = 0;
+    this.error = this.orphanedAtMs = null;
+  }
+
+  /**
+   * Any writer can append an update that builds on nothing. If a proof shows that the provider has left nothing out,
+   * the document continues without that update. Returns whether it does so now.
+   */
+  #settleOrphans(): boolean {
+    const { replica, observer } = this.document;
+    const cause = "some updates build on others that are not there";
+    const isIndexed = replica.completeness === "indexed";
+    this.orphanedAtMs ??= performance.now();
+    if (isIndexed ? this.proofError || !observer : replica.hasFailedToProve) {
+      this.fail(documentError("client/history-missing", cause));
+    } else if (isIndexed || performance.now() < this.orphanedAtMs + 2 * ORPHAN_MS) {
+      this.synced = false;
+      this.#alarm.within(500);
     } else {
-      this.#attempts = 0;
-      this.error = null;
+      this.document.addVerified([GAP_ACCEPTED]);
+      this.document.report(documentError("client/not-an-update", cause));
     }
+    return this.synced;
   }
 
   /** Takes a batch of the subscription, which has no batch between the place `after` and this one. */

@@ -91,7 +91,7 @@ export class Members {
 
   /** Called after each change of the document. */
   update(): void {
-    const { target, error } = this.document.history;
+    const { target, needsRepair } = this.document.history;
     if (this.#hasGreeted && !this.hub.isOpen) {
       this.#hasGreeted = this.#hasGreetedLane = this.#hasAsked = false;
       this.#relay.leave();
@@ -108,9 +108,9 @@ export class Members {
       this.#tabs?.postMessage(this.#greeting);
       for (const message of takeFarewells(lane, this.#shared.client)) void this.#say(message);
     }
-    if (error && !this.#hasAsked)
+    if (needsRepair && !this.#hasAsked)
       void this.#say(encode(REQUEST, [this.#room, this.doc.clientID, 0], Y.encodeSnapshot(Y.snapshot(this.doc))));
-    this.#hasAsked = error !== null;
+    this.#hasAsked = needsRepair;
   }
 
   shareWithTabs(update: Uint8Array): void {

@@ -18,7 +18,7 @@ import { authorProblem } from "./author-problem.js";
 import type { Document } from "./document.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
-import { contains, hasOrphans, isUpdate } from "./updates.js";
+import { contains, isUpdate } from "./updates.js";
 
 /** The batches that one connection replays unasked. That is about 2.5 MB for one document. */
 const BUDGET = 5_000;
@@ -64,10 +64,12 @@ export class Prover {
 
   #wantsProof = ({ replica, history, observer, isAttached }: Document): boolean =>
     Boolean(replica.completeness === "indexed" && isAttached && !history.proofError && observer) &&
-    (history.proofWaiters > 0 || (this.#budget > 0 && replica.end !== null));
+    (history.proofWaiters > 0 || history.orphanedAtMs !== null || (this.#budget > 0 && replica.end !== null));
 
   readonly #run = serialized(async () => {
-    const due = [...this.owner.documents].filter((document) => document.history.synced && this.#wantsProof(document));
+    const due = [...this.owner.documents]
+      .filter(this.#wantsProof)
+      .filter(({ history }) => history.synced || (history.orphanedAtMs !== null && !history.problem));
     const asked = due.filter(({ history }) => history.proofWaiters > 0);
     const empty = asked.find(({ replica }) => !replica.end);
     const documents = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
@@ -221,8 +223,8 @@ function take({ document, coverage, joiner }: Task, { end, records, committedAtM
   replica.joiner.expire(Number(committedAtMs));
   if (missing.length === 0) return;
   document.addVerified(missing);
-  // An update that waits behind an accepted gap always seems to be missing.
-  if (replica.hasAcceptedGap && hasOrphans(replica.doc)) return;
+  // An update that builds on nothing, or that every reader refuses, always seems to be missing.
+  if (!missing.some(([payload]) => contains(replica.doc, payload.subarray(1)))) return;
   document.publisher.replace();
   document.report(
     new RemudaError({

@@ -8,6 +8,7 @@ import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
 import { markEntries, PROVEN, type ProofState, pointOf, readMarks, UNPROVEN, weaker } from "../documents/proof-mark.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { Attribution } from "./attribution.js";
+import { findConflict } from "./conflicts.js";
 import { hasDeletedContent } from "./history-mark.js";
 import type { Completeness } from "./types.js";
 import { applyAll, isUpdate } from "./updates.js";
@@ -27,6 +28,8 @@ export class Replica {
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
+  /** Whether batches that this replica took from the provider's index have expired before it could prove them. */
+  hasFailedToProve = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
   /** Rises when it is cleared, or takes content without a proof. A proof that began earlier is then void. */
@@ -112,20 +115,29 @@ export class Replica {
   /** Takes verified entries. If they complete a batch, call `advance` first, so that their row has the new end. */
   add(entries: Entry[]): { updates: Uint8Array[]; malformed: number } {
     const [added, authors] = [new Attribution(), new Map<Uint8Array, string | null>()];
-    const updates = this.#join(entries, authors);
-    const claim = (update: Uint8Array): void => added.claim(this.#doc, update, authors.get(update) ?? null);
+    const joined = this.#join(entries, authors);
+    const conflicting = new Set<Uint8Array>();
+    const claim = (update: Uint8Array): boolean => {
+      const author = authors.get(update) ?? null;
+      // Yjs would attach the rest of such an update to the other content. Its writer sends it again under a new id.
+      if (author !== null && findConflict(this.#doc, update)) conflicting.add(update);
+      else added.claim(this.#doc, update, author);
+      return !conflicting.has(update);
+    };
     // The batches after a snapshot wait with it, unless their authors must be matched with the content.
     const waits = this.#deferred.length > 0 && authors.size === 0;
-    if (waits) this.#deferred = [...this.#deferred, ...updates];
-    const { length: malformed } = waits
-      ? updates.filter((update) => !isUpdate(update))
-      : applyAll(this.doc, updates, null, authors.size > 0 ? claim : undefined);
+    const wellFormed = joined.filter(isUpdate);
+    if (waits) this.#deferred = [...this.#deferred, ...wellFormed];
+    const failed = waits ? [] : applyAll(this.doc, wellFormed, null, authors.size > 0 ? claim : undefined);
+    const updates = wellFormed.filter((update) => !conflicting.has(update));
+    const malformed = joined.length - updates.length + failed.length;
     for (const [payload, , signed] of entries)
       if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
     this.attribution.merge(added.table());
     this.rows.push(this.#row(pack([...entries, ...tableOf(added)])));
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
-    if (this.storedBytes > 1.5 * largest + 32_000) this.compact();
+    // The row has the skipped updates too, so it must not be read again.
+    if (malformed > 0 || this.storedBytes > 1.5 * largest + 32_000) this.compact();
     return { updates, malformed };
   }
 
@@ -165,6 +177,7 @@ export class Replica {
 
   /** Takes the lane reader's verdict on `coverage`. The `revision` must not have changed since that was read. */
   prove(mark: ProofState): void {
+    this.hasFailedToProve ||= mark.isUnprovable && !this.#mark?.isUnprovable;
     this.#mark = mark;
     this.#claimed = this.#claimed.filter((point) => mark.unproven && point > pointOf(mark.unproven.after));
     this.#storedClaims = 0;

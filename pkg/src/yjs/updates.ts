@@ -7,14 +7,13 @@ export function applyAll(
   doc: Y.Doc,
   updates: Uint8Array[],
   origin?: unknown,
-  before?: (update: Uint8Array) => void,
+  accepts?: (update: Uint8Array) => boolean,
 ): Uint8Array[] {
   const malformed: Uint8Array[] = [];
   const apply = (): void => {
     for (const update of updates) {
       try {
-        before?.(update);
-        Y.applyUpdate(doc, update);
+        if (accepts?.(update) !== false) Y.applyUpdate(doc, update);
       } catch {
         malformed.push(update);
       }
@@ -26,9 +25,18 @@ export function applyAll(
   return malformed;
 }
 
+/** Whether Yjs could have written it. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
 export function isUpdate(bytes: Uint8Array): boolean {
+  const isRange = (clock: number, length: number): boolean => length > 0 && clock + length < 2 ** 52;
+  const isSound = (struct: Y.AbstractStruct): boolean => {
+    const { id, length, origin, rightOrigin, parent } = struct as Y.Item;
+    const isAhead = (other: unknown): boolean =>
+      other instanceof Y.ID && other.client === id.client && other.clock >= id.clock;
+    return isRange(id.clock, length) && !isAhead(origin) && !isAhead(rightOrigin) && !isAhead(parent);
+  };
   try {
-    return Boolean(Y.decodeUpdate(bytes));
+    const { structs, ds } = Y.decodeUpdate(bytes);
+    return structs.every(isSound) && [...ds.clients.values()].flat().every(({ clock, len }) => isRange(clock, len));
   } catch {
     return false;
   }

@@ -26,24 +26,6 @@ export const KNOWN_FAILURES: KnownFailure[] = [
     shows: /^convergence\/lacks-message:gap/,
     after: [/^skip retention/, /^fork pruned/, /^split/],
   },
-  {
-    title: "an editor repeats another member's message under a new date",
-    symptom: "access/wrong-date",
-    seed: 31,
-    setup: "fast authors",
-    steps: ["send a2 +7297", "send b2 +2", "repeat m chat +307", "open b1 acme last +1234"],
-    shows: /^delivery\/(order|hole|twice)/,
-    after: [/^repeat m chat/],
-  },
-  {
-    title: "an editor writes under another member's Yjs id",
-    symptom: "delivery/durable-edit-lost",
-    seed: 1,
-    setup: "fast authors",
-    steps: ["edit a1 +1500", "offline a 3000 +10", "takeId m +1500", "edit a1 +3000"],
-    shows: /^(assurances|convergence|delivery)\/.*(edit|saved|tabs)|^access\/wrong-author/,
-    after: [/^takeId m/],
-  },
 ];
 
 export function isKnown({ symptom, after: steps }: Violation): boolean {

@@ -28,6 +28,10 @@ export interface Item {
   mayStayUnsent?: boolean;
   /** The retention has passed since it was made. */
   mayExpire?: boolean;
+  /** A member has appended its signed record again. */
+  isRepeated?: boolean;
+  /** Its signer had no right to write it. */
+  isUnauthorized?: boolean;
   /** The manual promises nothing more about it, as after a restore of an older backup. */
   isForfeit?: boolean;
 }

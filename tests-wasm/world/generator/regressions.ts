@@ -3,6 +3,48 @@ import type { Failure } from "./known-failures.js";
 
 export const REGRESSIONS: Failure[] = [
   {
+    title: "an editor repeats another member's message under a new date",
+    symptom: "access/wrong-date",
+    seed: 31,
+    setup: "fast authors",
+    steps: ["send a2 +7297", "send b2 +2", "repeat m chat +307", "open b1 acme last +1234"],
+  },
+  {
+    title: "an editor writes under another member's Yjs id",
+    symptom: "delivery/durable-edit-lost",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["edit a1 +1500", "offline a 3000 +10", "takeId m +1500", "edit a1 +3000"],
+  },
+  {
+    title: "readers show the message of a viewer",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "standard authors",
+    steps: ["send a1 +1500", "smuggle viewer chat +3000"],
+  },
+  {
+    title: "readers apply the edit of a former editor",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "fast authors encrypted",
+    steps: ["edit a1 +1500", "smuggle former other +6000"],
+  },
+  {
+    title: "readers apply the snapshot of a former editor",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["edit a1 +1500", "burst a1 +5000", "smuggleSnapshot former +3000", "open b1 acme start +3000"],
+  },
+  {
+    title: "an update that builds on nothing stops a document",
+    symptom: "convergence/never-saved:client/history-missing",
+    seed: 1,
+    setup: "fast",
+    steps: ["edit a1 +1500", "orphan m +3000"],
+  },
+  {
     title: "a running server acts on the stream that a recovery has replaced",
     symptom: "owner-calls/setting-ignored:retainedBytesLimit",
     seed: 48,

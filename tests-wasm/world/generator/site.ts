@@ -10,7 +10,7 @@ import { APP, type World } from "../support/world.js";
 import type { Feature } from "./history.js";
 import type { Model, Tenant } from "./model.js";
 
-const USERS = ["alice", "bob", "carol", "mallory", "victor", "worker", "witness"];
+const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "worker", "witness"];
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
 /** An operator interrupts a command that has not ended by then. */

@@ -9,8 +9,8 @@ import { type Item, Model } from "./model.js";
 import { Site } from "./site.js";
 import { Visit, type VisitOptions } from "./visit.js";
 
-/** By device. `m` and `v` are dishonest, `n-…` are told lies, and `w` checks the result. */
-const FIRST_USERS = { a: "alice", b: "bob", m: "mallory", v: "victor", n: "nina", w: "witness" };
+/** By device. `m`, `v` and `f` are dishonest, `n-…` are told lies, and `w` checks the result. */
+const FIRST_USERS = { a: "alice", b: "bob", m: "mallory", v: "victor", f: "fred", n: "nina", w: "witness" };
 /** `a1` and `a2` are tabs of the device `a`. */
 const deviceOf = (tab: string): string => (tab.startsWith("n-") ? tab : tab[0]);
 

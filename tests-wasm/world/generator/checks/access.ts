@@ -20,7 +20,7 @@ export function checkAccess(stage: Stage, visit: Visit): void {
     if (author && author !== item.user)
       model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
     const isLate = Number(createdAt) > (item.storedAtMs ?? Infinity) + DATE_TOLERANCE_MS;
-    if (author && isLate && model.happened.has("repeat") && visit.tenant.copies === 0 && !model.happened.has("skip"))
+    if (author && isLate && model.happened.has("repeat"))
       model.report("access/wrong-date", `${visit} shows ${describe(item)} with a later date`);
   }
   for (const text of visit.edits) {
@@ -38,6 +38,10 @@ function checkReader({ model, features }: Stage, visit: Visit, item: Item): void
   const { tenant, user, device } = visit;
   if (item.tenant !== tenant && (item.kind !== "edit" || item.tenant.documentMove?.to !== tenant))
     model.report("access/other-tenant", `${visit} shows ${describe(item)} of ${item.tenant.name}`);
+  // A provider can hide a revocation, choose its place, or lose it in a restore.
+  const mayMissRevocation = item.user !== "victor" && (model.deceived.size > 0 || tenant.rollback);
+  if (item.isUnauthorized && !mayMissRevocation)
+    model.report("access/unauthorized-write", `${visit} shows ${describe(item)}`);
   if (item.device === device) return;
 
   // A provider can hide a removal until the grants expire, and can go on serving an unencrypted stream.

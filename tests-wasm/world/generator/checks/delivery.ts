@@ -35,13 +35,15 @@ export function checkChat(stage: Stage, visit: Visit): void {
   if (again && !mayRepeat && !hasMoveGap) model.report("delivery/twice", `${visit} shows ${describe(again)} twice`);
   if (again || mayRepeat) return;
 
-  const owed = model.of(visit.tenant, "message").filter((item) => model.isOwed(item));
+  const knowsStart = visit.options.from === "start";
+  // A reader that lacks the original takes a repeat for a late message. `access.ts` checks its date.
+  const hasPlace = (item: Item): boolean => !item.isRepeated || (knowsStart && !item.mayExpire);
+  const owed = model.of(visit.tenant, "message").filter((item) => model.isOwed(item) && hasPlace(item));
   const list = shown.filter((item) => owed.includes(item));
   for (const [at, item] of list.entries()) {
     const overtaken = list.slice(at + 1).find((later) => precedes(later, item));
     if (overtaken) model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
   }
-  const knowsStart = visit.options.from === "start";
   for (const item of owed) {
     if (!item.durableAtMs || shown.includes(item) || isExcused(stage, visit, item)) continue;
     const isInside = (knowsStart || list.some((it) => precedes(it, item))) && list.some((it) => precedes(item, it));

@@ -1,14 +1,22 @@
 /** What a dishonest member does with the rights of its grant. Mallory is an editor, and Victor a viewer. */
 import type { Remuda } from "remuda";
+import { pack } from "../../../../pkg/src/documents/content.js";
+import { encode, UPDATE } from "../../../../pkg/src/documents/message.js";
+import { forge } from "../../support/forgery.js";
 import { APP } from "../../support/world.js";
+import type { Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { OWNER_STEPS } from "./owner.js";
 import type { StepKind } from "./step.js";
 import { edit, QUEUE, send } from "./user.js";
 
 const MEMBERS = ["m", "m", "v"];
 const LANES = ["chat", "other"];
 
+const ROLES = ["viewer", "former"];
+
+type Signer = Awaited<ReturnType<typeof signerOf>>;
 type Misuse = (stage: Stage, visit: Visit, lane: string) => Promise<unknown>;
 
 /** `other` is the document's lane on a fast stream, and the queue's on a standard one. */
@@ -39,6 +47,46 @@ async function rawClient({ site }: Stage, { tab, device }: Visit): Promise<Remud
   });
 }
 
+/** Signs with the key and the certificate of a device's latest answer, whatever its rights are now. */
+async function signerOf({ site }: Stage, { tab, device }: Visit) {
+  const [answer, { privateKey }] = [site.answers.get(`${device}/acme`), await tab.imports.remuda.holderKey()];
+  return (lane: string, messageId: string, kind: number, content: Uint8Array): Uint8Array =>
+    forge(answer, privateKey, { lane, messageId, kind, content });
+}
+
+function editOf({ tab }: Visit, { text }: Item): Uint8Array {
+  const { Y } = tab.imports;
+  const doc = new Y.Doc();
+  doc.getMap().set(text, true);
+  return encode(UPDATE, [], Y.encodeStateAsUpdate(doc));
+}
+
+/**
+ * Mallory publishes what Victor or Fred has signed without the right, as a dishonest provider would.
+ * Fred is an editor until this step makes him a viewer. His device never asks the endpoint again.
+ */
+const smuggling =
+  (
+    publish: (client: Remuda, visit: Visit, lane: string, item: Item, sign: Signer) => Promise<unknown>,
+  ): StepKind["run"] =>
+  async (stage, role, name) => {
+    const { site, model, features } = stage;
+    if (!features.has("authors")) return;
+    const device = role === "former" ? "f" : "v";
+    const signer = await stage.use(device);
+    if (!signer || !site.answers.has(`${device}/acme`)) return;
+    const sign = await Promise.race([signerOf(stage, signer), stage.lasting("always")]);
+    if (!sign) return;
+    if (role === "former") {
+      await signer.tab.close();
+      if (!(await OWNER_STEPS.changeRole.run(stage, "acme", "server1", signer.user, "viewer"))) return;
+    }
+    await misuse(async (_, visit, lane) => {
+      const item = Object.assign(model.add(name === "chat" ? "message" : "edit", signer), { isUnauthorized: true });
+      await publish(await rawClient(stage, visit), visit, lane, item, sign);
+    })(stage, "m", name);
+  };
+
 export const MEMBER_STEPS: Record<string, StepKind> = {
   repeat: {
     args: [MEMBERS, LANES],
@@ -46,6 +94,8 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       const client = await rawClient(stage, visit);
       for await (const item of client.subscribe({ lanes: [lane], from: "start", onGap: "accept" })) {
         if (item.record !== "application" || !item.payload) continue;
+        const original = [...stage.model.items.values()].find(({ text }) => Buffer.from(item.payload).includes(text));
+        if (original) original.isRepeated = true;
         await client.send({ lane, payload: item.payload, messageId: item.messageId });
         break;
       }
@@ -81,6 +131,34 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       page.doc.clientID = victim.page.doc.clientID;
       page.doc.getText("unused").insert(0, "x".repeat(20));
       await page.whenDurable();
+    }),
+  },
+  orphan: {
+    args: [MEMBERS],
+    streamClass: "fast",
+    run: misuse((_, { client }, lane) =>
+      client.send({ lane, payload: encode(UPDATE, [], Uint8Array.of(1, 1, 7, 5, 0x84, 7, 4, 1, 97, 0)) }),
+    ),
+  },
+  smuggle: {
+    args: [ROLES, LANES],
+    run: smuggling((client, visit, lane, item, sign) => {
+      const messageId = Buffer.from(item.text).toString("hex").padStart(64, "0");
+      const content = item.kind === "edit" ? editOf(visit, item) : Buffer.from(JSON.stringify(item.text));
+      return client.send({ lane, messageId, payload: sign(lane, messageId, 0, content) });
+    }),
+  },
+  smuggleSnapshot: {
+    args: [ROLES],
+    streamClass: "fast",
+    run: smuggling(async ({ worker }, visit, lane, item, sign) => {
+      const { checkpoint, generation } = await worker.call("heads", [{ lanes: [] }]);
+      if (!checkpoint) return;
+      const signed = sign(lane, "0".repeat(64), 2, pack([[editOf(visit, item), 0]]));
+      await worker.call("putSnapshot", [
+        lane,
+        await worker.call("sealSnapshot", [lane, checkpoint.receipt, signed, generation]),
+      ]);
     }),
   },
   lease: {

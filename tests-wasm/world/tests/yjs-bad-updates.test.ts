@@ -1,0 +1,77 @@
+/** One member's bad update neither voids another's edits nor stops the document. */
+
+import { encode, PART, UPDATE } from "../../../pkg/src/documents/message.js";
+import { startOwned } from "../support/owner.js";
+import { openDocument, type Page } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+for (const [story, earlier, junk] of [
+  ["a used id", "One.", "x".repeat(100)],
+  ["a part of the edit's ids", "One.", "x"],
+  ["an id that only presence has shown", "", "x".repeat(100)],
+])
+  for (const page of ["open", "reloaded", "in two tabs"])
+    test(`an offline edit arrives after another member took ${story}, with the page ${page}`, async (world) => {
+      const team = await startOwned(world, { encrypted: true, authors: true });
+      const device = team.device("alice");
+      const open = ({ imports }): Page => openDocument(imports, imports.remuda.connect("/access"), "plan");
+      const tab = device.open();
+      const pages = [open(tab), ...(page === "in two tabs" ? [open(device.open())] : [])];
+      const mallory = await team.load(await team.join("mallory"));
+      await Promise.all([...pages, mallory].map(({ whenSynced }) => whenSynced));
+      await pages[0].type(earlier).whenDurable();
+      await world.eventually(() => expect(mallory.text).toBe(earlier));
+
+      device.setOnline(false);
+      await pages[0].type(" I object.").whenStored();
+      mallory.doc.clientID = pages[0].doc.clientID;
+      mallory.doc.getText("unused").insert(0, junk);
+      await mallory.whenArchived();
+      await mallory.remuda.close();
+      if (page === "reloaded") pages[0] = open(await tab.reload());
+      device.setOnline(true);
+      await pages[0].whenSynced;
+      await pages[0].whenDurable();
+      await pages[0].type("!").whenDurable();
+
+      const expected = `${earlier} I object.!`;
+      const carol = await team.load(await team.join("carol"));
+      await carol.whenSynced;
+      await world.eventually(() =>
+        expect([...pages, carol].map(({ text }) => text)).toEqual([...pages, carol].map(() => expected)),
+      );
+      const { item } = team.node.imports.Y.createRelativePositionFromTypeIndex(carol.doc.getText(), earlier.length + 1);
+      expect([carol.authorOf(item)?.user, pages[0].error]).toEqual(["alice", null]);
+    });
+
+const BAD = {
+  "is cut short": encode(UPDATE, [], Uint8Array.of(1, 200, 7)),
+  "builds on nothing": encode(UPDATE, [], Uint8Array.of(1, 1, 7, 5, 0x84, 7, 4, 1, 97, 0)),
+  "deletes what nobody wrote": encode(UPDATE, [], Uint8Array.of(0, 1, 7, 1, 0, 9)),
+  "builds on itself": encode(UPDATE, [], Uint8Array.of(1, 1, 7, 0, 0x84, 7, 0, 1, 97, 0)),
+  "never gets its last part": encode(PART, [1, 0, 2], Uint8Array.of(1)),
+};
+
+for (const [fault, payload] of Object.entries(BAD))
+  for (const reader of ["present", "far behind"])
+    test(`an update that ${fault} does not stop a reader who is ${reader}`, async (world) => {
+      const team = await startOwned(world, { encrypted: true, authors: true });
+      const [mallory, errors] = [await team.join("mallory"), []];
+      let alice = await team.load(await team.join("alice"));
+      await alice.type("a").whenArchived();
+      if (reader === "far behind") await alice.remuda.close();
+      const { document: lane } = await team.node.imports.yjs.lanesOf(mallory, "plan");
+      await (await mallory.append({ lane, payload })).durable;
+      if (reader === "far behind") {
+        const append = async () => (await mallory.append({ lane: "chat", payload: "x", ordered: false })).durable;
+        await Promise.all(Array.from({ length: 300 }, append));
+        alice = await team.load(await team.join("alice"));
+      }
+      alice.on("connection-error", ({ code }) => errors.push(code));
+      await alice.whenSynced;
+      await alice.type("b").whenArchived();
+      const carol = await team.load(await team.join("carol"));
+      await carol.whenSynced;
+      expect([carol.text, await carol.whenProven(), carol.error, alice.error]).toEqual(["ab", "proven", null, null]);
+      expect(errors.filter((code) => code !== "client/not-an-update")).toEqual([]);
+    });
