@@ -235,8 +235,8 @@ test("a move keeps the authors of edits that reach the copy before the original 
   const dave = await team.load(await team.join("dave"));
   await dave.type("d").whenArchived();
   const from = await team.admin.connect();
-  team.admin = await createStream({ ...team.owner, ...kind, name: "private" });
-  const to = await team.admin.connect();
+  const target = await createStream({ ...team.owner, ...kind, name: "private" });
+  const to = await target.connect();
   const redirect = async () => {
     await dave.type("e").whenArchived();
     const alice = await withoutSnapshots(team, "alice");
@@ -245,6 +245,7 @@ test("a move keeps the authors of edits that reach the copy before the original 
     await Promise.all([alice.remuda.close(), dave.remuda.close()]);
   };
   await moveDocument({ from, to, document: "plan", redirect });
+  team.admin = target;
   await expireRecords(world, team);
   const carol = await team.load(await team.join("carol"));
   await carol.whenSynced;
