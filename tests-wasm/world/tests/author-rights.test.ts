@@ -209,6 +209,7 @@ test("a removed member's own snapshot stays valid, and needs no request of its o
   const files: Uint8Array[] = [];
   const snapshots = { get: async () => null, put: async (_, file) => void files.push(file) };
   const bob = await team.load(await team.join("bob"), "plan", { snapshots });
+  await bob.whenSynced;
   await bob.type("kept").whenArchived();
   await bob.remuda.close();
   await team.admin.removeMember("bob");
