@@ -73,6 +73,16 @@ test("each guarantee of the security page has tests that exist", () => {
   expect(table.match(/[\w/.-]+\.(ts|rs)(?=`)/g).filter((name) => filesNamed(name).length === 0)).toEqual([]);
 });
 
+test("each guarantee of the security page names checks that the simulation has", () => {
+  const [, guarantees] = read("pkg/docs/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
+  const generator = files("tests-wasm/world/generator").filter((path) => !/regressions|known-failures/.test(path));
+  const source = generator.map(read).join("");
+  for (const guarantee of guarantees.split(/^- /m).slice(1)) {
+    const checks = /Checks?: (.*)/.exec(guarantee)?.[1].match(/(?<=`)[\w/…-]+(?=`)/g) ?? ["a check of its own"];
+    expect(checks.filter((name) => !new RegExp(`["\`]${name.replace("…", ".*")}`).test(source))).toEqual([]);
+  }
+});
+
 test("code cites only pages that exist", () => {
   const sources = FILES.filter((path) => /\.(ts|mjs|rs|tsv|service)$/.test(path) && !path.startsWith("www/test/"));
   const pages = sources.flatMap((path) => read(path).match(/(?<![\w/])(pkg\/)?docs\/[a-z-]+\.md/g) ?? []);
