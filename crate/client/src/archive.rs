@@ -2,6 +2,7 @@
 //!
 //! Any member whose grant allows APPEND on a lane may sign its snapshot: that member can change the content anyway.
 
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_verify::authentic::{Authority, KeySource, Verified};
@@ -11,7 +12,8 @@ use remuda_verify::payload::{open_payload, seal_payload};
 use remuda_verify::signature::{verify_signature, PublicKey};
 use remuda_verify::snapshot::{SnapshotBundle, SnapshotExpectation};
 use remuda_wire::archive::{LaneBatch, SnapshotFile};
-use remuda_wire::audit::HeldObject;
+use remuda_wire::audit::{AuditItem, AuditSnapshot, HeldObject};
+use remuda_wire::chain::BrokerState;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
@@ -25,7 +27,9 @@ use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation, Refusal, VerifyE
 use remuda_wire::{object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
 
 use crate::keyring::no_key;
-use crate::{Failure, Keyring, SnapshotPart};
+use crate::recorder::Recorder;
+use crate::trail::{Frame, Trail, MAX_FILE_BYTES};
+use crate::{Failure, Keyring, SnapshotPart, Subscription, SubscriptionSpec};
 
 object! {
     /// The client's grant and the stream's keys, from verified chain reads.
@@ -41,6 +45,8 @@ object! {
         retention_ms: u64,
         /// By the owner's last answer, no record can have expired yet.
         keeps_all: bool,
+        /// The latest chain read, for the head of an audit file.
+        read: Option<BrokerState>,
     }
 }
 
@@ -65,6 +71,40 @@ impl Archive {
     pub fn authenticate(&self, object: HeldObject) -> Result<Verified<HeldObject>, Refusal> {
         let StreamGrant { context, stream_id, .. } = &self.grant;
         Ok(Authority { context, stream_id, keys: &self.keys() }.authenticate_held(object)?)
+    }
+
+    /// Makes a failure whose evidence is one item.
+    pub fn prove(&self, refusal: Refusal, item: &AuditItem) -> Failure {
+        let mut recorder = self.recorder();
+        recorder.item(item);
+        let recording = recorder.finish(&self.grant.context, self.grant.stream_id);
+        Failure { evidence: recording.is_complete.then(|| recording.file.into()), ..refusal.into() }
+    }
+
+    /// Makes the failure of a page that [`Self::verify_batches`] has refused. Its evidence is the first batch that fails alone.
+    pub fn prove_batches(&self, refusal: Refusal, lane: Bytes32, batches: &[LaneBatch]) -> Failure {
+        let failed = batches.iter().find(|batch| self.verify_batches(lane, core::slice::from_ref(batch)).is_err());
+        let (Some(batch), Ok(spec)) = (failed, SubscriptionSpec::scoped(LaneScope::Exact(lane))) else {
+            return refusal.into();
+        };
+        let mut trail = Trail::default();
+        batch.records.iter().for_each(|record| trail.push(Frame::Delivery(Rc::new(record.clone()))));
+        trail.push(Frame::Checkpoint(batch.checkpoint.clone()));
+        let request = Subscription::new(spec, crate::earlier::NOWHERE).request(self.grant.stream_id, Bytes32::ZERO);
+        trail.prove(refusal.into(), &self.grant.context, request, &|_| self.read.clone())
+    }
+
+    /// The bytes of an audit file of this stream before its count of items.
+    pub fn audit_head(&self) -> Vec<u8> {
+        let mut file = self.recorder().finish(&self.grant.context, self.grant.stream_id).file;
+        file.truncate(file.len().saturating_sub(4));
+        file
+    }
+
+    fn recorder(&self) -> Recorder {
+        let mut recorder = Recorder::new(MAX_FILE_BYTES);
+        self.read.iter().for_each(|read| recorder.chain_read(read.clone()));
+        recorder
     }
 
     /// Checks that each batch has exactly the lane's records under a signed checkpoint.
@@ -167,7 +207,14 @@ impl Archive {
         let receipt = &HeldObject::CheckpointReceipt(file.receipt);
         let bundle =
             SnapshotBundle { manifest: &file.manifest, receipt, bytes: &file.content, application_key: &signer };
-        expected.verify(&bundle, &self.keys())?;
+        if let Err(refusal) = expected.verify(&bundle, &self.keys()) {
+            // An audit cannot tell who may sign a snapshot.
+            let (Some(application_key), Ok(bytes)) = (authorized, Bytes::new(file.content.into_vec())) else {
+                return Err(refusal.into());
+            };
+            let snapshot = AuditSnapshot { manifest: file.manifest, receipt: *receipt, bytes, application_key };
+            return Err(self.prove(refusal, &AuditItem::Snapshot(snapshot)));
+        }
         if !self.encrypted {
             return Ok(file.content.into_vec());
         }

@@ -1,6 +1,7 @@
 //! The state of one subscription's range reads.
 
 use remuda_position::StreamPoint;
+use remuda_verify::standard::StandardState;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::MAX_PAGE_BYTES;
@@ -54,8 +55,8 @@ pub(crate) enum Target {
 pub(crate) enum RangeStep {
     /// Request the page at this point. It precedes a page's frames, so at most two pages are in memory.
     Next(StreamPoint),
-    /// Start the position at this object.
-    Head(HeldObject),
+    /// Start the position at this object. A standard subscription of several lanes may know where each lane ends.
+    Head(HeldObject, Option<StandardState>),
     /// Continue after the batches that this claim stands for.
     Skip(HeadClaim),
     /// The range has reached this head. Join the live stream.
@@ -73,6 +74,10 @@ pub(crate) struct CatchUp {
     pub expects_genesis: bool,
     /// Whether the page in flight may hold claims instead of batches.
     pub may_skip: bool,
+    /// Whether the page in flight must hold its predecessors.
+    pub wants_predecessors: bool,
+    /// Whether it must hold the last earlier receipt of each lane.
+    pub wants_tails: bool,
     /// The point that the page in flight was asked from.
     pub asked_from: Option<StreamPoint>,
     /// The session and the head at which the last range ended.

@@ -12,7 +12,7 @@ use remuda_session::TransportError;
 use remuda_verify::authentic::{Authority, Verified};
 use remuda_verify::standard::StandardState;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
-use remuda_wire::chain::Purpose;
+use remuda_wire::chain::{BrokerState, Purpose};
 use remuda_wire::preimage::{lane_receipt_genesis, stream_receipt_genesis};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, MAX_PAGE_BYTES};
 use remuda_wire::receipt::AppendReceipt;
@@ -28,7 +28,7 @@ use crate::verifier::{StreamFacts, Verifier};
 use crate::{Archive, Failure, RangeFault, Subscription, SubscriptionSpec};
 
 /// Evidence yields all its items from a boundary that has nothing.
-const NOWHERE: Boundary = Boundary::empty(PositionKey(Bytes32::ZERO));
+pub(crate) const NOWHERE: Boundary = Boundary::empty(PositionKey(Bytes32::ZERO));
 
 /// Reads one range backwards, page by page.
 pub struct EarlierReader {
@@ -52,6 +52,7 @@ pub struct EarlierReader {
     keeps_all: bool,
     request: OpenSubscriptionRequest,
     trail: Trail,
+    read: Option<BrokerState>,
 }
 
 impl EarlierReader {
@@ -80,6 +81,7 @@ impl EarlierReader {
             keeps_all: archive.keeps_all && !spec.is_fast(),
             request: Subscription::new(spec.clone(), NOWHERE).request(archive.grant.stream_id, Bytes32::ZERO),
             trail: Trail::default(),
+            read: archive.read.clone(),
         }
     }
 
@@ -99,7 +101,9 @@ impl EarlierReader {
         for entry in page.entries.into_vec() {
             let is_frame = !matches!(entry, RangeEntry::Link(_) | RangeEntry::Skip(_));
             self.verify(entry).map_err(|refusal| match is_frame {
-                true => self.trail.prove(refusal.into(), &self.stream.context, self.request.clone(), &|_| None),
+                true => {
+                    self.trail.prove(refusal.into(), &self.stream.context, self.request.clone(), &|_| self.read.clone())
+                }
                 false => refusal.into(),
             })?;
         }

@@ -168,8 +168,8 @@ pub enum Event {
     Floor {
         /// Its key.
         key: PositionKey,
-        /// The last place that has expired.
-        through: FastRecordId,
+        /// The floor.
+        floor: remuda_verify::coverage::Floor,
     },
     /// What came of [`crate::Engine::hydrate`].
     Hydrated {

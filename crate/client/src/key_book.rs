@@ -47,6 +47,8 @@ pub struct KeyBook {
     pub(crate) owner: Option<OwnerFacts>,
     /// Only records from before this time can have expired. Zero if none can have, and `None` if the owner does not know.
     pub(crate) expired_before_ms: Option<u64>,
+    /// Whether the owner says that the provider serves the receipts before a floor and before a page.
+    pub(crate) has_predecessors: bool,
     /// The newest key generation that the owner has activated.
     pub(crate) activated_generation: u64,
     /// Oldest read first.
@@ -65,6 +67,7 @@ impl KeyBook {
             first_key: None,
             owner: None,
             expired_before_ms: None,
+            has_predecessors: false,
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,

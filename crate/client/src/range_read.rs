@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use remuda_session::TransportError;
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::range::{RangeQuery, SKIP_QUERY};
+use remuda_wire::range::{RangeQuery, PREDECESSORS_QUERY, SKIP_QUERY};
 use remuda_wire::{Bytes32, Canonical, Remedy, Signature, Writer};
 use sha2::{Digest, Sha256};
 
@@ -37,6 +37,8 @@ pub struct RangeRequest {
     pub time_ms: u64,
     /// Whether signed claims may stand for batches without a record of the scope.
     pub may_skip: bool,
+    /// Whether the page must hold the receipts before its floor, or before the last records of several lanes.
+    pub wants_predecessors: bool,
 }
 
 impl RangeRequest {
@@ -47,11 +49,14 @@ impl RangeRequest {
 
     /// The path with its query string, which is not signed.
     pub fn target(&self) -> alloc::string::String {
-        if self.may_skip {
-            format!("{}?{SKIP_QUERY}", self.path())
-        } else {
-            self.path()
+        let mut target = self.path();
+        for (is_set, name) in [(self.may_skip, SKIP_QUERY), (self.wants_predecessors, PREDECESSORS_QUERY)] {
+            if is_set {
+                target.push(if target.contains('?') { '&' } else { '?' });
+                target.push_str(name);
+            }
         }
+        target
     }
 
     /// The digest that the holder signs.

@@ -127,6 +127,15 @@ impl Recorder {
         self.item(&AuditItem::Held(object));
     }
 
+    /// A receipt that the next frames must link to. It is a page of its own, so an audit needs no chain read for it.
+    pub(crate) fn predecessor(&mut self, receipt: HeldObject) {
+        // The version, a head and backlog of zero, no earlier records, `Done`, one entry, and that entry's tag.
+        let start = [&[1][..], &[0; 25], &[1, 0, 0, 0, 1, 6], &receipt.to_bytes()];
+        if let Ok(page) = Bytes::new(start.concat()) {
+            self.item(&AuditItem::Page(page));
+        }
+    }
+
     /// A claim as it was received. The audit checks its signature.
     pub(crate) fn claim(&mut self, claim: HeadClaim) {
         if !self.has_ended {
@@ -175,7 +184,7 @@ impl Recorder {
     }
 
     /// After the first item that has no room none is taken: a file with a hole would accuse an honest provider.
-    fn item(&mut self, item: &AuditItem) {
+    pub(crate) fn item(&mut self, item: &AuditItem) {
         self.is_complete &= !self.has_ended;
         if !self.is_complete {
             return;

@@ -192,6 +192,8 @@ pub struct Subscription {
     pub(crate) floor: Option<JustifiedRefusal>,
     pub(crate) doubt: Option<Doubt>,
     pub(crate) trail: Trail,
+    /// The receipts that came with `floor`. `None` if they were not asked for.
+    pub(crate) predecessors: Option<Vec<remuda_wire::audit::HeldObject>>,
     /// The last failure and when it was, until there is progress again.
     pub(crate) failure: Option<(Failure, u64)>,
     pub(crate) verified_records: u64,
@@ -241,6 +243,7 @@ impl Subscription {
             floor: None,
             doubt: None,
             trail: Trail::default(),
+            predecessors: None,
             failure: None,
             verified_records: 0,
             verified_batches: 0,

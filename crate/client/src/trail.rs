@@ -9,6 +9,7 @@ use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{FastRecordId, StandardRecordId};
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::scope::LaneScope;
@@ -20,8 +21,8 @@ use crate::recorder::Recorder;
 use crate::Failure;
 
 /// A larger file is not kept. It travels with every status of its subscription.
-const MAX_FILE_BYTES: usize = 4 << 20;
-/// The lanes of a standard stream whose last record is remembered.
+pub(crate) const MAX_FILE_BYTES: usize = 4 << 20;
+/// The lanes of a standard stream whose last receipt is remembered.
 const MAX_LANES: usize = 16;
 /// The last frames of a group that are remembered.
 const MAX_GROUP_FRAMES: usize = 32;
@@ -34,6 +35,8 @@ pub(crate) enum Frame {
     Checkpoint(CheckpointFrame),
     Transition(BrokerEpochTransition),
     Group(GroupUpdate),
+    /// The receipt that the next floor names.
+    Held(HeldObject),
     /// The anchor of a refused cursor.
     Floor(HeldObject),
 }
@@ -45,8 +48,8 @@ pub(crate) type Reads<'a> = &'a dyn Fn(Option<&FinalizedView>) -> Option<BrokerS
 #[derive(Debug, Default)]
 pub(crate) struct Trail {
     checkpoint: Option<CheckpointReceipt>,
-    /// The last record of each recent lane of a standard stream, oldest first.
-    records: Vec<Rc<RecordDelivery>>,
+    /// The last receipt of each recent lane of a standard stream, oldest first.
+    records: Vec<AppendReceipt>,
     /// The receipt of a group that precedes `frames`.
     group_receipt: Option<Bytes32>,
     frames: Vec<Frame>,
@@ -71,6 +74,28 @@ impl Trail {
         }
     }
 
+    /// Takes receipts that the next frames must link to.
+    pub(crate) fn note(&mut self, receipts: &[HeldObject]) {
+        for receipt in receipts {
+            match receipt {
+                HeldObject::CheckpointReceipt(receipt) => self.checkpoint = Some(*receipt),
+                HeldObject::AppendReceipt(receipt) => {
+                    self.records.retain(|it| it.lane_id != receipt.lane_id);
+                    self.records.drain(..self.records.len().saturating_sub(MAX_LANES - 1));
+                    self.records.push(*receipt);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// The receipts to store with the position, for [`Self::note`] after a reload.
+    pub(crate) fn receipts(&self, scope: &LaneScope) -> Vec<HeldObject> {
+        let needless = self.records.len().saturating_sub(scope.lanes().map_or(1, <[_]>::len));
+        let records = self.records.iter().skip(needless).copied().map(HeldObject::from);
+        records.chain(self.checkpoint.map(HeldObject::from)).collect()
+    }
+
     /// Call it before the frame is verified.
     pub(crate) fn push(&mut self, frame: Frame) {
         self.frames.push(frame);
@@ -90,15 +115,13 @@ impl Trail {
 
     /// The last frame was verified. A checkpoint or a record with a receipt makes the frames before it needless.
     pub(crate) fn accept(&mut self) {
-        match self.frames.last() {
-            Some(Frame::Checkpoint(frame)) => self.checkpoint = Some(frame.receipt),
-            Some(Frame::Delivery(record)) if record.append_receipt.is_some() => {
-                self.records.retain(|it| it.header.lane_id != record.header.lane_id);
-                self.records.drain(..self.records.len().saturating_sub(MAX_LANES - 1));
-                self.records.push(Rc::clone(record));
-            }
-            _ => return,
-        }
+        let receipt = match self.frames.last() {
+            Some(Frame::Checkpoint(frame)) => Some(frame.receipt.into()),
+            Some(Frame::Delivery(record)) => record.append_receipt.map(HeldObject::from),
+            _ => None,
+        };
+        let Some(receipt) = receipt else { return };
+        self.note(&[receipt]);
         self.frames.clear();
     }
 
@@ -132,13 +155,13 @@ impl Trail {
             (SubscriptionSource::StandardReplay(source), Frame::Delivery(failed)) if needs_predecessor(code) => {
                 let lane = Some(failed.header.lane_id).filter(|_| code == "verify/lane-chain");
                 source.scope = lane.map_or_else(|| source.scope.clone(), LaneScope::Exact);
-                record = self.records.iter().rfind(|it| source.scope.contains(&it.header.lane_id));
+                record = self.records.iter().rfind(|it| source.scope.contains(&it.lane_id));
                 // Only the start of the stream is a predecessor that an audit knows by itself.
                 if record.is_none() && source.after.is_some() {
                     return None;
                 }
-                let before = record.and_then(|it| it.record_id.sequence().checked_sub(1));
-                source.after = before.map(|sequence| StandardRecordId { provider_epoch: ProviderEpoch, sequence });
+                let last = record.map(|it| it.record_id.sequence());
+                source.after = last.map(|sequence| StandardRecordId { provider_epoch: ProviderEpoch, sequence });
             }
             // An audit does not know who asked for a lease.
             (SubscriptionSource::StandardGroup(_), _) if code == "verify/holder" => return None,
@@ -152,9 +175,11 @@ impl Trail {
             read(&mut recorder, Some(&receipt.served_at));
             recorder.held((*receipt).into());
         }
+        if let Some(receipt) = record {
+            recorder.predecessor((*receipt).into());
+        }
         recorder.subscription(&request);
-        let record = record.map(|it| Frame::Delivery(Rc::clone(it)));
-        for frame in record.iter().chain(&self.frames) {
+        for frame in &self.frames {
             for view in frame.served_at().into_iter().flatten() {
                 read(&mut recorder, Some(view));
             }
@@ -163,6 +188,7 @@ impl Trail {
                 Frame::Checkpoint(it) => recorder.frame(ServerMessage::Checkpoint(it.clone())),
                 Frame::Transition(it) => recorder.frame(ServerMessage::BrokerEpochTransition(*it)),
                 Frame::Group(update) => recorder.frame(update.message()),
+                Frame::Held(receipt) => recorder.predecessor(*receipt),
                 Frame::Floor(anchor) => recorder.cursor_too_old(request.subscription_id, anchor),
             }
         }
@@ -180,6 +206,7 @@ impl Frame {
             Self::Checkpoint(frame) => [Some(&frame.receipt.served_at), None],
             Self::Transition(transition) => [Some(&transition.served_at), None],
             Self::Group(update) => [Some(&update.receipt().served_at), None],
+            Self::Held(_) => [None, None],
             Self::Floor(anchor) => [Some(anchor.signed().served_at()), None],
         }
     }

@@ -5,6 +5,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_position::PositionKey;
+use remuda_verify::coverage::Floor;
 use remuda_verify::snapshot::SnapshotCheck;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
@@ -101,7 +102,7 @@ impl Work {
             ),
             Self::Transition(..) | Self::Ended(..) | Self::Begin(..) | Self::Refused(..) => (None, None),
             Self::Range(_, step) => match &**step {
-                RangeStep::Head(latest) => (Some(latest.signed().served_at()), None),
+                RangeStep::Head(latest, _) => (Some(latest.signed().served_at()), None),
                 RangeStep::Skip(claim) => (Some(&claim.served_at), None),
                 RangeStep::Next(_) | RangeStep::Join(_) => (None, None),
             },
@@ -148,8 +149,8 @@ pub(crate) enum Told {
 /// What a position began anew with.
 #[derive(Debug)]
 pub(crate) enum Begun {
-    /// A hole.
-    Gap,
+    /// A hole. A fast stream has its floor here.
+    Gap(Option<Floor>),
     /// Snapshots, asked for under this id.
     Snapshots { id: CommandId, contents: Vec<Vec<u8>>, checks: Vec<SnapshotCheck> },
 }
@@ -157,6 +158,8 @@ pub(crate) enum Begun {
 /// A `CursorTooOld` whose anchor is not judged yet.
 #[derive(Debug)]
 pub(crate) struct TooOld {
+    /// The receipts before the floor, with the one that the anchor names last. `None` if they were not asked for.
+    pub(crate) predecessors: Option<Vec<HeldObject>>,
     /// The anchor, not authentic yet.
     pub(crate) anchor: HeldObject,
     /// The same, as it came.

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::Canonical;
 use remuda_wire::verdict::{AdmissionRefused, Refusal};
 
@@ -33,6 +34,7 @@ impl Default for AdmissionBudget {
 pub struct Admission {
     pub(crate) write: WriteSet,
     pub(crate) boundary: Boundary,
+    pub(crate) receipts: Vec<HeldObject>,
 }
 
 impl Admission {
@@ -63,6 +65,12 @@ impl Admission {
     pub fn with_outbox(mut self, changes: OutboxChanges) -> Self {
         self.write.outbox = Some(changes);
         self
+    }
+
+    /// Adds the receipts that the position ends with. After a reload, they are part of the evidence of a broken link.
+    #[must_use]
+    pub fn with_receipts(self, receipts: Vec<HeldObject>) -> Self {
+        Self { receipts, ..self }
     }
 
     /// What will be written.
@@ -133,7 +141,7 @@ impl Boundary {
             rows,
             outbox: None,
         };
-        Ok(Some(Admission { write, boundary: Self::stored(self.key, stored) }))
+        Ok(Some(Admission { write, boundary: Self::stored(self.key, stored), receipts: Vec::new() }))
     }
 }
 

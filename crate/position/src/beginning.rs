@@ -4,6 +4,7 @@
 
 use alloc::vec::Vec;
 
+use remuda_verify::coverage::Floor;
 use remuda_verify::evidence::AuthenticatedObject;
 use remuda_verify::retention::JustifiedRefusal;
 use remuda_verify::snapshot::SnapshotResume;
@@ -25,12 +26,24 @@ use crate::item::{ItemAssurance, StoredGap, StoredItem, StoredItemBody, StoredSn
 pub struct AcceptedGap {
     refusal: JustifiedRefusal,
     scope: LaneScope,
+    predecessors: Option<Vec<HeldObject>>,
 }
 
 impl AcceptedGap {
     /// Goes on from the floor that justified the refusal of a subscription to `scope`.
     pub const fn new(refusal: JustifiedRefusal, scope: LaneScope) -> Self {
-        Self { refusal, scope }
+        Self { refusal, scope, predecessors: None }
+    }
+
+    /// Adds the last expired receipt of each lane that has one, so that every lane of a standard stream joins by digest.
+    #[must_use]
+    pub fn with_predecessors(self, predecessors: Option<Vec<HeldObject>>) -> Self {
+        Self { predecessors, ..self }
+    }
+
+    /// The floor of a fast stream.
+    pub fn floor(&self) -> Option<Floor> {
+        Floor::new(&self.refusal)
     }
 
     /// The first record behind the floor.
@@ -74,10 +87,18 @@ impl Evidence for AcceptedGap {
             }
             HeldObject::StandardRetentionAnchor(_) => {
                 let Some(anchor) = self.refusal.anchor().clone().into_standard_anchor() else { return Ok(None) };
-                let state = StandardState::from_anchor(&anchor, &self.scope);
+                let mut state = StandardState::from_anchor(&anchor, &self.scope);
                 let Some(last_sequence) = state.last_sequence else { return Ok(None) };
                 if boundary.receipt_chain_end().is_some_and(|end| last_sequence <= end.last_sequence) {
                     return Ok(None);
+                }
+                if let Some(receipts) = self.predecessors.as_deref().filter(|_| anchor.lane_id.is_none()) {
+                    let lanes =
+                        StandardState::after_receipts(&anchor.context, &anchor.stream_id, &self.scope, receipts);
+                    if lanes.last_sequence > state.last_sequence {
+                        return Err(ProtocolViolation::RecordOrder.into());
+                    }
+                    state.lane_tails = lanes.lane_tails;
                 }
                 receipt_chain_place(&state, last_sequence, false).map(Some)
             }
@@ -107,12 +128,19 @@ pub struct HeadStart {
     latest: AuthenticatedObject,
     scope: LaneScope,
     is_fast: bool,
+    tails: Option<StandardState>,
 }
 
 impl HeadStart {
     /// Starts a subscription to `scope` after a checkpoint, a transition or an append receipt.
     pub const fn new(latest: AuthenticatedObject, scope: LaneScope, is_fast: bool) -> Self {
-        Self { latest, scope, is_fast }
+        Self { latest, scope, is_fast, tails: None }
+    }
+
+    /// Adds where the lanes of a standard stream end.
+    #[must_use]
+    pub fn with_tails(self, tails: Option<StandardState>) -> Self {
+        Self { tails, ..self }
     }
 
     fn next(&self) -> Option<RecordId> {
@@ -142,12 +170,20 @@ impl Evidence for HeadStart {
                 Place::Fast { checkpoint: None, adopted: Some(adopted) }
             }
             (HeldObject::AppendReceipt(it), false) if self.scope.contains(&it.lane_id) => {
-                let state = StandardState {
-                    global_tail: matches!(self.scope, LaneScope::Any).then_some(digest),
-                    lane_tails: [(it.lane_id, digest)].into_iter().collect(),
-                    ..StandardState::after(None)
-                };
-                receipt_chain_place(&state, it.record_id.sequence(), false)?
+                let mut state = self.tails.clone().unwrap_or(StandardState::after(None));
+                if state.last_sequence > Some(it.record_id.sequence()) {
+                    return Err(ProtocolViolation::RecordOrder.into());
+                }
+                state.pass(it);
+                state.global_tail = matches!(self.scope, LaneScope::Any).then_some(digest);
+                let mut place = receipt_chain_place(&state, it.record_id.sequence(), false)?;
+                if let Place::Standard(end) = &mut place {
+                    let mut tails = end.lane_tails.to_vec();
+                    let at = tails.iter().position(|tail| tail.receipt == digest);
+                    tails.swap(0, at.unwrap_or(0));
+                    end.lane_tails = List::new(tails).map_err(|_| AdmissionRefused::BatchTooLarge)?;
+                }
+                place
             }
             _ => return Err(ProtocolViolation::UnexpectedFrame.into()),
         }))

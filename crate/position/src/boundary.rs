@@ -77,6 +77,12 @@ impl PositionKey {
         self.variant(b"earlier")
     }
 
+    /// The key of the one row with the receipts that this position ends with.
+    #[must_use]
+    pub fn receipts(self) -> Self {
+        self.variant(b"receipts")
+    }
+
     fn of_group(
         name: &[u8],
         context: &SigningContext,
@@ -155,7 +161,7 @@ object! {
         last_sequence: u64,
         /// The last receipt of the stream; `None` for a scope of lanes, which follows no global chain.
         global_tail: Option<Bytes32>,
-        /// The lanes that were met, ascending.
+        /// The lanes that were met. A position that starts at the head has the lane of that record first.
         lane_tails: List<LaneTail, MAX_LANE_TAILS>,
         /// Whether the first record of the stream was seen, so that every lane begins at its genesis.
         from_genesis: bool,

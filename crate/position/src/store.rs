@@ -2,8 +2,9 @@
 
 use alloc::vec::Vec;
 
+use remuda_wire::audit::HeldObject;
 use remuda_wire::request::AppendRequest;
-use remuda_wire::Remedy;
+use remuda_wire::{Canonical, List, Remedy};
 
 use crate::admission::Admission;
 use crate::boundary::{Boundary, PositionKey, StoredPosition};
@@ -141,6 +142,14 @@ pub trait Store {
     /// [`StoreError::Fenced`], [`StoreError::Conflict`], or whatever made the transaction abort.
     async fn apply(&self, write: &WriteSet) -> Result<(), StoreError>;
 
+    /// As [`Self::apply`]. The same transaction may write `receipts` as the row 1 of [`PositionKey::receipts`].
+    ///
+    /// # Errors
+    /// As [`Self::apply`].
+    async fn apply_with_receipts(&self, write: &WriteSet, _receipts: Option<RowBytes>) -> Result<(), StoreError> {
+        self.apply(write).await
+    }
+
     /// Rows that hold items above `after_item`, ascending, as stored; the first may begin at or below it. At least one
     /// where there is one, then no more than `max_bytes`.
     ///
@@ -193,6 +202,10 @@ impl<S: Store> Store for alloc::rc::Rc<S> {
         S::apply(self, write).await
     }
 
+    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
+        S::apply_with_receipts(self, write, receipts).await
+    }
+
     async fn rows_after(
         &self,
         key: PositionKey,
@@ -237,6 +250,19 @@ impl Committed {
 /// # Errors
 /// [`StoreError`]: nothing was written, the boundary is what it was.
 pub async fn commit(store: &impl Store, admission: Admission) -> Result<Committed, StoreError> {
-    store.apply(&admission.write).await?;
+    let receipts = Receipts::new(admission.receipts).ok().filter(|receipts| !receipts.is_empty());
+    let row = receipts.map(|receipts| RowBytes { first_item: 1, bytes: receipts.to_bytes() });
+    store.apply_with_receipts(&admission.write, row).await?;
     Ok(Committed { boundary: admission.boundary })
+}
+
+type Receipts = List<HeldObject, 64>;
+
+/// The receipts of [`Admission::with_receipts`]. An earlier release moves the position without them, so they may be stale.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn stored_receipts(store: &impl Store, key: PositionKey) -> Result<Vec<HeldObject>, StoreError> {
+    let Some(row) = store.rows_after(key.receipts(), 0, 1).await?.pop() else { return Ok(Vec::new()) };
+    Ok(Receipts::from_bytes(&row).map_err(|_| StoreError::Corrupt)?.into_vec())
 }

@@ -88,6 +88,9 @@ impl Access {
         source.client.replace(Rc::downgrade(remuda.client()));
         source.add_data_keys(&answer)?;
         remuda.client().commands.send(expiry(&answer));
+        if answer["facts"]["hasPredecessors"] == true {
+            remuda.client().commands.send(Command::RequirePredecessors);
+        }
         Ok(remuda)
     }
 }

@@ -12,7 +12,7 @@ use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
-use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
+use futures_util::future::{select, try_join, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::OwnerFacts;
 use remuda_client::{
@@ -21,8 +21,9 @@ use remuda_client::{
 };
 use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::OutboxEntry;
-use remuda_position::{commit, Committed, PositionKey, Store, StoreError};
+use remuda_position::{commit, stored_receipts, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
+use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
@@ -153,6 +154,10 @@ pub enum Command {
     Follow(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
     /// As `Follow`, through range reads. Without a checkpoint it starts at the oldest retained record.
     Replay(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
+    /// See [`Engine::note_receipts`].
+    Receipts(PositionKey, Vec<HeldObject>),
+    /// See [`Engine::require_predecessors`].
+    RequirePredecessors,
     /// Report the grant and the keys that verify snapshots.
     Archive(CommandId, Option<FinalizedView>),
     /// The same for a write beside the session. It fails while the grant has run out.
@@ -218,7 +223,7 @@ enum Input {
     Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault>, claim: Option<Box<HeadClaim>> },
     Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
     ClockStep { is_forward: bool },
-    Loaded { key: PositionKey, answer: Result<Opened, StoreError> },
+    Loaded { key: PositionKey, answer: Result<(Opened, Vec<HeldObject>), StoreError> },
     Committed(Result<Committed, StoreError>),
     Outbox(Result<Vec<OutboxEntry>, StoreError>),
     Settled(Result<(), StoreError>),
@@ -406,7 +411,10 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 time.into_iter().for_each(|time| engine.handle_time_reading(time, now));
                 engine.handle_chain_read(view.as_ref(), answer.as_deref().map_err(|error| *error), now);
             }
-            Input::Loaded { key, answer: Ok(opened) } => engine.handle_loaded(key, opened, now),
+            Input::Loaded { key, answer: Ok((opened, receipts)) } => {
+                engine.note_receipts(key, &receipts);
+                engine.handle_loaded(key, opened, now);
+            }
             Input::Loaded { key, answer: Err(error) } => engine.handle_load_failed(key, &error, now),
             Input::Committed(Ok(committed)) => engine.handle_committed(committed, now),
             Input::Committed(Err(error)) => engine.handle_store_error(&error, now),
@@ -430,6 +438,8 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             }
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
             Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
+            Input::Command(Command::Receipts(key, receipts)) => engine.note_receipts(key, &receipts),
+            Input::Command(Command::RequirePredecessors) => engine.require_predecessors(),
             Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
             Input::Command(Command::PermitWrite(id)) => engine.permit_write(id, now),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),
@@ -513,7 +523,11 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 Output::ReadRange { asker, request } => self.read_range(asker, request),
                 Output::Load { key } => {
                     let loading = remuda_client::load_position(Rc::clone(&self.store), engine, key, self.is_catalogued);
-                    self.beside(async move { Input::Loaded { key, answer: loading.await } });
+                    let store = Rc::clone(&self.store);
+                    self.beside(async move {
+                        let answer = try_join(loading, stored_receipts(&*store, key)).await;
+                        Input::Loaded { key, answer }
+                    });
                 }
                 Output::Commit(admission) => {
                     let store = Rc::clone(&self.store);

@@ -89,6 +89,10 @@ impl Store for AnyStore {
         self.wrote(of_either!(self, store => store.apply(write).await))
     }
 
+    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
+        self.wrote(of_either!(self, store => store.apply_with_receipts(write, receipts).await))
+    }
+
     async fn rows_after(
         &self,
         key: PositionKey,

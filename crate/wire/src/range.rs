@@ -25,6 +25,8 @@ pub const MAX_ENCODED_PAGE_BYTES: usize = 16 << 20;
 pub const MAX_LAST_RECORDS: u32 = 10_000;
 /// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider that predates it ignores it.
 pub const SKIP_QUERY: &str = "skip";
+/// The query string of a reader that asks for [`RangeEntry::Predecessor`].
+pub const PREDECESSORS_QUERY: &str = "predecessors";
 
 object! {
     /// A place between two records, in the total order of one stream. A standard stream has only epoch zero.
@@ -107,6 +109,8 @@ union! {
         Link(receipt: AppendReceipt) = 4,
         /// On a fast stream, it stands for batches without a record of the scope.
         Skip(claim: HeadClaim) = 5,
+        /// The receipt that the page's floor names, or the last receipt of one lane before the page.
+        Predecessor(receipt: HeldObject) = 6,
     }
 }
 

@@ -42,6 +42,7 @@ interface Registry {
   context: string;
   provider: string;
   providerKey: string;
+  hasPredecessors?: boolean;
 }
 
 const endpointPath = ({ stream }: BrokerState): string => `/streams/${stream.streamId}/cbqs`;

@@ -49,13 +49,20 @@ export async function create(
         ? wasDeleted(owner.streamId)
         : adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
-    const provider = options.provider ?? (await owner.chain.registry()).provider;
+    // A chain that names several providers has no registry.
+    const { provider, hasPredecessors } = options.provider
+      ? { provider: options.provider }
+      : await owner.chain.registry();
     await owner.state.change((state) => {
       // Another process has finished creating it meanwhile.
       if (state.config && !state.creations) return;
       state.creations = (state.creations ?? 0) + 1;
       state.config = toNumbers(config);
-      state.expiry ??= { createdAtMs: Date.now(), removedBeforeMs: 0 };
+      state.expiry ??= {
+        createdAtMs: Date.now(),
+        removedBeforeMs: 0,
+        ...(hasPredecessors === true && { hasPredecessors: true }),
+      };
       state.declared = {
         config: settingsOf({ deliveryClass }, options.config),
         atMs: background.startedAtMs ?? Date.now(),

@@ -166,6 +166,7 @@ export class Owner {
       rotationKey: this.#rotationKey,
       adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
       ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
+      ...(state.expiry?.hasPredecessors && { hasPredecessors: true }),
     };
   }
 

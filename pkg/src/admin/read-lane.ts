@@ -42,9 +42,9 @@ export async function readLane(
   const onBatch = (batch: Batch): unknown => batch.records.length > 0 && retained.push(batch);
   const isThere = after !== null && after.checkpoint === goal?.checkpoint;
   const replayed = isThere
-    ? { links: [], floor: "" }
+    ? { steps: [], floor: "" }
     : await store.client.replay({ lanes: [store.lane], after, through: goal?.place ?? "", onBatch });
-  if (!goal && (replayed.links.length > 0 || replayed.floor)) throw historyWithheld();
+  if (!goal && replayed.steps.length > 0) throw historyWithheld();
   const { floor } = replayed;
   const archived = floor ? await store.batches(await store.index(), after?.place ?? "", floor) : null;
   const places = new Set(retained.map(({ end }) => end.place));

@@ -103,7 +103,12 @@ export interface StreamState extends NameState {
   /** How many deleted lanes the provider had after it applied `deletedLanes`. Absent until then. */
   appliedDeletions?: number;
   /** A time before the stream's creation, and the time before which an earlier retention or a deletion may have removed records. */
-  expiry?: { createdAtMs: number; removedBeforeMs: number };
+  expiry?: {
+    createdAtMs: number;
+    removedBeforeMs: number;
+    /** Whether the provider promised at the creation to keep the receipt before each floor. */
+    hasPredecessors?: boolean;
+  };
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];
   /** Present if the stream has verified authors. */

@@ -44,6 +44,8 @@ export type ClientEvent =
   | { type: "received-key"; dataKey: DataKey }
   /** A held append has entered the outbox. */
   | { type: "renumbered"; from: bigint; entry: bigint }
+  /** A call has failed with evidence. This event goes only to the worker's own page. */
+  | { type: "evidence"; failure: Failure }
   /** A reply of the presence relay. */
   | { type: "presence"; bytes: Uint8Array }
   | CommittedEvent

@@ -3,7 +3,7 @@ import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
-import type { Enqueued } from "./events.js";
+import type { ClientEvent, Enqueued } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
@@ -17,7 +17,16 @@ import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
-  const snapshots = snapshotMethods(client, service.storeAccess);
+  /** Has the page store the evidence of a failed call. */
+  const keep = (thrown: unknown): void => {
+    const failure = WorkerError.from(thrown).toFailure();
+    if (failure.evidence) context.emit({ type: "evidence", failure } satisfies ClientEvent);
+  };
+  const refuse = (thrown: unknown): never => {
+    keep(thrown);
+    throw thrown;
+  };
+  const snapshots = snapshotMethods(client, service.storeAccess, { keep, refuse });
   return {
     idempotent: {
       ...bind(
@@ -31,8 +40,7 @@ export function streamMethods(service: StreamService) {
         "verifySignature",
         "checkAuthors",
       ),
-      judgeLanes: (lanes: LaneCoverage[], links: Uint8Array[], floor: string): Judgement =>
-        client.judgeLanes(lanes, links, floor),
+      judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       ...bind(names, "lane"),
       ...bind(context, "halt"),
       ...bind(service, "announce", "shareAccess"),
@@ -82,7 +90,7 @@ export function streamMethods(service: StreamService) {
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
       async loadEarlier(spec: AnySpec, count: number): Promise<boolean> {
-        const load = (): Promise<boolean> => client.loadEarlier(names.resolve(spec), count);
+        const load = (): Promise<boolean> => client.loadEarlier(names.resolve(spec), count).catch(refuse);
         return load().catch(async (thrown: unknown) => {
           if (WorkerError.from(thrown).code !== "client/unexplained-gap") throw thrown;
           // The first records may have expired since the owner's last answer.

@@ -525,6 +525,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "append":
         this.#settle(event.entry, (ticket) => ticket.take(event));
         break;
+      case "evidence":
+        this.#keepEvidence(event.failure);
+        return;
       case "failure":
         this.#keepEvidence(event.failure);
         break;

@@ -549,4 +549,6 @@ export interface OwnerFacts {
   adminKeys: string[] | null;
   /** By the stream's retention, only records from before this time can have expired. Zero if none can have, and absent if the owner does not know. */
   expiredBeforeMs?: number;
+  /** Whether the provider must show the receipt before a floor, and before the start of each lane. */
+  hasPredecessors?: boolean;
 }

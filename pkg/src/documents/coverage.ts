@@ -1,6 +1,6 @@
 /** Translates between proof marks and the lane reader in WebAssembly, which decides whether a lane is complete. */
-import type { Batch, LaneCoverage, LaneVerdict } from "../cbqs/store/types.js";
-import { PROVEN, type ProofState, type ProvenEnd, pointOf, readPoint, UNPROVABLE } from "./proof-mark.js";
+import type { Batch, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
+import { type ProofState, type ProvenEnd, pointOf, readPoint } from "./proof-mark.js";
 
 const START = "0".repeat(64);
 
@@ -15,9 +15,12 @@ export function coverageOf({ unproven, isUnprovable }: ProofState, end: ProvenEn
   return { goal: pointOf(end), end: pointOf(end), proven, isUnprovable, claimed: [], unreadable: [] };
 }
 
-/** The mark that a verdict allows; null if the verdict has found two histories. */
-export function markOf(verdict: LaneVerdict): ProofState | null {
-  if (verdict.kind === "pending")
-    return { unproven: { after: readPoint(verdict.after) }, isUnprovable: verdict.isUnprovable };
-  return { proven: PROVEN, expired: UNPROVABLE, forked: null, mixed: null }[verdict.kind];
+/** The verdict's mark of content that ends at `goal`; null if the verdict has found two histories. */
+export function markOf({ mark }: LaneVerdict, goal: Point): ProofState | null {
+  return (
+    mark && {
+      unproven: mark.proven === goal ? null : { after: readPoint(mark.proven) },
+      isUnprovable: mark.isUnprovable,
+    }
+  );
 }

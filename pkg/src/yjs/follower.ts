@@ -1,4 +1,5 @@
-import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
+import { checkpointItem } from "../cbqs/store/client.js";
+import type { AuditItem, Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
@@ -77,7 +78,7 @@ export class Follower {
         documents: this.documents,
         hasMany: () => this.documents.size > MANY_LANES,
         onHeads: (heads) => this.#takeHeads(heads),
-        rollBack: (document) => this.#rollBack(document),
+        rollBack: (document, signed) => this.#rollBack(document, signed),
       },
       signal,
     );
@@ -101,7 +102,8 @@ export class Follower {
     subscription.place = end.place;
     subscription.isAnchored = true;
     subscription.cursor = null;
-    for (const document of this.documents) if (replaces(batch, document.replica.end)) this.#rollBack(document);
+    for (const document of this.documents)
+      if (replaces(batch, document.replica.end)) this.#rollBack(document, [checkpointItem(end)]);
     const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
@@ -244,10 +246,14 @@ export class Follower {
     this.hub.noteGeneration(heads.generation);
   }
 
-  #rollBack(document: Document): void {
+  /** `signed` are the provider's objects that contradict the document's end. */
+  #rollBack(document: Document, signed: AuditItem[] = []): void {
+    const [{ end }, error] = [document.replica, documentError("client/stream-rolled-back")];
     this.#rolledBack.add(document);
     document.rebase();
-    document.report(documentError("client/stream-rolled-back"));
+    if (end && signed.length > 0)
+      void this.hub.archive.withEvidence(error, end, signed).then((it) => document.report(it));
+    else document.report(error);
   }
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */

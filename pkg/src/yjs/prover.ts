@@ -5,15 +5,15 @@
  * The prover then replays that stretch of the stream, adds any update that the document lacks, and asks the lane reader.
  */
 
-import type { StoreClient } from "../cbqs/store/client.js";
+import { checkpointItem, type StoreClient } from "../cbqs/store/client.js";
 import { historyWithheld } from "../cbqs/store/replay.js";
-import type { FollowedEvent, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
+import type { Checkpoint, FollowedEvent, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { later, NEVER } from "../common/place.js";
+import { NEVER } from "../common/place.js";
 import { markOf } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import { type Entry, Joiner, PART } from "../documents/message.js";
-import { PROVEN, type ProvenEnd, pointOf, readPoint } from "../documents/proof-mark.js";
+import { PROVEN, pointOf, readPoint } from "../documents/proof-mark.js";
 import { authorProblem } from "./author-problem.js";
 import type { Document } from "./document.js";
 import { updateEntry } from "./replica.js";
@@ -28,7 +28,7 @@ const MAX_LANES = 32;
 const DELAY_MS = 1_000;
 
 export interface ProverOwner {
-  readonly archive: Pick<StoreClient, "replay" | "judge">;
+  readonly archive: Pick<StoreClient, "replay" | "judge" | "withEvidence">;
   readonly documents: ReadonlySet<Document>;
   /** Lets documents catch up again. */
   wake(): void;
@@ -40,8 +40,9 @@ interface Task {
   revision: number;
   coverage: LaneCoverage;
   joiner: Joiner;
-  /** The last batch that the document did not take. */
-  skipped?: Point;
+  /** The checkpoint of `coverage.goal`, and the replayed one that has its place. */
+  end: Checkpoint | null;
+  rival?: Checkpoint;
 }
 
 /** Lives as long as one connection. */
@@ -89,7 +90,7 @@ export class Prover {
 
   /** Only the index says that the stream has no checkpoint. The document takes any batch that a replay finds. */
   async #proveEmpty({ lane, replica, history }: Document): Promise<void> {
-    const { links, floor } = await this.owner.archive.replay({
+    const { steps } = await this.owner.archive.replay({
       lanes: [lane],
       after: null,
       through: NEVER,
@@ -97,23 +98,19 @@ export class Prover {
       onBatch: (batch) => history.follow(batch, batch.after ?? ""),
     });
     if (replica.end) return;
-    if (links.length > 0 || floor) throw historyWithheld();
+    if (steps.length > 0) throw historyWithheld();
     replica.prove(PROVEN);
   }
 
   async #prove(documents: Document[]): Promise<void> {
     const tasks = documents.map(taskOf);
-    const { next } = await this.owner.archive.judge(tasks.map(({ coverage }) => coverage));
-    const after = readPoint(next ?? "");
     const isFromStart = tasks.every(({ coverage }) => coverage.proven === "");
     try {
-      await this.#replay(tasks, after, true);
+      await this.#replay(tasks, true);
     } catch (thrown) {
       if (isFromStart || RemudaError.from(thrown).remedy === "retry") throw thrown;
       // A mark may name a checkpoint of another history, from which no replay leads to the document's end.
-      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), null, false).catch(() =>
-        Promise.reject(thrown),
-      );
+      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), false).catch(() => Promise.reject(thrown));
     }
   }
 
@@ -121,48 +118,50 @@ export class Prover {
    * Ends when every goal is reached, or early with the progress so far. Throws if a proof has failed.
    * With `trustsMarks`, a document skips the batches that its mark calls proven.
    */
-  async #replay(all: Task[], after: ProvenEnd | null, trustsMarks: boolean): Promise<void> {
+  async #replay(all: Task[], trustsMarks: boolean): Promise<void> {
     const { archive } = this.owner;
     const isCurrent = ({ document, revision }: Task): boolean =>
       document.replica.revision === revision && !document.history.proofError;
     const isWanted = (task: Task): boolean =>
       !this.signal.aborted && isCurrent(task) && this.#wantsProof(task.document);
+    const coverages = all.map(({ coverage }) => Object.assign(coverage, { skipsProven: trustsMarks }));
+    const { next } = await archive.judge(trustsMarks ? coverages : coverages.map((it) => ({ ...it, proven: "" })));
     if (!all.some(isWanted)) return;
-    let [reached, wasStopped] = ["", false];
-    const replayed = await archive.replay({
-      lanes: [...new Set(all.map(({ document }) => document.lane))],
-      after,
-      through: all.reduce((last, { coverage }) => later(last, placeOf(coverage.goal)), ""),
-      onBatch: (batch) => {
-        this.#budget -= 1;
-        reached = batch.end.place;
-        for (const task of all.filter(isCurrent)) {
-          if (trustsMarks && reached <= placeOf(task.coverage.proven)) task.skipped = pointOf(batch.end);
-          else take(task, batch);
-        }
-      },
-      isDone: () => {
-        wasStopped = !all.some(isWanted);
-        return wasStopped;
-      },
-    });
-    const coverages = all.map(({ coverage }) => coverage);
-    const { verdicts } = await archive.judge(coverages, replayed);
-    let failure: RemudaError | null = null;
+    let wasStopped = false;
+    const replayed =
+      next &&
+      (await archive.replay({
+        lanes: [...new Set(all.map(({ document }) => document.lane))],
+        after: readPoint(next.after),
+        through: next.through,
+        onBatch: (batch) => {
+          this.#budget -= 1;
+          const reached = batch.end.place;
+          for (const task of all.filter(isCurrent)) {
+            if (reached >= placeOf(task.coverage.goal)) task.rival ??= batch.end;
+            if (!trustsMarks || reached > placeOf(task.coverage.proven)) take(task, batch);
+          }
+        },
+        isDone: () => {
+          wasStopped = !all.some(isWanted);
+          return wasStopped;
+        },
+      }));
+    const { verdicts } = await archive.judge(coverages, replayed ?? undefined);
+    let failed: [task: Task, isShort: boolean] | undefined;
     for (const [index, task] of all.entries()) {
       const verdict = verdicts[index] as LaneVerdict;
-      const isUnfinished = verdict.kind === "pending" && !wasStopped;
-      const mark = markOf(verdict);
+      const mark = markOf(verdict, task.coverage.goal);
       if (!isCurrent(task)) continue;
-      // The lane reader counts every batch as taken, which is true of skipped ones only if they lead to the mark.
-      const { proven } = task.coverage;
-      if ((task.skipped ?? proven) !== proven && replayed.floor < placeOf(proven)) {
-        if (!wasStopped) failure ??= secondHistory();
-      } else if (verdict.kind === "mixed") this.#rollBack(task.document);
-      else if (mark && !isUnfinished) task.document.replica.prove(mark);
-      else failure ??= reached < placeOf(task.coverage.goal) && mark ? historyWithheld() : secondHistory();
+      if (verdict.kind === "mixed") this.#rollBack(task.document);
+      else if (mark && (verdict.kind !== "pending" || wasStopped)) task.document.replica.prove(mark);
+      else failed ??= [task, mark !== null && !task.rival];
     }
-    if (failure) throw failure;
+    if (!failed) return;
+    const [{ end, rival }, isShort] = failed;
+    if (isShort) throw historyWithheld();
+    if (!end || !rival || rival.checkpoint === end.checkpoint) throw secondHistory();
+    throw await archive.withEvidence(secondHistory(), end, [checkpointItem(rival)]);
   }
 
   /** The document has content that its history lacks, as after a restored backup. */
@@ -174,8 +173,8 @@ export class Prover {
 }
 
 function taskOf(document: Document): Task {
-  const { revision, coverage } = document.replica;
-  return { document, revision, coverage, joiner: new Joiner() };
+  const { revision, coverage, end } = document.replica;
+  return { document, revision, coverage, end, joiner: new Joiner() };
 }
 
 function placeOf(point: Point): string {

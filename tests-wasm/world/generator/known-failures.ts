@@ -16,17 +16,7 @@ interface KnownFailure extends Failure {
   after: RegExp[];
 }
 
-export const KNOWN_FAILURES: KnownFailure[] = [
-  {
-    title: "a new reader of a stream that is older than its retention accepts an early floor",
-    symptom: "delivery/hole",
-    seed: 1012,
-    setup: "fast authors",
-    steps: ["skip retention +219", "send b2 +708", "fork pruned +3", "sendMany a2 +2411", "split a range always +1483"],
-    shows: /^convergence\/lacks-message:gap/,
-    after: [/^skip retention/, /^fork pruned/, /^split/],
-  },
-];
+export const KNOWN_FAILURES: KnownFailure[] = [];
 
 export function isKnown({ symptom, after: steps }: Violation): boolean {
   return KNOWN_FAILURES.some(

@@ -45,6 +45,13 @@ export const REGRESSIONS: Failure[] = [
     steps: ["edit a1 +1500", "orphan m +3000"],
   },
   {
+    title: "a new reader of a stream that is older than its retention accepts an early floor",
+    symptom: "delivery/hole",
+    seed: 1012,
+    setup: "fast authors",
+    steps: ["skip retention +219", "send b2 +708", "fork pruned +3", "sendMany a2 +2411", "split a range always +1483"],
+  },
+  {
     title: "a running server acts on the stream that a recovery has replaced",
     symptom: "owner-calls/setting-ignored:retainedBytesLimit",
     seed: 48,

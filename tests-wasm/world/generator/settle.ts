@@ -1,4 +1,5 @@
 /** The end of a history: the faults stop, users return to their devices, and a newcomer reads each tenant. */
+import { checkEvidence } from "./checks/accusations.js";
 import { lagOf } from "./checks/convergence.js";
 import { checkDeletion } from "./checks/deletion.js";
 import { checkGaps, missingFrom } from "./checks/delivery.js";
@@ -30,6 +31,7 @@ export async function settle(stage: Stage): Promise<void> {
   if (!(await waitFor(stage, () => stage.visits.every((visit) => !lagOf(stage, visit)))))
     for (const lag of stage.visits.map((visit) => lagOf(stage, visit))) if (lag) model.report(...lag);
   for (const visit of stage.visits) checkGaps(stage, visit);
+  for (const visit of stage.visits.filter(({ isOpen }) => isOpen)) await checkEvidence(stage, visit);
 
   for (const tenant of living) await deliver(stage, tenant);
   for (const tenant of living) await checkDecisions(stage, tenant);

@@ -28,6 +28,8 @@ export class Visit {
   readonly skipped: Skipped[] = [];
   /** The codes of `failure` and `connection-error` events, and of rejected calls. */
   readonly failures: string[] = [];
+  /** The codes of the failures that came with evidence. */
+  readonly withEvidence = new Set<string>();
   /** The keys of the document, in the order of their arrival. */
   readonly edits = new Set<string>();
   readonly ownEdits: Item[] = [];
@@ -57,7 +59,7 @@ export class Visit {
     const connection = remuda.connect(`/${this.tenant.name}`, usesToken ? { token: this.user } : { onDisputed });
     if (stage.features.has("fast")) {
       this.page = new yjs.RemudaProvider(connection, "page", new Y.Doc());
-      this.page.on("connection-error", ({ code }) => this.failures.push(code));
+      this.page.on("connection-error", (error) => this.#note(error));
       this.page.doc.getMap().observe(({ target, keysChanged }) => {
         for (const key of keysChanged) this.edits[target.has(key) ? "add" : "delete"](key);
         this.hasNews = true;
@@ -90,9 +92,14 @@ export class Visit {
     return Promise.race([done, new Promise<void>((resolve) => this.tab.realm.onEnd(resolve))]);
   }
 
+  #note({ code, evidence }: { code: string; evidence?: Uint8Array }): void {
+    this.failures.push(code);
+    if (evidence) this.withEvidence.add(code);
+  }
+
   async #start(client: Remuda): Promise<boolean> {
     this.client = client;
-    client.addEventListener("failure", ({ detail }) => this.failures.push(detail.failure.code));
+    client.addEventListener("failure", ({ detail }) => this.#note(detail.failure));
     const watch = ({ connection, halted }: Remuda["status"]): void => {
       this.hasConnected ||= connection === "open";
       if (halted) this.#end(halted);

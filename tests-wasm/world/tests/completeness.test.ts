@@ -112,6 +112,59 @@ test("an index that denies every checkpoint proves nothing, and an empty stream 
   expect([bob.completeness, await bob.whenProven(), keysOf(bob)]).toEqual(["indexed", "proven", ["hidden"]]);
 });
 
+/** The codes of a client's stored evidence, each with the codes that an audit of it finds. */
+async function auditEvidence(team: Team, remuda: Remuda): Promise<string[][]> {
+  const trust = { providerKey: (await team.admin.read()).stream.providerSigningKey };
+  const audit = async ({ code, evidence }): Promise<string[]> => {
+    const report = await team.node.imports.verify.audit(Uint8Array.from(evidence), { trust });
+    return [code, ...[...report.findings, ...report.evidence].map((it) => it.code)];
+  };
+  return Promise.all((await remuda.evidence()).map(audit));
+}
+
+for (const [route, text, code] of [
+  ["history", "altered", /^verify\//],
+  ["get", "archived", /^verify\/snapshot/],
+] as const)
+  test(`a document keeps the evidence of a false answer to ${route}`, async (world) => {
+    const team = await startTeam(world);
+    const alice = await read(team, "alice");
+    await alice.type("archived").whenArchived();
+    await alice.remuda.close();
+    await write(team, "dave", "altered");
+    await fill(await team.join("erin"));
+    changeHeads(team, () => {});
+    answer(team, new RegExp(`/${route}$`), async (_, forward) => {
+      const body = Buffer.from(await (await forward()).arrayBuffer());
+      // A snapshot may be compressed, so its content is found by its distance from the manifest.
+      const at = route === "get" ? body.length - 330 : body.indexOf(text);
+      if (at >= 0) body[at] ^= 1;
+      return new Response(body);
+    });
+    const bob = await team.join("bob");
+    errorsOf(team.open(bob, "page", { presence: false }));
+    await world.eventually(async () => expect(await bob.evidence()).not.toEqual([]));
+    const [[kept, found]] = await auditEvidence(team, bob);
+    expect([kept, found]).toEqual([expect.stringMatching(code), kept]);
+  });
+
+test("a document keeps the evidence that a restored provider has lost its edit", async (world) => {
+  const team = await startTeam(world);
+  const alice = await read(team, "alice");
+  await alice.type("kept").whenDurable();
+  await team.provider.stop();
+  const backup = team.provider.folder.copy();
+  team.provider.start();
+  await alice.type("lost").whenDurable();
+  alice.disconnect();
+  await team.provider.stop();
+  team.provider.restart(backup);
+  const errors = errorsOf(alice);
+  alice.connect();
+  await world.eventually(() => expect(errors).toContain("client/stream-rolled-back"));
+  expect((await auditEvidence(team, alice.remuda)).flat()).toContainEqual(expect.stringMatching(/^evidence\//));
+});
+
 test("a replay of a second history proves nothing, and does not spoil the next proof", async (world) => {
   const team = await startTeam(world, KIND);
   const alice = await read(team, "alice");

@@ -1,9 +1,10 @@
 /** A provider that leaves records out: in a backward page, at the start of a lane, or behind a floor. */
 import { fieldsOf, integer } from "../lies/layout.js";
-import { put, refusal, startTeam } from "../support/team.js";
+import { follow, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const DAY_MS = 86_400_000;
+const PREDECESSOR = 6;
 const UNEXPLAINED = "client/unexplained-gap";
 
 /** `page` changes the entries of each range page, and `frame` says whether a record's frame passes. */
@@ -123,6 +124,71 @@ for (const kind of ["fast", "standard"] as const) {
     await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
   });
 
+  for (const hidesReceipt of [false, true])
+    test(`a newcomer to an old ${kind} chat refuses an early floor ${hidesReceipt ? "without" : "with"} its receipt`, async (world) => {
+      const team = await startTeam(world, { class: kind, config: { retentionMs: DAY_MS } });
+      const lies = startLying(world, team);
+      await world.skip(2 * DAY_MS);
+      await write(await team.join("writer"), 0);
+      await prune(world, team);
+      if (hidesReceipt) lies.page = (entries) => entries.filter(([tag]) => tag !== PREDECESSOR);
+      const view = await read(await team.join("reader"));
+      await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
+    });
+
+  test(`records that have really expired are a gap to new and returning readers of a ${kind} chat`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retentionMs: DAY_MS } });
+    const device = team.device("reader");
+    await write(await team.join("writer"), 0);
+    const tab = device.open();
+    const first = await read(await tab.imports.remuda.connect(team.url));
+    await world.eventually(() => expect(first.shown).toEqual([0]));
+    await tab.close();
+    await write(await team.join("writer"), 1);
+    await world.skip(2 * DAY_MS);
+    await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
+    await write(await team.join("writer"), 2);
+    const views = [
+      await read(await team.join("newcomer")),
+      await read(await device.open().imports.remuda.connect(team.url)),
+    ];
+    await world.eventually(() => expect(views.map(({ shown }) => shown)).toEqual([[2], [0, 2]]));
+    for (const view of views) expect(view).toMatchObject({ skipped: ["gap"], error: null });
+  });
+
+  test(`a migration of a ${kind} stream stops at an early floor, and leaves the original open`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retentionMs: Infinity } });
+    const { cancelMigration, createStream, migrateStream } = team.server.imports.admin;
+    await write(await team.join("writer"), 0);
+    await prune(world, team);
+    const to = await createStream({ ...team.owner, class: kind, name: "next" });
+    const redirects = [];
+    const migration = migrateStream({ from: team.admin, to, redirect: () => redirects.push(to) });
+    expect([await refusal(migration), redirects]).toEqual([expect.stringContaining(UNEXPLAINED), []]);
+    await cancelMigration(team.admin);
+    await write(await team.join("writer"), 1);
+  });
+
+  test(`a link that breaks just after a reload of a ${kind} chat has evidence`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const lies = startLying(world, team);
+    const [writer, device] = [await team.join("writer"), team.device("reader")];
+    await write(writer, 0);
+    const tab = device.open();
+    const before = await read(await tab.imports.remuda.connect(team.url));
+    await world.eventually(() => expect(before.shown).toEqual([0]));
+    await tab.close();
+    await write(writer, 1, 2);
+    // A fast stream has a record and a checkpoint for each message.
+    lies.page = (entries) => entries.slice(kind === "fast" ? 2 : 1);
+    const reader = await device.open().imports.remuda.connect(team.url);
+    const view = await read(reader);
+    await world.eventually(() => expect(view.error?.code).toMatch(/^(verify|protocol)\//));
+    const [{ code, evidence }] = await reader.evidence();
+    const report = await team.node.imports.verify.audit(Uint8Array.from(evidence));
+    expect([code, ...report.findings.map((finding) => finding.code)]).toEqual([view.error.code, view.error.code]);
+  });
+
   test(`an open ${kind} client learns that the owner has shortened the retention meanwhile`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { retentionMs: Infinity } });
     const [writer, reader, pager] = await Promise.all(["writer", "reader", "pager"].map((user) => team.join(user)));
@@ -189,6 +255,38 @@ for (const from of ["start", "now", { last: 5 }])
     await world.eventually(() => expect(view.error).toMatchObject({ code: "verify/lane-chain" }));
     expect(view.shown).toEqual([]);
   });
+
+for (const [start, from] of Object.entries({ now: "now", last: { last: 1 }, floor: "start" }))
+  for (const lane of ["used", "expired", "empty"])
+    test(`a reader of several lanes from ${start} joins the next record of the ${lane} one`, async (world) => {
+      const team = await startTeam(world, { class: "standard" });
+      const lies = startLying(world, team);
+      const writer = await team.join("writer");
+      await put(writer, "old", "expired");
+      await prune(world, team, team.admin);
+      await team.admin.configure({ retentionMs: DAY_MS });
+      await world.sleep(600_000);
+      for (const name of ["used", "chat"]) await put(writer, "old", name);
+      const options = { lanes: ["chat", "used", "expired", "empty"], from, onGap: "accept" };
+      const join = async (user: string) => {
+        const client = await team.join(user);
+        const view = follow(client, "", options);
+        await world.sleep(1_000);
+        return { client, ...view };
+      };
+      const honest = await join("honest");
+      await put(writer, "new", lane === "used" ? "empty" : "used");
+      await world.eventually(() => expect(honest.texts.at(-1)).toBe("new"));
+      await put(writer, "newer", lane === "expired" ? "empty" : "expired");
+      await world.eventually(() => expect(honest.texts.at(-1)).toBe("newer"));
+      await honest.client.close();
+      await put(writer, "latest", "chat");
+      const deceived = await join("deceived");
+      lies.frame = (frame) => !frame.includes("hidden");
+      for (const text of ["hidden", "shown"]) await put(writer, text, lane);
+      expect(await deceived.ended).toBe("verify/lane-chain");
+      expect(deceived.texts).not.toContain("shown");
+    });
 
 test("a page cannot drop the start of a lane, alone or among others", async (world) => {
   const team = await startTeam(world, { class: "standard" });

@@ -3,6 +3,7 @@
 //! ```text
 //! log-floors       log          -> StandardRetentionAnchor of the whole stream
 //! log-lane-floors  (log, lane)  -> StandardRetentionAnchor of one lane that lost records
+//! log-floor-receipts  (log, sequence) -> the AppendReceipt that a lane's anchor names
 //! ```
 
 use std::collections::BTreeMap;
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 use remuda_store::{Read, Transaction};
 use remuda_wire::key_batch::KeyRotationBatch;
 use remuda_wire::preimage::stream_receipt_genesis;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::RecordKind;
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::scope::LaneScope;
@@ -24,6 +26,8 @@ use crate::table::{size, Step, Table};
 
 const FLOORS: Table<u8, StandardRetentionAnchor> = Table::new("log-floors");
 const LANE_FLOORS: Table<(u8, Bytes32), StandardRetentionAnchor> = Table::new("log-lane-floors");
+
+const FLOOR_RECEIPTS: Table<(u8, u64), AppendReceipt> = Table::new("log-floor-receipts");
 
 impl Log {
     /// Whether a record is older than its retention.
@@ -61,18 +65,37 @@ impl Log {
             step.spend(record.payload.len());
             state.first_retained = sequence.saturating_add(1);
             state.retained_bytes = state.retained_bytes.saturating_sub(size(record.payload.len()));
-            lanes.insert(record.header.lane_id, (state.first_retained, *tail.insert(record.receipt.digest())));
+            tail = Some(record.receipt.digest());
+            lanes.insert(record.header.lane_id, (state.first_retained, record.receipt));
             self.remove_in(transaction, sequence, record)?;
         }
         let Some(tail) = tail else { return Ok(()) };
         FLOORS.put(transaction, number, &self.anchor(state.first_retained, tail, None));
-        for (lane, (floor, lane_tail)) in lanes {
-            LANE_FLOORS.put(transaction, (number, lane), &self.anchor(floor, tail, Some((lane, lane_tail))));
+        for (lane, (floor, receipt)) in lanes {
+            if let Some(earlier) = self.last_expired(transaction, lane)? {
+                FLOOR_RECEIPTS.delete(transaction, (number, earlier));
+            }
+            FLOOR_RECEIPTS.put(transaction, (number, receipt.record_id.sequence()), &receipt);
+            LANE_FLOORS.put(transaction, (number, lane), &self.anchor(floor, tail, Some((lane, receipt.digest()))));
         }
         STATE.put(transaction, number, &state);
         let recent = self.tail.clone();
         transaction.after_commit(move || recent.prune(state.first_retained));
         Ok(())
+    }
+
+    /// The sequence of the last record that a lane has lost.
+    pub(crate) fn last_expired(&self, source: &dyn Read, lane: Bytes32) -> anyhow::Result<Option<u64>> {
+        let anchor = LANE_FLOORS.get(source, (self.of.number(), lane))?;
+        Ok(anchor.and_then(|anchor| anchor.first_retained_sequence.checked_sub(1)))
+    }
+
+    /// The receipt of a retained record, or of the last expired record of its lane.
+    pub(crate) fn receipt(&self, source: &dyn Read, sequence: u64) -> anyhow::Result<Option<AppendReceipt>> {
+        match self.record(source, sequence)? {
+            Some(record) => Ok(Some(record.receipt)),
+            None => Ok(FLOOR_RECEIPTS.get(source, (self.of.number(), sequence))?),
+        }
     }
 
     fn remove_in(&self, transaction: &Transaction<'_>, sequence: u64, record: LogRecord) -> anyhow::Result<()> {

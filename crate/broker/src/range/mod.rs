@@ -2,6 +2,7 @@
 
 mod fast;
 mod page;
+mod predecessors;
 mod skip;
 mod standard;
 
@@ -10,6 +11,7 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::range::{RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
 
+pub use self::predecessors::add_predecessors;
 use crate::documents::Denied;
 use crate::exchange::Exchange;
 

@@ -43,7 +43,7 @@ impl PageBuilder {
                 CheckpointReceipt::MIN_BYTES + proofs.sum::<usize>()
             }
             RangeEntry::Transition(_) => BrokerEpochTransition::MIN_BYTES,
-            RangeEntry::Link(_) => AppendReceipt::MIN_BYTES,
+            RangeEntry::Link(_) | RangeEntry::Predecessor(_) => AppendReceipt::MIN_BYTES,
             RangeEntry::Skip(claim) => HeadClaim::MIN_BYTES + LaneHead::MIN_BYTES * claim.lanes.len(),
         };
         self.entries.push(entry);

@@ -77,7 +77,7 @@ fn is_resumable(log: &Log, position: &ResumePoint, length: u64) -> Result<bool> 
 }
 
 /// The sequences of the scope's last `count` records before `end`, newest first.
-fn last_before(log: &Log, scope: &LaneScope, end: u64, count: usize) -> Result<Vec<u64>> {
+pub(super) fn last_before(log: &Log, scope: &LaneScope, end: u64, count: usize) -> Result<Vec<u64>> {
     let (store, number) = (&*log.env.store, log.of.number());
     let Some(lanes) = scope.lanes() else {
         let first = LOG.first(store, (number, 0)..=(number, u64::MAX))?.map_or(end, |((_, first), _)| first);

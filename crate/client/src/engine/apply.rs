@@ -4,12 +4,13 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use remuda_position::{Admission, Committed, Evidence, PositionKey, StoreError};
+use remuda_position::{Admission, Committed, Evidence, PositionKey, StoreError, StreamPoint};
 use remuda_session::ErrorKind;
 use remuda_verify::authentic::KeySource;
 use remuda_verify::response::ResponseVerifier;
 use remuda_verify::signature::PublicKey;
 use remuda_wire::audit::HeldObject;
+use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::grant::Verb;
 use remuda_wire::response::ResponseBody;
@@ -29,6 +30,7 @@ use crate::trail::{Frame, Trail};
 use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
 use crate::work::{Begun, Told, Waiting, Work};
+use crate::Start;
 
 /// Records of a standard stream in one commit. Verification pauses during each commit, so a catch-up needs few.
 pub(super) const MAX_SEGMENT_RECORDS: usize = 4_096;
@@ -106,7 +108,16 @@ impl Engine {
             (work, Verifier::DeadLetters(_)) => self.apply_dead_letters(key, work),
             (Work::Delivery(delivery), verifier) => {
                 subscription.trail.push(Frame::Delivery(Rc::clone(&delivery)));
+                let starts_late = subscription.start == Start::First
+                    && subscription.boundary.revision().is_none()
+                    && self.keys.stream().is_some_and(|stream| stream.purpose == Purpose::Main)
+                    && matches!((&*verifier, &delivery.append_receipt),
+                        (Verifier::Standard(standard), Some(receipt)) if standard.skips_genesis(receipt));
                 verifier.handle_delivery(&delivery, &self.keys)?;
+                if starts_late {
+                    // CIP-39 lets a provider skip expired records without a floor. A gap item then comes first.
+                    subscription.boundary.expect_from(Some(StreamPoint::START));
+                }
                 subscription.trail.accept();
                 if matches!(verifier, Verifier::Fast(_)) && verifier.waiting() > 0 {
                     subscription.unproven_since_ms.get_or_insert(now_ms);
@@ -369,7 +380,8 @@ impl Engine {
             Some(changes) => admission.with_outbox(changes),
             None => admission,
         };
-        self.outputs.push_back(Output::Commit(admission));
+        let receipts = self.subscriptions.get(&key).map(|it| it.trail.receipts(&it.spec.scope()));
+        self.outputs.push_back(Output::Commit(admission.with_receipts(receipts.unwrap_or_default())));
         self.waiting = Waiting::Commit { key, told };
     }
 
@@ -430,12 +442,12 @@ impl Engine {
             Told::Started if last_item == 0 => return,
             Told::Started => Event::Gap { key, last_item },
             Told::Begun(begun) => {
-                if let Some(through) = subscription.boundary.passed().filter(|_| subscription.is_transient) {
-                    self.tell(Event::Floor { key, through });
+                if let (Begun::Gap(Some(floor)), true) = (&begun, subscription.is_transient) {
+                    self.tell(Event::Floor { key, floor: *floor });
                 }
                 self.begun(key, now_ms);
                 match begun {
-                    Begun::Gap => Event::Gap { key, last_item },
+                    Begun::Gap(_) => Event::Gap { key, last_item },
                     Begun::Snapshots { id, contents, checks } => {
                         Event::Hydrated { id, outcome: Ok(Hydrated { key, contents, checks, last_item }) }
                     }

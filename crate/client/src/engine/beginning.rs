@@ -21,6 +21,7 @@ use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, Remedy};
 use vecmap::map::Entry;
 
+use super::floor::date;
 use super::{Engine, Output};
 use crate::command::CommandId;
 use crate::event::Event;
@@ -72,7 +73,8 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return false };
         let Some(refusal) = subscription.floor.take() else { return false };
         subscription.doubt = None;
-        let gap = AcceptedGap::new(refusal, subscription.spec.scope());
+        let predecessors = subscription.predecessors.take().filter(|it| date(refusal.anchor(), it).is_some());
+        let gap = AcceptedGap::new(refusal, subscription.spec.scope()).with_predecessors(predecessors);
         subscription.state = SubscriptionState::Opening;
         self.work.push_back(Work::Begin(key, Box::new(Beginning::Gap(gap))));
         self.handle_channel(now_ms);
@@ -154,7 +156,7 @@ impl Engine {
     pub(super) fn begin(&mut self, key: PositionKey, beginning: Beginning, now_ms: u64) {
         match beginning {
             Beginning::Gap(gap) => {
-                let gap_told = Told::Begun(Begun::Gap);
+                let gap_told = Told::Begun(Begun::Gap(gap.floor()));
                 match self.admit(key, gap, gap_told) {
                     Ok(true) => {}
                     Ok(false) => self.begun(key, now_ms),
@@ -210,7 +212,10 @@ impl Engine {
                 let details = error.details.clone();
                 let work =
                     if matches!(anchor, HeldObject::FastRetentionAnchor(_)) { Work::Refused } else { Work::TooOld };
-                work(subscription_id, Box::new(TooOld { anchor, details, failure: Failure::from(error) }))
+                work(
+                    subscription_id,
+                    Box::new(TooOld { predecessors: None, anchor, details, failure: Failure::from(error) }),
+                )
             }
             Some(Err(violation)) => Work::Ended(subscription_id, Refusal::from(violation).into()),
             None => Work::Ended(subscription_id, Failure::from(error)),
@@ -221,6 +226,10 @@ impl Engine {
     pub(super) fn judge_floor(&mut self, key: PositionKey, subscription_id: Bytes32, too_old: TooOld) -> Failure {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return too_old.failure };
         let request = subscription.request(self.config.stream_id, subscription_id);
+        if let Some(receipt) = too_old.predecessors.as_deref().and_then(<[_]>::last) {
+            subscription.trail.push(Frame::Held(*receipt));
+        }
+        subscription.predecessors = too_old.predecessors;
         subscription.trail.push(Frame::Floor(too_old.anchor));
         let authority =
             Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };

@@ -4,17 +4,21 @@
 //! explained ──────────────────────────▶ provider/cursor-too-old, or a newcomer's gap
 //! else ──▶ ask the owner again ──▶ explained: the same; else client/unexplained-gap
 //! ```
+//! The receipt that an anchor names shows how old the last expired record is. Range reads bring it.
 
 use remuda_position::{PositionKey, StreamPoint};
+use remuda_session::TransportError;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::Purpose;
 use remuda_wire::grant::Verb;
+use remuda_wire::Signed;
 
 use super::beginning::is_behind_restarts;
 use super::Engine;
-use crate::subscription::SubscriptionState;
-use crate::Failure;
+use crate::catch_up::Reason;
+use crate::subscription::{Subscription, SubscriptionState};
+use crate::{Failure, RangeFault};
 
 /// A floor that waits for the owner, who may have shortened the retention or deleted records since its last answer.
 #[derive(Debug)]
@@ -29,6 +33,21 @@ impl Engine {
     /// Takes the owner's word that only records from before this time can have expired. `None` means that it is unknown.
     pub fn handle_expiry(&mut self, expired_before_ms: Option<u64>) {
         self.keys.expired_before_ms = expired_before_ms;
+    }
+
+    /// Takes the owner's word that the provider has stored predecessors since the stream's creation (`spec/RANGE-READS.md`).
+    pub const fn require_predecessors(&mut self) {
+        self.keys.has_predecessors = true;
+    }
+
+    /// Whether only the age of its last record can explain a floor of this subscription.
+    pub(super) fn dates_floors(&self, it: &Subscription) -> bool {
+        self.keys.has_predecessors
+            && self.keys.expired_before_ms.is_some_and(|limit_ms| limit_ms > 0)
+            && self.is_main()
+            && !it.is_internal()
+            && it.spec.has_ranges()
+            && self.may_read_ranges(&it.spec.scope())
     }
 
     /// Continues after the provider refused a subscription's cursor with `failure`.
@@ -68,12 +87,29 @@ impl Engine {
         if self.is_unexplained(&key) {
             return Err(self.prove(&key, Failure::unexplained_gap()));
         }
+        if self
+            .subscriptions
+            .get(&key)
+            .is_some_and(|it| it.floor.is_some() && it.predecessors.is_none() && self.dates_floors(it))
+        {
+            return self.read_floor_again(key, now_ms);
+        }
         if !self.is_main() || !self.subscriptions.get(&key).is_some_and(|it| it.is_newcomer && it.floor.is_some()) {
             return Err(failure);
         }
         self.leave(key, now_ms);
         self.accept_gap(key, now_ms);
         Ok(())
+    }
+
+    /// A session's refusal has no predecessor, so a range read must repeat it.
+    fn read_floor_again(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
+        if let Some(subscription) = self.subscriptions.get_mut(&key) {
+            subscription.floor = None;
+            (subscription.catch_up.reason, subscription.catch_up.joined) = (Reason::Position, None);
+        }
+        let is_reading = self.catch_up(key, Reason::Position, now_ms);
+        is_reading.then_some(()).ok_or_else(|| RangeFault::Transport(TransportError::Aborted).into())
     }
 
     fn is_main(&self) -> bool {
@@ -100,7 +136,29 @@ impl Engine {
             Some(HeldObject::AppendReceipt(it)) => (StreamPoint::before(it.record_id), it.committed_at_ms),
             _ => (StreamPoint::START, 0),
         };
-        let committed_ms = committed_ms.min(self.clock.our_ms(committed_ms)).saturating_sub(MAX_CLOCK_SKEW_MS);
-        limit_ms == 0 || (at.broker_epoch, at.next_sequence) < floor && committed_ms >= limit_ms
+        let is_young = |at_ms: u64| at_ms.min(self.clock.our_ms(at_ms)).saturating_sub(MAX_CLOCK_SKEW_MS) >= limit_ms;
+        limit_ms == 0
+            || it.predecessors.as_deref().is_some_and(|it| date(anchor, it).is_none_or(is_young))
+            || (at.broker_epoch, at.next_sequence) < floor && is_young(committed_ms)
     }
+}
+
+/// When the last record behind a floor was committed. `None` unless the anchor names the last predecessor by its digest.
+pub(super) fn date(anchor: &HeldObject, predecessors: &[HeldObject]) -> Option<u64> {
+    let (is_named, at_ms) = match (anchor, predecessors.last()) {
+        (HeldObject::FastRetentionAnchor(anchor), Some(HeldObject::CheckpointReceipt(it))) => {
+            let floor = (anchor.broker_epoch, anchor.first_retained_sequence.checked_sub(1));
+            (
+                anchor.previous_checkpoint == it.digest() && floor == (it.broker_epoch, Some(it.last_sequence)),
+                it.committed_at_ms,
+            )
+        }
+        (HeldObject::StandardRetentionAnchor(anchor), Some(HeldObject::AppendReceipt(it))) => {
+            let named = anchor.previous_lane_receipt.unwrap_or(anchor.previous_global_receipt);
+            let last = anchor.first_retained_sequence.checked_sub(1);
+            (named == it.digest() && last == Some(it.record_id.sequence()), it.committed_at_ms)
+        }
+        _ => (false, 0),
+    };
+    is_named.then_some(at_ms)
 }

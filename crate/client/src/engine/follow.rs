@@ -44,6 +44,7 @@ impl Engine {
             generation: self.keys.encryption_generation(),
             retention_ms: stream.config.retention_ms,
             keeps_all: self.keys.expired_before_ms == Some(0),
+            read: self.keys.latest().cloned(),
         });
         if view.as_ref().is_some_and(|view| !self.keys.knows(view)) {
             self.outputs.push_back(Output::ReadChain { view });

@@ -9,11 +9,13 @@
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 
 use remuda_position::{HeadStart, PositionKey, StreamPoint};
 use remuda_session::{ErrorKind, TransportError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::fast::FastState;
+use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::grant::Verb;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, ResumePoint};
@@ -110,9 +112,13 @@ impl Engine {
     }
 
     pub(super) fn has_ranges(&self, scope: &LaneScope) -> bool {
+        self.may_read_ranges(scope) && self.ranges.missing_in != Some(self.session_number())
+    }
+
+    /// The part of [`Self::has_ranges`] that the provider has no say in.
+    pub(super) fn may_read_ranges(&self, scope: &LaneScope) -> bool {
         self.ranges.is_enabled
             && scope.lanes().is_none_or(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)
-            && self.ranges.missing_in != Some(self.session_number())
             && self.config.grant.verbs.contains(Verb::Replay)
     }
 
@@ -138,14 +144,15 @@ impl Engine {
 
     pub(super) fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
         let (grant, time_ms) = (self.config.grant.clone(), self.clock.provider_ms(now_ms));
-        let may_skip = match asker {
+        let (may_skip, wants_predecessors) = match asker {
             RangeAsker::Reader(id) => {
-                self.routes.get(&id).and_then(|key| self.subscriptions.get(key)).is_some_and(|it| it.catch_up.may_skip)
+                let reader = self.routes.get(&id).and_then(|key| self.subscriptions.get(key));
+                reader.map_or((false, false), |it| (it.catch_up.may_skip, it.catch_up.wants_predecessors))
             }
-            RangeAsker::Command(_) => true,
-            RangeAsker::Probe(_) | RangeAsker::Recording => false,
+            RangeAsker::Command(_) => (true, false),
+            RangeAsker::Probe(_) | RangeAsker::Recording => (false, false),
         };
-        let request = Box::new(RangeRequest { query, grant, time_ms, may_skip });
+        let request = Box::new(RangeRequest { query, grant, time_ms, may_skip, wants_predecessors });
         self.outputs.push_back(Output::ReadRange { asker, request });
     }
 
@@ -189,6 +196,7 @@ impl Engine {
     /// Requests a page for a subscription whose verifier is open under `id`.
     pub(super) fn request_page(&mut self, key: PositionKey, id: Bytes32, start: RangeStart, now_ms: u64) {
         let is_recorded = self.recorder_of(&key).is_some();
+        let dates_floors = self.subscriptions.get(&key).is_some_and(|it| self.dates_floors(it));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         let scope = subscription.spec.scope();
         // An audit links every frame, and an unconfirmed append needs every transition.
@@ -209,6 +217,10 @@ impl Engine {
             RangeStart::Continue(_) => catch_up.may_skip,
             RangeStart::First | RangeStart::Resume(_) => false,
         };
+        let is_last = matches!(start, RangeStart::Last(_));
+        let has_lane_chains = !subscription.spec.is_fast() && scope.lanes().is_some_and(|lanes| lanes.len() > 1);
+        catch_up.wants_tails = self.keys.has_predecessors && is_last && has_lane_chains;
+        catch_up.wants_predecessors = if is_last { catch_up.wants_tails } else { dates_floors };
         let max_bytes = catch_up.ask(from, now_ms);
         let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes };
         self.request_range(RangeAsker::Reader(id), query, now_ms);
@@ -221,7 +233,18 @@ impl Engine {
         if catch_up.asked_from.is_none() {
             catch_up.may_skip &= matches!(page.entries.first(), Some(RangeEntry::Skip(_)));
         }
-        let may_skip = catch_up.may_skip;
+        let (may_skip, wants_predecessors) = (catch_up.may_skip, catch_up.wants_predecessors);
+        let predecessors = page.entries.iter().filter_map(|entry| match entry {
+            RangeEntry::Predecessor(receipt) => Some(*receipt),
+            _ => None,
+        });
+        let predecessors: Vec<HeldObject> = predecessors.collect();
+        let mut tails = None;
+        if let (Some(Verifier::Standard(verifier)), true) = (&mut subscription.verifier, catch_up.wants_tails) {
+            verifier.start_after(&predecessors);
+            subscription.trail.note(&predecessors);
+            tails = Some(verifier.state().clone());
+        }
         // A fast stream always has a signed object to start after. Without one, the session could start anywhere.
         let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
         let has_checkpoint = page.entries.iter().any(|entry| matches!(entry, RangeEntry::Checkpoint(_)));
@@ -254,6 +277,7 @@ impl Engine {
                     Work::Checkpoint(Box::new(frame))
                 }
                 RangeEntry::Transition(transition) if is_fast => Work::Adopt(id, Rc::new(transition)),
+                RangeEntry::Predecessor(_) if wants_predecessors => continue,
                 RangeEntry::Skip(claim) if may_skip => step(RangeStep::Skip(claim)),
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
             });
@@ -261,12 +285,15 @@ impl Engine {
         match page.end {
             RangeEnd::More(_) => {}
             RangeEnd::Done => self.work.push_back(step(RangeStep::Join(page.head))),
-            RangeEnd::Head(latest) => self.work.extend([RangeStep::Head(latest), RangeStep::Join(page.head)].map(step)),
+            RangeEnd::Head(latest) => {
+                self.work.extend([RangeStep::Head(latest, tails), RangeStep::Join(page.head)].map(step))
+            }
             RangeEnd::Floor(anchor) => {
                 // The details of a refusal are the anchor without its tag.
                 let details = anchor.to_bytes().split_off(1);
                 let failure = Failure::new(ErrorKind::CursorTooOld.code(), Remedy::ReEnterAtBoundary, "");
-                self.work.push_back(Work::TooOld(id, Box::new(TooOld { anchor, details, failure })));
+                let predecessors = wants_predecessors.then_some(predecessors);
+                self.work.push_back(Work::TooOld(id, Box::new(TooOld { predecessors, anchor, details, failure })));
             }
             RangeEnd::Diverged => return Err(diverged(is_fast)),
         }
@@ -292,11 +319,13 @@ impl Engine {
                 }
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
             },
-            RangeStep::Head(latest) => {
+            RangeStep::Head(latest, tails) => {
                 let authority =
                     Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
                 let latest = authority.authenticate_held(latest).map_err(Refusal::from)?;
-                let start = HeadStart::new(latest, subscription.spec.scope(), subscription.spec.is_fast());
+                subscription.trail.note(&[*latest]);
+                let start =
+                    HeadStart::new(latest, subscription.spec.scope(), subscription.spec.is_fast()).with_tails(tails);
                 if subscription.start == Start::First || subscription.boundary.revision().is_some() {
                     return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into());
                 }
@@ -507,7 +536,7 @@ fn diverged(is_fast: bool) -> Failure {
 
 impl SubscriptionSpec {
     /// Groups and their dead letters have no range reads.
-    const fn has_ranges(&self) -> bool {
+    pub(super) const fn has_ranges(&self) -> bool {
         !matches!(self, Self::Group(_) | Self::DeadLetters(_))
     }
 }

@@ -52,6 +52,13 @@ impl Engine {
         self.tell(Event::Recorded(recording));
     }
 
+    /// Takes the receipts that a subscription's position ends with. They only complete the evidence of a broken link.
+    pub fn note_receipts(&mut self, key: PositionKey, receipts: &[HeldObject]) {
+        if let Some(subscription) = self.subscriptions.get_mut(&key) {
+            subscription.trail.note(receipts);
+        }
+    }
+
     /// Attaches the evidence for a failure of the subscription's last frame.
     pub(super) fn prove(&self, key: &PositionKey, failure: Failure) -> Failure {
         let Some(subscription) = self.subscriptions.get(key) else { return failure };

@@ -3,7 +3,7 @@
 use remuda_position::{Admission, Boundary, WriteSet};
 
 fn pretend(write: WriteSet, boundary: Boundary) -> Admission {
-    Admission { write, boundary }
+    Admission { write, boundary, receipts: Vec::new() }
 }
 
 fn main() {}

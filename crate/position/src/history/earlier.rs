@@ -113,7 +113,8 @@ async fn current(
         Some(id) => (StreamPoint::before(id), oldest.iter().map(|(_, link)| *link).collect()),
         None => {
             let tails = boundary.receipt_tails();
-            let link = boundary.tail().or(tails.first().copied().filter(|_| tails.len() == 1));
+            let is_at_head = boundary.revision() == Some(1) && boundary.last_item() == 0;
+            let link = boundary.tail().or(tails.first().copied().filter(|_| tails.len() == 1 || is_at_head));
             (boundary.end().ok_or(StoreError::Corrupt)?, Vec::from_iter(link))
         }
     };

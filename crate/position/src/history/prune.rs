@@ -66,6 +66,7 @@ pub async fn remove(store: &impl HistoryStore, key: PositionKey) -> Result<(), S
     hand_over(&transaction, key, u64::MAX).await?;
     transaction.delete_rows(key, u64::MAX)?;
     transaction.delete_position(key)?;
+    transaction.delete_rows(key.receipts(), u64::MAX)?;
     earlier::forget(&transaction, key)?;
     transaction.complete().await
 }

@@ -156,6 +156,7 @@ async fn describe(State(registry): State<Arc<Registry>>, uri: Uri) -> Result<Jso
         "context": hex::encode(registry.identity.context.to_bytes()),
         "provider": hex::encode(registry.identity.account().0),
         "providerKey": registry.provider_key().to_string(),
+        "hasPredecessors": true,
     });
     if uri.query() != Some("streams=false") {
         let clock = registry.options.clock.clone();

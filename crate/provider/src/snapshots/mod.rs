@@ -33,7 +33,7 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
 use remuda_wire::grant::Verb;
 use remuda_wire::preimage::signing_key_id;
-use remuda_wire::range::{RangeQuery, SKIP_QUERY};
+use remuda_wire::range::{RangeQuery, PREDECESSORS_QUERY, SKIP_QUERY};
 use remuda_wire::Canonical;
 use tracing::Instrument;
 
@@ -67,7 +67,7 @@ async fn request(
     let answer = async {
         let mut caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
         match route.split('/').collect::<Vec<_>>()[..] {
-            ["range"] => return range_request(endpoint, caller, query.as_deref() == Some(SKIP_QUERY)).await,
+            ["range"] => return range_request(endpoint, caller, query.unwrap_or_default()).await,
             ["group"] => return group_request(exchange, caller).await,
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,
@@ -90,10 +90,14 @@ async fn request(
     async { answer.await.inspect_err(Denied::log) }.instrument(span).await
 }
 
-async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, may_skip: bool) -> Result<Response, Denied> {
+async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, options: String) -> Result<Response, Denied> {
     let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
     blocking(Arc::clone(endpoint.exchange()), move |exchange| {
-        let page = endpoint.range(&caller.admitted.grant, &query, may_skip)?.ok_or_else(Denied::no_route)?;
+        let has = |name: &str| options.split('&').any(|option| option == name);
+        let mut page = endpoint.range(&caller.admitted.grant, &query, has(SKIP_QUERY))?.ok_or_else(Denied::no_route)?;
+        if has(PREDECESSORS_QUERY) {
+            page = remuda_broker::range::add_predecessors(exchange, &query, page)?;
+        }
         let lanes = query.scope.lanes().filter(|lanes| lanes.len() <= MAX_HEADER_LANES).unwrap_or_default();
         let claim = claim::sign(exchange, caller.digest, lanes)?;
         Ok((claim.map(|claim| [(CLAIM_HEADER, hex::encode(claim.to_bytes()))]), page.to_bytes()).into_response())

@@ -114,8 +114,13 @@ impl World {
         let front = now(history::front(&self.store, key, &scope))?.expect("a position");
         let mut reader = EarlierReader::new(&archive, spec, front.clone(), count);
         loop {
-            let mut request =
-                RangeRequest { query: reader.query(), grant: archive.grant.clone(), time_ms: 0, may_skip: true };
+            let mut request = RangeRequest {
+                query: reader.query(),
+                grant: archive.grant.clone(),
+                time_ms: 0,
+                may_skip: true,
+                wants_predecessors: false,
+            };
             request.query.max_bytes = 6_000;
             let page = RangePage::from_bytes(&self.provider.read_range(&request)?).expect("a canonical page");
             if let Some((next, records)) = reader.take(page)? {
@@ -433,7 +438,13 @@ fn a_range_that_stops_short_of_the_stored_history_is_refused() {
         let archive = world.archive(client);
         let front = now(history::front(&world.store, key, &spec.scope())).expect("a store").expect("a position");
         let mut reader = EarlierReader::new(&archive, &spec, front.clone(), 6);
-        let mut request = RangeRequest { query: reader.query(), grant: archive.grant, time_ms: 0, may_skip: true };
+        let mut request = RangeRequest {
+            query: reader.query(),
+            grant: archive.grant,
+            time_ms: 0,
+            may_skip: true,
+            wants_predecessors: false,
+        };
         request.query.until =
             Some(remuda_position::StreamPoint { next_sequence: front.until.next_sequence - 6, ..front.until });
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
@@ -450,8 +461,13 @@ fn a_range_needs_replay_for_its_lanes_and_its_pages_are_bounded() {
         world.run_for(500).await;
         let (scope, start) = (spec.scope(), RangeStart::First);
         let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: u32::MAX };
-        let request =
-            RangeRequest { query, grant: world.provider.grant(&Bytes32([7; 32]), 60_000), time_ms: 0, may_skip: true };
+        let request = RangeRequest {
+            query,
+            grant: world.provider.grant(&Bytes32([7; 32]), 60_000),
+            time_ms: 0,
+            may_skip: true,
+            wants_predecessors: false,
+        };
         let bytes = world.provider.read_range(&request).expect("a page");
         assert!(bytes.len() < (4 << 20) + 300_000);
         assert!(matches!(RangePage::from_bytes(&bytes).expect("canonical").end, RangeEnd::More(_)));
@@ -555,8 +571,13 @@ fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
         let archive = world.archive(client);
         let front = now(history::front(&world.store, key, &spec.scope())).expect("a store").expect("a position");
         let reader = || EarlierReader::new(&archive, &spec, front.clone(), 4);
-        let request =
-            RangeRequest { query: reader().query(), grant: archive.grant.clone(), time_ms: 0, may_skip: true };
+        let request = RangeRequest {
+            query: reader().query(),
+            grant: archive.grant.clone(),
+            time_ms: 0,
+            may_skip: true,
+            wants_predecessors: false,
+        };
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
         let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
         let second = page.entries.iter().skip(1).position(is_skip).expect("a second claim") + 1;

@@ -48,12 +48,16 @@ impl Judge {
                 RangeEntry::Checkpoint(frame) => frame.receipt.into(),
                 RangeEntry::Transition(transition) => (*transition).into(),
                 RangeEntry::Link(receipt) => (*receipt).into(),
+                RangeEntry::Predecessor(receipt) => *receipt,
                 RangeEntry::Skip(claim) => {
                     self.provenance.claim(item, claim.clone())?;
                     continue;
                 }
             };
             let object = self.provenance.hold_at_any_view(item, object)?;
+            if let RangeEntry::Predecessor(HeldObject::AppendReceipt(receipt)) = entry {
+                self.predecessor = Some(*receipt);
+            }
             let (RangeEntry::Checkpoint(frame), Some(receipt)) = (entry, object.into_checkpoint()) else { continue };
             let mut proven = self.whole_batch(receipt, frame, &core::mem::take(&mut waiting)).unwrap_or_default();
             // A page may start inside a batch. The proofs still name each lane's first and last record.

@@ -1,11 +1,13 @@
-//! Finds the holes between the verified parts of a stream. Two parts continue each other only by digest.
+//! Sorts the verified parts of a stream into its chains. The coverage of each chain finds its holes.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
+use crate::coverage::{Coverage, Link};
 use crate::sorted::SortedMap;
 
 /// Verified records from the first to the last. Each is named by the point before it.
@@ -19,15 +21,18 @@ pub struct Interval {
     pub last: StreamPoint,
 }
 
-/// A part of one chain of signed objects, without a break.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Span {
-    pub records: Interval,
-    /// The predecessor that its first object names.
-    pub previous: Bytes32,
-    /// The digest of its last object.
-    pub end: Bytes32,
+impl Interval {
+    fn new(is_fast: bool, Range { start, end }: Range<StreamPoint>) -> Self {
+        Self { is_fast, first: start, last: before(end) }
+    }
 }
+
+const fn before(position: StreamPoint) -> StreamPoint {
+    StreamPoint { next_sequence: position.next_sequence.saturating_sub(1), ..position }
+}
+
+/// An unbroken part of one chain, and whether its stream is fast.
+type Span = (Link, bool);
 
 /// A subscription's number, a broker epoch, and a lane for the receipt chain of that lane.
 type SpanKey = (usize, u64, Option<Bytes32>);
@@ -45,8 +50,13 @@ pub struct Continuity {
 impl Continuity {
     /// The verified intervals, ascending and merged. They include the sequences that a replay of some lanes skips.
     pub fn covered(&self) -> Vec<Interval> {
+        let mut sorted = SortedMap::new();
+        for (&(subscription, ..), (link, is_fast)) in self.spans.iter().filter(|((.., lane), _)| lane.is_none()) {
+            sorted.insert((link.range().start, subscription), (*link, *is_fast));
+        }
         let mut merged: Vec<Interval> = Vec::new();
-        for Span { records, .. } in self.ascending(&|_, lane, _| lane.is_none()) {
+        for (_, (link, is_fast)) in sorted.iter() {
+            let records = Interval::new(*is_fast, link.range());
             match merged.last_mut().filter(|it| it.is_fast == records.is_fast && records.first <= it.last.next()) {
                 Some(open) => open.last = open.last.max(records.last),
                 None => merged.push(records),
@@ -59,13 +69,12 @@ impl Continuity {
     pub fn missing(&self) -> Vec<Interval> {
         let mut holes = SortedMap::new();
         // A standard replay of some lanes follows only the chains of those lanes.
-        let is_whole = |scope: &LaneScope, span: &Span| span.records.is_fast || scope.lanes().is_none();
-        self.find_holes(&|scope, lane, span| lane.is_none() && is_whole(scope, span), &mut holes);
+        self.find_holes(&|scope, lane, is_fast| lane.is_none() && (is_fast || scope.lanes().is_none()), &mut holes);
         let named: SortedMap<Bytes32, ()> =
             self.scopes.iter().filter_map(LaneScope::lanes).flatten().map(|lane| (*lane, ())).collect();
         for (wanted, ()) in named.iter() {
-            let shows = |scope: &LaneScope, lane: Option<Bytes32>, span: &Span| {
-                lane.map_or(span.records.is_fast && scope.contains(wanted), |lane| lane == *wanted)
+            let shows = |scope: &LaneScope, lane: Option<Bytes32>, is_fast: bool| {
+                lane.map_or(is_fast && scope.contains(wanted), |lane| lane == *wanted)
             };
             self.find_holes(&shows, &mut holes);
         }
@@ -80,8 +89,8 @@ impl Continuity {
     /// Adds the next object that a subscription has verified in the stream's chain, or in that of `lane`.
     #[inline(never)]
     pub(super) fn extend(&mut self, subscription: usize, lane: Option<Bytes32>, next: Span) {
-        let span = self.spans.get_or_insert_with((subscription, next.records.first.broker_epoch, lane), || next);
-        (span.records.last, span.end) = (next.records.last, next.end);
+        let key = (subscription, next.0.range().start.broker_epoch, lane);
+        self.spans.get_or_insert_with(key, || next).0.extend(next.0);
     }
 
     pub(super) fn transition(&mut self, digest: Bytes32, last_durable_checkpoint: Bytes32) {
@@ -90,7 +99,7 @@ impl Continuity {
 
     /// The records of a standard stream, or of one lane, that a subscription has verified.
     pub(super) fn received(&self, subscription: usize, lane: Option<Bytes32>) -> Option<Interval> {
-        self.spans.get(&(subscription, 0, lane)).map(|span| span.records)
+        self.spans.get(&(subscription, 0, lane)).map(|(link, is_fast)| Interval::new(*is_fast, link.range()))
     }
 
     /// Adds the parts of another file.
@@ -103,32 +112,24 @@ impl Continuity {
     }
 
     #[inline(never)]
-    fn ascending(&self, is_chosen: Choice<'_>) -> Vec<Span> {
+    fn find_holes(&self, is_chosen: Choice<'_>, holes: &mut SortedMap<(StreamPoint, StreamPoint), bool>) {
+        // A coverage takes ascending links in constant time.
         let mut sorted = SortedMap::new();
-        for (&(subscription, _, lane), span) in self.spans.iter() {
-            if self.scopes.get(subscription).is_some_and(|scope| is_chosen(scope, lane, span)) {
-                let StreamPoint { broker_epoch, next_sequence } = span.records.first;
-                sorted.insert((span.records.is_fast, broker_epoch, next_sequence, subscription), *span);
+        for (&(subscription, _, lane), &(link, is_fast)) in self.spans.iter() {
+            if self.scopes.get(subscription).is_some_and(|scope| is_chosen(scope, lane, is_fast)) {
+                sorted.insert((link.range().end, subscription), (link, is_fast));
             }
         }
-        sorted.iter().map(|(_, span)| *span).collect()
-    }
-
-    /// Spans that overlap need no digest here, because two histories of one record are a fork.
-    #[inline(never)]
-    fn find_holes(&self, is_chosen: Choice<'_>, holes: &mut SortedMap<(StreamPoint, StreamPoint), bool>) {
-        let mut furthest: Option<Span> = None;
-        for span in self.ascending(is_chosen) {
-            let Interval { is_fast, first, last } = span.records;
-            if let Some(left) = furthest.filter(|it| it.records.last < first) {
-                if span.previous != left.end && self.transitions.get(&span.previous) != Some(&left.end) {
-                    holes.insert((left.records.last, first), is_fast);
-                }
-            }
-            furthest = furthest.filter(|it| it.records.last >= last).or(Some(span));
+        let (mut coverage, mut is_fast) = (Coverage::default(), false);
+        for (_, span) in sorted.iter() {
+            coverage.add_batch(span.0.resolve(&self.transitions));
+            is_fast |= span.1;
+        }
+        for hole in coverage.holes() {
+            holes.insert((before(hole.start), hole.end), is_fast);
         }
     }
 }
 
-/// Selects spans by their subscription's scope, and by the lane whose receipt chain they are part of.
-type Choice<'a> = &'a dyn Fn(&LaneScope, Option<Bytes32>, &Span) -> bool;
+/// Selects spans by their subscription's scope, the lane whose receipt chain they are part of, and whether they are fast.
+type Choice<'a> = &'a dyn Fn(&LaneScope, Option<Bytes32>, bool) -> bool;

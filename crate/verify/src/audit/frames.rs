@@ -7,18 +7,17 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::ServerMessage;
-use remuda_wire::range::StreamPoint;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
 use remuda_wire::Bytes32;
 
-use super::continuity::{Interval, Span};
 use super::groups::Followed;
 use super::judge::Judge;
 use super::provenance::Provenance;
 use super::report::Finding;
 use super::subscription::{LaneRecord, Verifier};
+use crate::coverage::Link;
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
 use crate::record_shape::{check_record, StreamShape};
@@ -206,12 +205,8 @@ fn replay_delivery(
     if let Some(error) = skipped {
         provenance.details.late_start.get_or_insert(Finding { item: Some(item), refusal: error.into() });
     }
-    let at = StreamPoint::before(receipt.record_id);
-    let (records, end) = (Interval { is_fast: false, first: at, last: at }, receipt.digest());
-    for (lane, previous) in
-        [(None, receipt.previous_global_receipt), (Some(receipt.lane_id), receipt.previous_lane_receipt)]
-    {
-        provenance.details.continuity.extend(subscription, lane, Span { records, previous, end });
+    for (lane, link) in [None, Some(receipt.lane_id)].into_iter().zip(Link::of_receipt(&receipt)) {
+        provenance.details.continuity.extend(subscription, lane, (link, false));
     }
     provenance.details.verified((*receipt).into());
     Ok(())
@@ -258,11 +253,7 @@ fn close_batch(
             provenance.details.signed_faults.push(item);
         }
     })?;
-    let first = StreamPoint::before_batch(&receipt);
-    let records =
-        Interval { is_fast: true, first, last: StreamPoint { next_sequence: receipt.last_sequence, ..first } };
-    let span = Span { records, previous: receipt.previous_checkpoint, end: receipt.digest() };
-    provenance.details.continuity.extend(subscription, None, span);
+    provenance.details.continuity.extend(subscription, None, (Link::of_checkpoint(&receipt), true));
     provenance.details.verified(frame.receipt.into());
     provenance.batch_records(item, &receipt, batch.records());
     Ok(batch.records().len())

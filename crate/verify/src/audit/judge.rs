@@ -8,11 +8,12 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::frame::ServerFrame;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::range::StreamPoint;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical};
+use remuda_wire::{Bytes32, Canonical, Signed};
 
 use super::feed::Item;
 use super::groups::Groups;
@@ -58,6 +59,8 @@ pub(super) struct Judge {
     pub groups: Groups,
     /// The heads that claims name for lanes with a retained record, each with the last item that names it.
     pub claimed: SortedMap<(Bytes32, StreamPoint), usize>,
+    /// An authentic receipt. The next replay continues its chains if its cursor is that record.
+    pub predecessor: Option<AppendReceipt>,
     findings: Vec<Finding>,
     items: usize,
     pub records: usize,
@@ -73,6 +76,7 @@ impl Judge {
             by_id: SortedMap::new(),
             groups: Groups::default(),
             claimed: SortedMap::new(),
+            predecessor: None,
             findings: Vec::new(),
             items: 0,
             records: 0,
@@ -234,7 +238,13 @@ impl Judge {
                 let context = context.clone();
                 self.provenance.details.has_lane_replay |= scope.lanes().is_some();
                 let config = StandardReplayConfig { context, stream_id, shape, subscription_id, scope };
-                let state = StandardState::after(after.map(|id| id.sequence));
+                let mut state = StandardState::after(after.map(|id| id.sequence));
+                if let Some(receipt) =
+                    self.predecessor.take().filter(|it| Some(it.record_id.sequence()) == state.last_sequence)
+                {
+                    state.pass(&receipt);
+                    state.global_tail = Some(receipt.digest());
+                }
                 Verifier::Replay(StandardReplay::new(config, state))
             }
             LegalSubscription::StandardGroup { lane_id, group_id, after_group_receipt } => {

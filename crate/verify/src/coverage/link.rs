@@ -1,12 +1,19 @@
-//! The evidence of one batch, and the points that batches join at.
+//! The sealed inputs of a coverage, and the points that they join at.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
+use remuda_wire::audit::HeldObject;
+use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::range::StreamPoint;
-use remuda_wire::{object, Bytes32, Canonical, DecodeError};
+use remuda_wire::receipt::AppendReceipt;
+use remuda_wire::{object, union, Bytes32, Canonical, DecodeError};
 
+use crate::authentic::Verified;
 use crate::fast::{FastState, VerifiedBatch};
+use crate::retention::JustifiedRefusal;
+use crate::sorted::SortedMap;
 
 object! {
     /// The end of a checkpoint. Two histories may share a position, but never a digest.
@@ -22,7 +29,7 @@ impl Point {
     pub const START: Self = Self { position: StreamPoint::START, digest: Bytes32::ZERO };
 }
 
-/// Proof that a reader has its lanes' records of one batch.
+/// Proof that a reader has its lanes' records of one batch. In an audit it stands for any unbroken part of a chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Link {
     pub(super) previous: Option<Bytes32>,
@@ -51,37 +58,116 @@ impl Link {
         Self { previous, start: previous.and(passed).unwrap_or(first), end }
     }
 
+    /// The link of one batch as an audit sees it: its predecessor may be a transition.
+    pub(crate) fn of_checkpoint(receipt: &Verified<CheckpointReceipt>) -> Self {
+        let start = StreamPoint::before_batch(receipt);
+        let position = StreamPoint { next_sequence: receipt.last_sequence, ..start }.next();
+        Self { previous: Some(receipt.previous_checkpoint), start, end: Point { position, digest: receipt.digest() } }
+    }
+
+    /// The links of a standard stream's record in the chain of its stream, and in that of its lane.
+    pub(crate) fn of_receipt(receipt: &Verified<AppendReceipt>) -> [Self; 2] {
+        let start = StreamPoint::before(receipt.record_id);
+        let end = Point { position: start.next(), digest: receipt.digest() };
+        [receipt.previous_global_receipt, receipt.previous_lane_receipt].map(|it| Self {
+            previous: Some(it),
+            start,
+            end,
+        })
+    }
+
+    /// Extends it through `next`, which a verifier has accepted as its successor.
+    pub(crate) const fn extend(&mut self, next: Self) {
+        self.end = next.end;
+    }
+
+    /// The same link, with a predecessor that is a transition replaced by the checkpoint that the transition names.
+    pub(crate) fn resolve(self, transitions: &SortedMap<Bytes32, Bytes32>) -> Self {
+        Self { previous: self.previous.map(|it| transitions.get(&it).copied().unwrap_or(it)), ..self }
+    }
+
+    /// The positions before its first record and after its last.
+    pub(crate) const fn range(&self) -> Range<StreamPoint> {
+        self.start..self.end.position
+    }
+
     /// The digest of the checkpoint before the batch, or zero for the stream's first batch.
     /// `None` for the first batch of an epoch whose transition was not seen.
     pub const fn previous(&self) -> Option<Bytes32> {
         self.previous
     }
 
+    pub(super) fn names(&self, point: &Point) -> bool {
+        self.previous == Some(point.digest)
+    }
+
     /// Whether the batch comes directly after `point`.
     pub fn follows(&self, point: &Point) -> bool {
-        self.previous == Some(point.digest) && (self.start <= point.position || self.start.next_sequence == 0)
+        self.names(point) && (self.start <= point.position || self.start.next_sequence == 0)
+    }
+}
+
+/// Proof that the provider has signed a floor of a fast stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Floor(pub(super) StreamPoint);
+
+impl Floor {
+    /// `None` for the floor of a standard stream or of a group.
+    pub fn new(refusal: &JustifiedRefusal) -> Option<Self> {
+        let HeldObject::FastRetentionAnchor(anchor) = &**refusal.anchor() else { return None };
+        Some(Self(StreamPoint { broker_epoch: anchor.broker_epoch, next_sequence: anchor.first_retained_sequence }))
     }
 
-    /// The bytes in which a link travels between a worker and its page. They are never stored or sent.
-    pub fn export(&self) -> Vec<u8> {
-        Exported { previous: self.previous, start: self.start, end: self.end }.to_bytes()
+    /// The batches before this position have expired.
+    pub const fn position(self) -> StreamPoint {
+        self.0
+    }
+}
+
+/// One verified step of a replay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// It has delivered a batch.
+    Batch(Link),
+    /// It has passed expired batches.
+    Floor(Floor),
+}
+
+impl Step {
+    /// The bytes in which a step travels between a worker and its page. They are never stored or sent.
+    pub fn export(self) -> Vec<u8> {
+        match self {
+            Self::Batch(Link { previous, start, end }) => Exported::Batch(ExportedLink { previous, start, end }),
+            Self::Floor(Floor(position)) => Exported::Floor(position),
+        }
+        .to_bytes()
     }
 
-    /// Reads the result of [`Link::export`].
+    /// Reads the result of [`Step::export`].
     ///
     /// # Errors
     /// For any other bytes.
     pub fn import(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let Exported { previous, start, end } = Exported::from_bytes(bytes)?;
-        Ok(Self { previous, start, end })
+        Ok(match Exported::from_bytes(bytes)? {
+            Exported::Batch(ExportedLink { previous, start, end }) => Self::Batch(Link { previous, start, end }),
+            Exported::Floor(position) => Self::Floor(Floor(position)),
+        })
     }
 }
 
 object! {
     /// The encoding of a link.
-    pub struct Exported {
+    pub struct ExportedLink {
         previous: Option<Bytes32>,
         start: StreamPoint,
         end: Point,
+    }
+}
+
+union! {
+    /// The encoding of a step.
+    pub enum Exported: u8 {
+        Batch(link: ExportedLink) = 1,
+        Floor(position: StreamPoint) = 2,
     }
 }

@@ -13,11 +13,12 @@ mod reader;
 mod tests;
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use remuda_wire::range::StreamPoint;
 
-pub use link::{Link, Point};
-pub use reader::LaneReader;
+pub use link::{Floor, Link, Point, Step};
+pub use reader::{LaneReader, Request};
 
 /// What the evidence shows about a lane from the start of its stream through a goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +38,27 @@ pub enum Verdict {
     Forked,
     /// The goal's history is covered, but the reader has also taken content from another one.
     Mixed,
+}
+
+impl Verdict {
+    /// The mark of content that ends at `goal` and has this verdict. `None` if the verdict has found two histories.
+    pub const fn mark(self, goal: Point) -> Option<Mark> {
+        match self {
+            Self::Proven => Some(Mark { proven: goal, is_unprovable: false }),
+            Self::Expired => Some(Mark { proven: goal, is_unprovable: true }),
+            Self::Pending { after, is_unprovable } => Some(Mark { proven: after, is_unprovable }),
+            Self::Forked | Self::Mixed => None,
+        }
+    }
+}
+
+/// How far the content of a snapshot or a stored copy is proven. Its author vouches for it, as for the content.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Mark {
+    /// The proof has reached this point.
+    pub proven: Point,
+    /// Whether it has a hole. No later evidence fills it, because it may lie in a stream that this one was copied from.
+    pub is_unprovable: bool,
 }
 
 /// The evidence about one lane.
@@ -63,21 +85,21 @@ impl Coverage {
         let at = self.links.partition_point(|it| it.end.position < link.end.position);
         let mut peers = self.links[at..].iter_mut().take_while(|it| it.end.position == link.end.position);
         match peers.find(|it| it.end == link.end) {
-            Some(known) => {
-                (known.previous, known.start) = (known.previous.or(link.previous), known.start.min(link.start));
+            Some(known) if link.start < known.start => {
+                *known = Link { previous: link.previous.or(known.previous), ..link }
             }
+            Some(known) => known.previous = known.previous.or(link.previous),
             None => self.links.insert(at, link),
         }
     }
 
-    /// Adds a signed floor: the batches before `position` have expired.
-    pub fn add_floor(&mut self, position: StreamPoint) {
+    /// Adds a signed floor.
+    pub fn add_floor(&mut self, Floor(position): Floor) {
         self.floor = self.floor.max(Some(position));
     }
 
-    /// Adds content that ends at `end`, with its mark: it is proven through `proven`.
-    /// No later evidence undoes `is_unprovable`, because the hole may lie in a stream that this one was copied from.
-    pub fn add_snapshot(&mut self, end: Point, proven: Point, is_unprovable: bool) {
+    /// Adds content that ends at `end`, with its mark.
+    pub fn add_snapshot(&mut self, end: Point, Mark { proven, is_unprovable }: Mark) {
         if proven == end || proven.position < end.position {
             self.bases.push(proven);
         }
@@ -114,6 +136,19 @@ impl Coverage {
             return Verdict::Forked;
         }
         Verdict::Pending { after, is_unprovable: self.is_unprovable || !is_whole }
+    }
+
+    /// The unknown stretches between its links, descending.
+    /// Links that overlap need no digest here, because an audit reports two histories of one record as a fork.
+    pub(crate) fn holes(&self) -> Vec<Range<StreamPoint>> {
+        let (mut holes, mut earliest) = (Vec::new(), None::<&Link>);
+        for link in self.links.iter().rev() {
+            if let Some(next) = earliest.filter(|next| link.end.position <= next.start && !next.names(&link.end)) {
+                holes.push(link.end.position..next.start);
+            }
+            earliest = earliest.filter(|next| next.start <= link.start).or(Some(link));
+        }
+        holes
     }
 
     fn has_expired(&self, position: StreamPoint) -> bool {

@@ -4,41 +4,60 @@ use alloc::vec::Vec;
 
 use remuda_wire::range::StreamPoint;
 
-use super::{Coverage, Link, Point, Verdict};
+use super::{Coverage, Point, Step, Verdict};
 
-/// Tells a caller where to replay from, and judges each lane by the replay. It does no I/O.
+/// The replay that the pending lanes need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Request {
+    /// It starts after this checkpoint.
+    pub after: Point,
+    /// It ends with the batch that reaches this position.
+    pub through: StreamPoint,
+}
+
+#[derive(Clone, Debug)]
+struct Lane {
+    coverage: Coverage,
+    goal: Point,
+    taken_after: StreamPoint,
+}
+
+/// Tells a caller which stretch to replay, and judges each lane by the replay. It does no I/O.
 #[derive(Clone, Debug, Default)]
 pub struct LaneReader {
-    lanes: Vec<(Coverage, Point)>,
-    replay: Coverage,
+    lanes: Vec<Lane>,
 }
 
 impl LaneReader {
     /// Adds a lane with the evidence that it has so far, and the checkpoint through which it is to be proven.
-    pub fn add_lane(&mut self, coverage: Coverage, goal: Point) {
-        self.lanes.push((coverage, goal));
+    /// The caller takes the lane's records only from the batches that end after `taken_after`, so only those count.
+    pub fn add_lane(&mut self, coverage: Coverage, goal: Point, taken_after: StreamPoint) {
+        self.lanes.push(Lane { coverage, goal, taken_after });
     }
 
-    /// Takes a batch of a replay that covers every lane.
-    pub fn take_batch(&mut self, link: Link) {
-        self.replay.add_batch(link);
+    /// Takes a step of a replay that covers every lane added so far.
+    pub fn take(&mut self, step: Step) {
+        for Lane { coverage, taken_after, .. } in &mut self.lanes {
+            match step {
+                Step::Batch(link) if link.end.position > *taken_after => coverage.add_batch(link),
+                Step::Batch(_) => {}
+                Step::Floor(floor) => coverage.add_floor(floor),
+            }
+        }
     }
 
-    /// Takes a signed floor that the replay has passed.
-    pub fn take_floor(&mut self, position: StreamPoint) {
-        self.replay.add_floor(position);
-    }
-
-    /// The verdict of each lane in the order of [`Self::add_lane`], and the start of the next replay if one is needed.
-    pub fn finish(self) -> (Vec<Verdict>, Option<Point>) {
-        let mut next: Option<Point> = None;
+    /// The verdict of each lane in the order of [`Self::add_lane`], and the next replay if one is needed.
+    pub fn finish(self) -> (Vec<Verdict>, Option<Request>) {
+        let mut next: Option<Request> = None;
         let mut verdicts = Vec::new();
-        for (mut coverage, goal) in self.lanes {
-            self.replay.links.iter().for_each(|link| coverage.add_batch(*link));
-            coverage.floor = coverage.floor.max(self.replay.floor);
+        for Lane { coverage, goal, .. } in self.lanes {
             let verdict = coverage.verdict(goal);
             if let Verdict::Pending { after, .. } = verdict {
-                next = next.filter(|it| it.position <= after.position).or(Some(after));
+                let request = next.get_or_insert(Request { after, through: goal.position });
+                request.through = request.through.max(goal.position);
+                if after.position < request.after.position {
+                    request.after = after;
+                }
             }
             verdicts.push(verdict);
         }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Bytes32;
 
-use super::{Coverage, LaneReader, Link, Point, Verdict};
+use super::{Coverage, Floor, LaneReader, Link, Mark, Point, Request, Step, Verdict};
 
 const MAX_BATCHES: u8 = 6;
 
@@ -57,7 +57,7 @@ fn end_of(links: &[Link]) -> Point {
 fn coverage(links: &[Link], floor: Option<StreamPoint>, base: Point) -> Coverage {
     let mut coverage = Coverage::default();
     links.iter().for_each(|link| coverage.add_batch(*link));
-    floor.into_iter().for_each(|floor| coverage.add_floor(floor));
+    floor.into_iter().for_each(|floor| coverage.add_floor(Floor(floor)));
     coverage.bases.push(base);
     coverage
 }
@@ -131,16 +131,6 @@ fn the_order_of_answers_changes_no_verdict() {
     }
 }
 
-/// The mark of a snapshot that is published with this verdict.
-fn mark(verdict: Verdict, goal: Point) -> (Point, bool) {
-    match verdict {
-        Verdict::Proven => (goal, false),
-        Verdict::Expired => (goal, true),
-        Verdict::Pending { after, is_unprovable } => (after, is_unprovable),
-        Verdict::Forked | Verdict::Mixed => (Point::START, false),
-    }
-}
-
 #[test]
 fn a_copy_is_proven_only_if_its_inputs_and_the_later_answers_have_every_record() {
     for own in histories() {
@@ -151,10 +141,10 @@ fn a_copy_is_proven_only_if_its_inputs_and_the_later_answers_have_every_record()
                 prefixes(first).map(|gone| (&first[gone.len()..], gone.last().map(|link| link.end.position)))
             }) {
                 let original = coverage(first, floor, Point::START).verdict(goal);
-                let (proven, is_unprovable) = mark(original, goal);
+                let mark = original.mark(goal).unwrap_or(Mark { proven: Point::START, is_unprovable: false });
                 for later in subsets(&own) {
                     let mut copy = coverage(&later, None, Point::START);
-                    copy.add_snapshot(goal, proven, is_unprovable);
+                    copy.add_snapshot(goal, mark);
                     if copy.verdict(goal) == Verdict::Proven {
                         assert_ne!(original, Verdict::Expired);
                         assert_eq!(lacking(&own, &[first, &later].concat(), Point::START).next(), None);
@@ -195,7 +185,7 @@ fn an_unreadable_batch_prevents_a_proof_unless_a_snapshot_covers_it() {
 fn a_mark_beyond_its_snapshot_proves_nothing() {
     let own = history(&[], 0x10, 3, 3);
     let mut coverage = Coverage::default();
-    coverage.add_snapshot(own[0].end, own[2].end, false);
+    coverage.add_snapshot(own[0].end, Mark { proven: own[2].end, is_unprovable: false });
     assert_eq!(coverage.verdict(own[2].end), Verdict::Pending { after: Point::START, is_unprovable: false });
 }
 
@@ -205,12 +195,28 @@ fn one_replay_from_the_readers_request_proves_every_lane() {
         for (one, other) in prefixes(&own).flat_map(|one| prefixes(&own).map(move |other| (one, other))) {
             let mut reader = LaneReader::default();
             for base in [one, other] {
-                reader.add_lane(coverage(&[], None, end_of(base)), end_of(&own));
+                reader.add_lane(coverage(&[], None, end_of(base)), end_of(&own), end_of(base).position);
             }
             let known = one.len().min(other.len());
-            assert_eq!(reader.clone().finish().1, (known < own.len()).then(|| end_of(&own[..known])));
-            own[known..].iter().for_each(|link| reader.take_batch(*link));
+            let request = Request { after: end_of(&own[..known]), through: end_of(&own).position };
+            assert_eq!(reader.clone().finish().1, (known < own.len()).then_some(request));
+            own[known..].iter().for_each(|link| reader.take(Step::import(&Step::Batch(*link).export()).unwrap()));
             assert_eq!(reader.finish(), (vec![Verdict::Proven; 2], None));
+        }
+    }
+}
+
+#[test]
+fn batches_that_a_lane_skips_for_a_mark_of_another_history_prove_nothing() {
+    for own in histories() {
+        let goal = end_of(&own);
+        for foreign in branches(&own).concat().iter().filter(|link| link.end.position <= goal.position) {
+            let mut reader = LaneReader::default();
+            reader.add_lane(coverage(&[], None, foreign.end), goal, foreign.end.position);
+            own.iter().for_each(|link| reader.take(Step::Batch(*link)));
+            // A mark before the first batch makes the lane skip none.
+            let takes_all = foreign.end.position < own[0].end.position;
+            assert_eq!(reader.finish().0 == [Verdict::Proven], takes_all);
         }
     }
 }

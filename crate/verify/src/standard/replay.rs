@@ -7,6 +7,7 @@
 //! A refusal changes nothing: the state after it is the state before it. Sequences rise; that they start at zero or
 //! leave none out is not assumed: the chains say what is missing, numbers do not.
 
+use remuda_wire::audit::HeldObject;
 use remuda_wire::context::SigningContext;
 use remuda_wire::delivery::{DeliveryOf, RecordDelivery};
 use remuda_wire::preimage::{lane_receipt_genesis, stream_receipt_genesis};
@@ -14,7 +15,7 @@ use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Signed};
 
 use crate::authentic::{Authority, KeySource, Verified};
 use crate::record_shape::{check_record, StreamShape};
@@ -67,6 +68,33 @@ impl StandardState {
     /// After a position whose receipts are not known: the next ones are taken as anchors.
     pub const fn after(last_sequence: Option<u64>) -> Self {
         Self { global_tail: None, last_sequence, lane_tails: SortedMap::new(), new_lanes: NewLanes::Unknown }
+    }
+
+    /// After the last receipt of each lane of `scope`. A lane without one starts at its genesis.
+    /// The receipts need no signature, because the next record of each lane must name its receipt by digest.
+    pub fn after_receipts(
+        context: &SigningContext,
+        stream_id: &Bytes32,
+        scope: &LaneScope,
+        receipts: &[HeldObject],
+    ) -> Self {
+        let mut state = Self::after(None);
+        for lane in scope.lanes().unwrap_or_default() {
+            state.lane_tails.insert(*lane, lane_receipt_genesis(context, stream_id, lane));
+        }
+        for receipt in receipts {
+            match receipt {
+                HeldObject::AppendReceipt(it) if scope.contains(&it.lane_id) => state.pass(it),
+                _ => {}
+            }
+        }
+        state
+    }
+
+    /// Makes a receipt the tail of its lane.
+    pub fn pass(&mut self, receipt: &AppendReceipt) {
+        self.last_sequence = self.last_sequence.max(Some(receipt.record_id.sequence()));
+        self.lane_tails.insert(receipt.lane_id, receipt.digest());
     }
 
     /// From a signed retention floor (§15): the chains start again from its embedded predecessors.
@@ -125,6 +153,11 @@ impl StandardReplay {
 
     pub(super) fn start_at_genesis(&mut self) {
         self.state = StandardState::genesis(&self.config.context, &self.config.stream_id, &self.config.scope);
+    }
+
+    pub(super) fn start_after(&mut self, receipts: &[HeldObject]) {
+        let StandardReplayConfig { context, stream_id, scope, .. } = &self.config;
+        self.state = StandardState::after_receipts(context, stream_id, scope, receipts);
     }
 
     /// The first record of the stream was seen: every lane that comes later begins at its genesis.

@@ -2,7 +2,9 @@
 
 use alloc::vec::Vec;
 
+use remuda_wire::audit::HeldObject;
 use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::verdict::Refusal;
 use remuda_wire::Bytes32;
 
@@ -28,6 +30,18 @@ impl<R> StandardSubscription<R> {
     pub fn start_at_genesis(&mut self) {
         self.replay.start_at_genesis();
         self.start = self.replay.state().clone();
+    }
+
+    /// Requires the first receipt of each lane to name that lane's receipt in `receipts`, or its genesis.
+    /// Call it before the first record.
+    pub fn start_after(&mut self, receipts: &[HeldObject]) {
+        self.replay.start_after(receipts);
+        self.start = self.replay.state().clone();
+    }
+
+    /// Whether `receipt` is the first one of its chain here, and names an earlier record.
+    pub fn skips_genesis(&self, receipt: &AppendReceipt) -> bool {
+        self.replay.check_genesis(receipt).is_err()
     }
 
     /// Takes one record with its receipt, and keeps `kept` of it.

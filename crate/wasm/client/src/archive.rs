@@ -6,18 +6,19 @@ use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
 use remuda_position::{
     CheckpointEnd, DeliveredRecord, ItemAssurance, PositionKey, StoredItem, StoredItemBody, StoredTransition,
 };
-use remuda_verify::coverage::Link;
+use remuda_verify::coverage::{Floor, Link, Step};
 use remuda_web::clock::random_bytes;
 use remuda_web::driver::Command;
 use remuda_wire::archive::{HistoryPage, SnapshotFile};
-use remuda_wire::audit::HeldObject;
+use remuda_wire::audit::{AuditItem, HeldObject};
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::grant::Verb;
-use remuda_wire::record::{FastRecordId, RecordKind};
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::RecordKind;
 use remuda_wire::transition::BrokerEpochTransition;
-use remuda_wire::{Bytes24, Canonical, Signed};
+use remuda_wire::{Bytes24, Bytes32, Canonical, Signed};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
@@ -45,7 +46,13 @@ impl Client {
         };
         let key = PositionKey(digest(&text(spec, "id")?, "id")?);
         let command = if optional(spec, "from").is_some() { Command::Replay } else { Command::Follow };
-        self.send(command(key, lanes, optional(spec, "after").map(end).transpose()?));
+        let after = optional(spec, "after");
+        let receipt = after.as_ref().and_then(|after| optional(after, "receipt"));
+        self.send(command(key, lanes, after.map(end).transpose()?));
+        if let Some(receipt) = receipt {
+            let receipt = HeldObject::CheckpointReceipt(object(&Uint8Array::from(receipt).to_vec())?);
+            self.send(Command::Receipts(key, vec![receipt]));
+        }
         Ok(())
     }
 
@@ -87,6 +94,15 @@ impl Client {
             .build())
     }
 
+    /// The start of an audit file of this stream. Its count and its items follow.
+    ///
+    /// # Errors
+    /// Throws `client/no-session`.
+    #[wasm_bindgen(js_name = auditHead)]
+    pub async fn audit_head(&self) -> Result<JsValue, JsValue> {
+        Ok(self.archive(None).await?.audit_head()[..].to_js())
+    }
+
     /// Whether an Ed25519 signature passes strict verification. It works in every tab.
     #[wasm_bindgen(js_name = verifySignature)]
     pub fn verify_signature(&self, key: &Uint8Array, message: &Uint8Array, signature: &Uint8Array) -> bool {
@@ -101,7 +117,7 @@ impl Client {
     #[wasm_bindgen(js_name = verifyCheckpoint)]
     pub async fn verify_checkpoint(&self, bytes: Uint8Array) -> Result<JsValue, JsValue> {
         let receipt: CheckpointReceipt = object(&bytes.to_vec())?;
-        self.archive(None).await?.authenticate(receipt.into()).map_err(refused)?;
+        self.authenticate(receipt.into()).await?;
         Ok(checkpoint(&receipt))
     }
 
@@ -112,7 +128,7 @@ impl Client {
     #[wasm_bindgen(js_name = verifyTransition)]
     pub async fn verify_transition(&self, bytes: Uint8Array) -> Result<JsValue, JsValue> {
         let transition: BrokerEpochTransition = object(&bytes.to_vec())?;
-        let digest = self.archive(None).await?.authenticate(transition.into()).map_err(refused)?.digest();
+        let digest = self.authenticate(transition.into()).await?;
         let body = StoredItemBody::Transition(StoredTransition { digest, transition });
         Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None))
     }
@@ -124,7 +140,10 @@ impl Client {
     #[wasm_bindgen(js_name = verifyHistory)]
     pub async fn verify_history(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
         let page: HistoryPage = object(&bytes.to_vec())?;
-        let links = self.archive(None).await?.verify_batches(digest(&lane, "lane")?, &page.batches).map_err(refused)?;
+        let (archive, lane) = (self.archive(None).await?, digest(&lane, "lane")?);
+        let links = archive
+            .verify_batches(lane, &page.batches)
+            .map_err(|refusal| refused(archive.prove_batches(refusal, lane, &page.batches)))?;
         let batches: Array = self.with_keyring(|keys| {
             let linked = page.batches.iter().zip(&links);
             linked.map(|(it, link)| batch(&it.checkpoint.receipt, link, &mut it.records.iter(), keys).build()).collect()
@@ -188,6 +207,13 @@ impl Client {
         object(&Uint8Array::from(self.settled(|id| Command::Archive(id, view)).await?).to_vec())
     }
 
+    /// Returns the digest of an object that the provider has signed.
+    async fn authenticate(&self, object: HeldObject) -> Result<Bytes32, JsValue> {
+        let archive = self.archive(None).await?;
+        let verified = archive.authenticate(object);
+        Ok(verified.map_err(|refusal| refused(archive.prove(refusal, &AuditItem::Held(object))))?.digest())
+    }
+
     fn with_keyring<T>(&self, read: impl FnOnce(Option<&Keyring>) -> T) -> T {
         read(self.0.keyring().as_deref())
     }
@@ -204,14 +230,23 @@ pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Key
         .with("type", "followed")
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
-        .with("link", &followed.link.export()[..])
+        .with("step", &Step::Batch(followed.link).export()[..])
         .build()
 }
 
 /// The `floor` event.
-pub fn floor(key: PositionKey, through: &FastRecordId) -> JsValue {
-    let through = place(through.broker_epoch, through.sequence);
-    Builder::new().with("type", "floor").with("key", &key.0).with("through", &through).build()
+pub fn floor(key: PositionKey, floor: Floor) -> JsValue {
+    Builder::new()
+        .with("type", "floor")
+        .with("key", &key.0)
+        .with("through", &place_before(floor.position()))
+        .with("step", &Step::Floor(floor).export()[..])
+        .build()
+}
+
+/// The last place before a position.
+pub fn place_before(StreamPoint { broker_epoch, next_sequence }: StreamPoint) -> String {
+    place(broker_epoch.saturating_sub(u64::from(next_sequence == 0)), next_sequence.wrapping_sub(1))
 }
 
 fn batch(

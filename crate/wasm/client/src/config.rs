@@ -130,6 +130,9 @@ pub fn configure(client: &remuda::Client, options: &JsValue) {
     }
     let expiry = optional(options, "facts").and_then(|facts| member(&facts, "expiredBeforeMs").as_f64());
     client.commands.send(remuda::Command::Expiry(expiry.map(whole_ms)));
+    if optional(options, "facts").is_some_and(|facts| member(&facts, "hasPredecessors").is_truthy()) {
+        client.commands.send(remuda::Command::RequirePredecessors);
+    }
 }
 
 /// A time of JavaScript. A negative one is zero.

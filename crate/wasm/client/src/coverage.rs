@@ -1,12 +1,12 @@
 //! The lane reader for a page. A point is its place and its digest in hexadecimal, and the start of a stream is empty.
 
 use js_sys::{Array, Uint8Array};
-use remuda_verify::coverage::{Coverage, LaneReader, Link, Point, Verdict};
+use remuda_verify::coverage::{Coverage, LaneReader, Mark, Point, Request, Step, Verdict};
 use remuda_wire::range::StreamPoint;
-use remuda_wire::Canonical;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
+use crate::archive::place_before;
 use crate::client::Client;
 use crate::object::Builder;
 use crate::options::{flag, object, text, texts};
@@ -14,52 +14,59 @@ use crate::thrown::bad_argument;
 
 #[wasm_bindgen]
 impl Client {
-    /// Judges lanes by the `links` and the `floor` of a replay, and returns `{ verdicts, next }`. It works in every tab.
-    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable }`.
+    /// Judges lanes by the `steps` of a replay, and returns `{ verdicts, next }`. It works in every tab.
+    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipsProven }`.
     ///
     /// # Errors
     /// Throws `misuse/argument` or a `decode/…`.
     #[wasm_bindgen(js_name = judgeLanes)]
-    pub fn judge_lanes(&self, lanes: &Array, links: &Array, floor: &str) -> Result<JsValue, JsValue> {
-        let mut reader = LaneReader::default();
+    pub fn judge_lanes(&self, lanes: &Array, steps: &Array) -> Result<JsValue, JsValue> {
+        let (mut reader, mut goals) = (LaneReader::default(), Vec::new());
         for lane in lanes.iter() {
             let mut coverage = Coverage::default();
             let field = |name| point(&text(&lane, name)?);
-            coverage.add_snapshot(field("end")?, field("proven")?, flag(&lane, "isUnprovable"));
+            let (goal, proven) = (field("goal")?, field("proven")?);
+            coverage.add_snapshot(field("end")?, Mark { proven, is_unprovable: flag(&lane, "isUnprovable") });
             for end in texts(&lane, "claimed")? {
                 coverage.add_claimed(point(&end)?);
             }
             for end in texts(&lane, "unreadable")? {
                 coverage.add_unreadable(point(&end)?);
             }
-            reader.add_lane(coverage, field("goal")?);
+            reader.add_lane(
+                coverage,
+                goal,
+                if flag(&lane, "skipsProven") { proven.position } else { StreamPoint::START },
+            );
+            goals.push(goal);
         }
-        for link in links.iter() {
-            reader.take_batch(Link::import(&Uint8Array::from(link).to_vec()).map_err(|_| malformed())?);
-        }
-        if !floor.is_empty() {
-            reader.take_floor(decode::<StreamPoint>(floor)?.next());
+        for step in steps.iter() {
+            reader.take(Step::import(&Uint8Array::from(step).to_vec()).map_err(|_| malformed())?);
         }
         let (verdicts, next) = reader.finish();
         Ok(Builder::new()
-            .with_value("verdicts", &verdicts.into_iter().map(verdict).collect::<Array>())
-            .with("next", &next.map(point_text))
+            .with_value("verdicts", &verdicts.into_iter().zip(goals).map(verdict).collect::<Array>())
+            .with("next", &next.map(request))
             .build())
     }
 }
 
-fn verdict(verdict: Verdict) -> JsValue {
-    let kind = |name: &str| Builder::new().with("kind", name);
-    match verdict {
-        Verdict::Proven => kind("proven"),
-        Verdict::Expired => kind("expired"),
-        Verdict::Pending { after, is_unprovable } => {
-            kind("pending").with("after", &point_text(after)).with("isUnprovable", &is_unprovable)
-        }
-        Verdict::Forked => kind("forked"),
-        Verdict::Mixed => kind("mixed"),
-    }
-    .build()
+fn request(Request { after, through }: Request) -> JsValue {
+    Builder::new().with("after", &point_text(after)).with("through", &place_before(through)).build()
+}
+
+fn verdict((verdict, goal): (Verdict, Point)) -> JsValue {
+    let kind = match verdict {
+        Verdict::Proven => "proven",
+        Verdict::Expired => "expired",
+        Verdict::Pending { .. } => "pending",
+        Verdict::Forked => "forked",
+        Verdict::Mixed => "mixed",
+    };
+    let mark = verdict.mark(goal).map(|Mark { proven, is_unprovable }| {
+        Builder::new().with("proven", &point_text(proven)).with("isUnprovable", &is_unprovable).build()
+    });
+    Builder::new().with("kind", kind).with("mark", &mark).build()
 }
 
 /// A place names the last record, and a position the next one.
@@ -67,22 +74,17 @@ fn point(text: &str) -> Result<Point, JsValue> {
     if text.is_empty() {
         return Ok(Point::START);
     }
-    let Point { position, digest } = decode(text)?;
+    let Point { position, digest } = object(&hex::decode(text).map_err(|_| malformed())?)?;
     Ok(Point { position: position.next(), digest })
 }
 
-fn point_text(mut point: Point) -> String {
+fn point_text(point: Point) -> String {
     if point == Point::START {
         return String::new();
     }
-    point.position.next_sequence = point.position.next_sequence.saturating_sub(1);
-    hex::encode(point.to_bytes())
-}
-
-fn decode<T: Canonical>(text: &str) -> Result<T, JsValue> {
-    object(&hex::decode(text).map_err(|_| malformed())?)
+    place_before(point.position) + &hex::encode(point.digest.0)
 }
 
 fn malformed() -> JsValue {
-    bad_argument("a link or a point is malformed")
+    bad_argument("a step or a point is malformed")
 }

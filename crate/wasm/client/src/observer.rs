@@ -47,7 +47,7 @@ impl Observer {
             | Event::DeadLetters { key, last_item }
             | Event::Transition { key, last_item, .. }
             | Event::Gap { key, last_item } => self.tell_committed(*key, *last_item),
-            Event::Floor { key, through } => self.tell(&archive::floor(*key, through)),
+            Event::Floor { key, floor } => self.tell(&archive::floor(*key, *floor)),
             Event::Followed { key, batch } => self.tell(&archive::followed(*key, batch, client.keyring().as_deref())),
             Event::Painted { key, record } => {
                 let keyring = client.keyring();

@@ -30,6 +30,7 @@ fn of_page(page: &RangePage) -> Vec<HeldObject> {
         RangeEntry::Checkpoint(frame) => Some(frame.receipt.into()),
         RangeEntry::Transition(transition) => Some((*transition).into()),
         RangeEntry::Link(receipt) => Some((*receipt).into()),
+        RangeEntry::Predecessor(receipt) => Some(*receipt),
         RangeEntry::Skip(_) => None,
     });
     end.into_iter().chain(entries).collect()

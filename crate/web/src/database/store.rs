@@ -7,7 +7,7 @@ use remuda_position::history::{share, Coverage, HistoryStore, HistoryTransaction
 use remuda_position::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
 };
-use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, WriteSet};
+use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet};
 use remuda_wire::codec::{Canonical, VersionOne};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{object, Bytes32};
@@ -124,7 +124,7 @@ impl IdbStore {
     }
 
     /// Leaving before `complete` aborts: a refused write has written nothing.
-    async fn write(&self, write: &WriteSet) -> Result<(), StoreError> {
+    async fn write(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
         // Who enqueues waits for no commit that has nothing to say of appends.
         let stores: &[&str] =
             if write.outbox.is_some() { &[META, POSITIONS, ROWS, OUTBOX] } else { &[META, POSITIONS, ROWS] };
@@ -142,6 +142,7 @@ impl IdbStore {
         let rows = share(&history, &catalog, write.key, &write.rows).await?;
         // From here to `complete` nothing is awaited: all are asked for, or none is kept.
         rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
+        receipts.iter().try_for_each(|row| history.put_row(write.key.receipts(), row))?;
         history.put_position(write.key, &write.position)?;
         history.complete().await
     }
@@ -199,7 +200,11 @@ impl Store for IdbStore {
     }
 
     async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
-        self.write(write).await.map_err(|fault| self.explain(fault))
+        self.apply_with_receipts(write, None).await
+    }
+
+    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
+        self.write(write, receipts).await.map_err(|fault| self.explain(fault))
     }
 
     async fn rows_after(

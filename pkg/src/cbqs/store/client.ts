@@ -1,8 +1,13 @@
 /** The part of a client that documents and copies read lanes through. */
+import { RemudaError } from "../../common/error.js";
+import { bytesToHex } from "../../common/hex.js";
+import { errorData } from "../../common/worker-error.js";
 import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
 import { type Replay, type Replayed, replay } from "./replay.js";
 import type {
+  AuditItem,
+  Checkpoint,
   FollowSpec,
   Heads,
   HeadsQuery,
@@ -36,11 +41,25 @@ export interface StoreClient {
   replay(options: Replay): Promise<Replayed>;
   /** Asks the lane reader in WebAssembly. Without a replay, it only says where one must start. */
   judge(lanes: LaneCoverage[], replayed?: Replayed): Promise<Judgement>;
+  /** Stores the signed objects that contradict a verified checkpoint, and resolves to `error` with that `evidence`. */
+  withEvidence(error: RemudaError, own: Checkpoint, others: AuditItem[]): Promise<RemudaError>;
   wait(ms: number): Promise<void>;
 }
 
+export function checkpointItem({ receipt }: Checkpoint): AuditItem {
+  return `0402${bytesToHex(receipt)}`;
+}
+
 type Reads =
-  "permissions" | "getBundle" | "heads" | "history" | "dueLanes" | "subscribe" | "unsubscribe" | "judgeLanes";
+  | "permissions"
+  | "getBundle"
+  | "heads"
+  | "history"
+  | "dueLanes"
+  | "subscribe"
+  | "unsubscribe"
+  | "judgeLanes"
+  | "keepEvidence";
 type Snapshots = `${"get" | "put" | "open" | "seal"}Snapshot`;
 
 export function storeClient(remuda: Remuda): StoreClient {
@@ -61,7 +80,13 @@ export function storeClient(remuda: Remuda): StoreClient {
     follow: (spec) => port.call("subscribe", [spec]),
     unfollow: (id) => port.call("unsubscribe", [id]),
     replay: (options) => replay(remuda, options),
-    judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.links ?? [], replayed?.floor ?? ""]),
+    judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.steps ?? []]),
+    withEvidence: (error, own, others) =>
+      port.call("keepEvidence", [errorData(error), [checkpointItem(own), ...others]]).then(
+        (evidence) => new RemudaError({ ...errorData(error), evidence }),
+        // The failure itself must be reported, even if the worker has just ended.
+        () => error,
+      ),
     wait: (ms) => remuda.wait(ms),
   };
 }

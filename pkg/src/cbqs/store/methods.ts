@@ -1,20 +1,28 @@
 /** The worker's side of the snapshot store. It runs in the leader, which has the current grant and the chain's keys. */
 import type { Client } from "../../../generated/client/remuda_client.js";
+import type { ErrorData } from "../../common/common-error.js";
+import { concatenate } from "../../common/concatenate.js";
 import { hexToBytes } from "../../common/hex.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { bind } from "../../runtime/rpc.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
-import type { Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
+import type { AuditItem, Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
-type EncodedHeads = Omit<Heads, "checkpoint" | "transitions"> & {
+type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "signed"> & {
   checkpoint: string | null;
   transitions: string[];
   claim?: string | null;
 };
 
-export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">) {
+/** Both store the evidence that an error carries. `refuse` then throws the error. */
+interface Keeper {
+  keep(thrown: unknown): void;
+  refuse(thrown: unknown): never;
+}
+
+export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">, { keep, refuse }: Keeper) {
   const permissions = (toWrite?: boolean): Promise<Permissions> => client.permissions(toWrite);
   const access: StoreAccess = { ...given, grant: async (toWrite) => (await permissions(toWrite)).grant };
   const query = async <T extends Index>(route: string, body: object, answer?: Uint8Array): Promise<T> => {
@@ -35,13 +43,27 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       if (claim) client.recordClaim(`${claim}`);
       return {
         ...rest,
-        checkpoint: checkpoint ? await client.verifyCheckpoint(hexToBytes(checkpoint)) : null,
-        transitions: await Promise.all(transitions.map((text) => client.verifyTransition(hexToBytes(text)))),
+        checkpoint: checkpoint ? await client.verifyCheckpoint(hexToBytes(checkpoint)).catch(refuse) : null,
+        transitions: await Promise.all(transitions.map((text) => client.verifyTransition(hexToBytes(text)))).catch(
+          refuse,
+        ),
+        signed: [
+          checkpoint && `0402${checkpoint}`,
+          ...transitions.map((text) => `0403${text}`),
+          claim && `81${claim}`,
+        ].filter((item): item is string => Boolean(item)),
       };
+    },
+    /** Resolves to the audit file of `items`, and stores it as the evidence of `error`. */
+    async keepEvidence(error: ErrorData, items: AuditItem[]): Promise<Uint8Array<ArrayBuffer>> {
+      const body = hexToBytes(items.length.toString(16).padStart(8, "0") + items.join(""));
+      const evidence = concatenate([await client.auditHead(), body]);
+      keep(new WorkerError({ ...error, evidence }));
+      return evidence;
     },
     dueLanes: (): Promise<Index> => query("due", {}),
     history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
-      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after))),
+      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after))).catch(refuse),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {
       const file = await request(access, `${lane}/get`, "");
       return file.length > 0 ? file : null;
@@ -51,7 +73,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     },
     async openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
       checkSize(file.length - (512 << 10));
-      const opened: OpenedSnapshot = await client.openSnapshot(lane, file);
+      const opened: OpenedSnapshot = await client.openSnapshot(lane, file).catch(refuse);
       return { ...opened, content: await decompress(opened.content) };
     },
     /** Never encrypts under a generation before `generation`, because a removed member has that key. */

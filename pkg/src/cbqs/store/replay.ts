@@ -22,8 +22,9 @@ export interface Replay {
 
 /** The evidence of a replay. Only the lane reader says what it proves. */
 export interface Replayed {
-  links: Uint8Array[];
-  /** A signed floor says that the batches through this place have expired. */
+  /** Its batches and signed floors. */
+  steps: Uint8Array[];
+  /** The batches through this place have expired. */
   floor: PlaceKey;
 }
 
@@ -36,14 +37,15 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
   const spec = { lanes, verification, from: "start" } as SubscriptionSpec;
   const end = new AbortController();
   const listening = { signal: end.signal };
-  const replayed: Replayed = { links: [], floor: "" };
+  const replayed: Replayed = { steps: [], floor: "" };
+  let batches = 0;
   try {
     return await new Promise<Replayed>((resolve, reject) => {
       const settle = (hasArrived: boolean): void => {
         const { subscriptions, connection } = remuda.status;
         const status = subscriptions.find(({ key }) => key === id);
         // A status can overtake batches whose authors are still being checked.
-        const hasEnded = status?.caughtUp === true && replayed.links.length >= status.verifiedBatches;
+        const hasEnded = status?.caughtUp === true && batches >= status.verifiedBatches;
         if (hasArrived || hasEnded || isDone?.()) {
           end.abort();
           resolve(replayed);
@@ -52,12 +54,15 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
       };
       const takeBatch = ({ detail }: CustomEvent<FollowedEvent>): void => {
         if (detail.key !== id) return;
-        replayed.links.push(detail.link);
+        batches += 1;
+        replayed.steps.push(detail.step);
         onBatch?.(detail);
         settle(detail.end.place >= through);
       };
       const takeFloor = ({ detail }: CustomEvent<FloorEvent>): void => {
-        if (detail.key === id) replayed.floor = later(replayed.floor, detail.through);
+        if (detail.key !== id) return;
+        replayed.steps.push(detail.step);
+        replayed.floor = later(replayed.floor, detail.through);
       };
       remuda.addEventListener("followed", takeBatch as EventListener, listening);
       remuda.addEventListener("floor", takeFloor as EventListener, listening);

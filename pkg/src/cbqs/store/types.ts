@@ -47,7 +47,7 @@ export interface FollowedEvent extends Batch {
   /** The end of the previous batch or of a passed floor; null for the first batch from the head or from genesis. */
   after: PlaceKey | null;
   /** The batch's evidence for the lane reader. */
-  link: Uint8Array;
+  step: Uint8Array;
 }
 
 /** A replay has passed a signed floor. */
@@ -56,6 +56,7 @@ export interface FloorEvent {
   key: string;
   /** The last place that has expired. */
   through: PlaceKey;
+  step: Uint8Array;
 }
 
 /** Batches of one lane, chosen by the provider. `expired` is its unsigned word for the last batch that is gone. */
@@ -79,16 +80,21 @@ export interface LaneCoverage {
   claimed: Point[];
   /** The replayed batches with a record that the reader cannot use. */
   unreadable: Point[];
+  /** Whether the reader takes no records from the replayed batches through `proven`. */
+  skipsProven?: boolean;
 }
 
 /** `Verdict` of `crate/verify/src/coverage`. */
-export type LaneVerdict =
-  { kind: "proven" | "expired" | "forked" | "mixed" } | { kind: "pending"; after: Point; isUnprovable: boolean };
+export interface LaneVerdict {
+  kind: "proven" | "expired" | "pending" | "forked" | "mixed";
+  /** Null if the verdict has found two histories. */
+  mark: { proven: Point; isUnprovable: boolean } | null;
+}
 
 export interface Judgement {
   verdicts: LaneVerdict[];
-  /** The start of the replay that the pending lanes need. */
-  next: Point | null;
+  /** The replay that the pending lanes need. */
+  next: { after: Point; through: PlaceKey } | null;
 }
 
 export interface Permissions {
@@ -130,7 +136,12 @@ export interface Heads {
   /** The earliest place that is within the query's `replay`. */
   replayFrom: PlaceKey;
   lanes: LaneHead[];
+  /** The signed parts of the answer. */
+  signed: AuditItem[];
 }
+
+/** An item of an audit file, in hexadecimal. */
+export type AuditItem = string;
 
 export interface OpenedSnapshot {
   end: Checkpoint;

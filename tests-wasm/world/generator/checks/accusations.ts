@@ -28,3 +28,23 @@ export function checkRecording(
   if (proof && verdict === "consistent")
     stage.model.report("accusations/evidence-lost", `${visit} saw ${proof}, but its recording is consistent`);
 }
+
+/** The client has stored the evidence of each failure that had some, and an audit of a failed check finds a violation. */
+export function checkEvidence(stage: Stage, visit: Visit): Promise<unknown> {
+  const { model } = stage;
+  return visit.attempt(async () => {
+    const shown = [...visit.withEvidence];
+    const kept = visit.isOpen && visit.client ? await visit.client.evidence() : null;
+    if (!kept || visit.client.status.halted) return;
+    for (const code of shown)
+      if (!kept.some((it) => it.code === code)) model.report(`accusations/evidence-not-stored:${code}`, `${visit}`);
+    for (const { code, evidence } of kept) {
+      if (isHonest(stage, visit)) model.report(`accusations/honest-evidence:${code}`, `${visit}`);
+      const { audit } = visit.tab.imports.verify;
+      const { subject } = await audit(evidence);
+      const { verdict } = await audit(evidence, { trust: { providerKey: subject?.provider_key ?? undefined } });
+      if (!subject?.provider_key || (ACCUSATION.test(code) && verdict !== "violations"))
+        model.report(`accusations/evidence-shows-nothing:${code}`, `${visit}: ${verdict}`);
+    }
+  });
+}

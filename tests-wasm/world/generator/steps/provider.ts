@@ -1,4 +1,5 @@
 /** What a dishonest provider does. */
+import { checkEvidence } from "../checks/accusations.js";
 import { checkGaps } from "../checks/delivery.js";
 import type { Lie } from "../liar.js";
 import type { Stage } from "../stage.js";
@@ -38,6 +39,7 @@ async function tellNewcomer(stage: Stage, lie: Lie): Promise<void> {
   void visit.attempt(read);
   await stage.lasting(NEWCOMER_MS);
   if (visit.isOpen) checkGaps(stage, visit);
+  if (visit.isOpen) await checkEvidence(stage, visit);
   await stage.tabs.get(victim).tab.close();
   stage.liar.lies.delete(told);
 }
