@@ -31,16 +31,7 @@ impl LaneMap {
         first_sequence: u64,
         records: &[StoredRecord],
     ) -> anyhow::Result<Self> {
-        let mut lanes: BTreeMap<Bytes32, Vec<(u64, Bytes32)>> = BTreeMap::new();
-        for (sequence, record) in (first_sequence..).zip(records) {
-            let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
-            let digest = fast_record_digest(context, &id, &record.header, &record.payload);
-            lanes.entry(record.header.lane_id).or_default().push((sequence, lane_leaf_digest(&digest)));
-        }
-        let payloads: BTreeMap<_, _> = lanes
-            .into_iter()
-            .map(|(lane_id, leaves)| Ok((lane_id, lane_payload(&leaves)?)))
-            .collect::<anyhow::Result<_>>()?;
+        let payloads = lane_payloads(context, broker_epoch, first_sequence, records)?;
         let map = SparseMap::new(payloads.iter().map(|(lane, payload)| (*lane, lane_payload_digest(lane, payload))));
         Ok(Self { payloads, map: SparseTree::from(&map) })
     }
@@ -63,6 +54,22 @@ impl LaneMap {
             siblings: List::new(proof.siblings)?,
         })
     }
+}
+
+/// The payload of each lane among `records`, which begin at `first_sequence`.
+pub(crate) fn lane_payloads(
+    context: &SigningContext,
+    broker_epoch: u64,
+    first_sequence: u64,
+    records: &[StoredRecord],
+) -> anyhow::Result<BTreeMap<Bytes32, LanePayload>> {
+    let mut lanes: BTreeMap<Bytes32, Vec<(u64, Bytes32)>> = BTreeMap::new();
+    for (sequence, record) in (first_sequence..).zip(records) {
+        let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
+        let digest = fast_record_digest(context, &id, &record.header, &record.payload);
+        lanes.entry(record.header.lane_id).or_default().push((sequence, lane_leaf_digest(&digest)));
+    }
+    lanes.into_iter().map(|(lane_id, leaves)| Ok((lane_id, lane_payload(&leaves)?))).collect()
 }
 
 fn lane_payload(leaves: &[(u64, Bytes32)]) -> anyhow::Result<LanePayload> {

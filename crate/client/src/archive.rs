@@ -6,7 +6,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_verify::authentic::{Authority, KeySource, Verified};
-use remuda_verify::coverage::Link;
+use remuda_verify::coverage::{verify_outline, Link, Point};
 use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
 use remuda_verify::payload::{open_payload, seal_payload};
 use remuda_verify::signature::{verify_signature, PublicKey};
@@ -18,6 +18,7 @@ use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
+use remuda_wire::outline::OutlineRun;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
@@ -134,6 +135,15 @@ impl Archive {
             links.push(Link::new(&verified, &FastState::default(), None));
         }
         Ok(links)
+    }
+
+    /// Checks a run of an outline, which continues at `passed`. Returns the link of each batch.
+    ///
+    /// # Errors
+    /// Those of [`verify_outline`].
+    pub fn verify_outline(&self, run: &OutlineRun, passed: Point) -> Result<Vec<Link>, Refusal> {
+        let StreamGrant { context, stream_id, .. } = &self.grant;
+        Ok(verify_outline(&Authority { context, stream_id, keys: &self.keys() }, run, passed)?)
     }
 
     /// An unsigned manifest that binds `part` to a checkpoint.

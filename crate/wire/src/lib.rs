@@ -48,6 +48,7 @@ pub mod group;
 pub mod key;
 pub mod key_batch;
 pub mod lane;
+pub mod outline;
 pub mod pipelining;
 pub mod preimage;
 pub mod price;

@@ -1,4 +1,5 @@
 /** The fields of a provider's answers, and the false values that each can take. */
+import { gunzipSync } from "node:zlib";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { type Field, fieldsOf, integer } from "./layout.js";
@@ -10,6 +11,7 @@ export const TYPES = {
   "broker-state": "BrokerState",
   range: "RangePage",
   history: "HistoryPage",
+  outline: "OutlinePage",
   get: "SnapshotFile",
   frame: "ServerMessage",
   claim: "HeadClaim",
@@ -55,6 +57,8 @@ export interface Slot {
 
 /** Takes an answer apart. `encode` returns it with the changes that were made through its slots, signed with the provider's key. */
 export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: Uint8Array): Buffer } {
+  // A reader accepts a compressed answer without its compression.
+  if (body.length > 8 && body.readUInt32BE() === 0xffff_ffff) return open(route, gunzipSync(body.subarray(8)));
   if (OPAQUE_ROUTES.includes(route))
     return openFields([{ path: `${route}.body`, shape: "opaque", start: 0, end: body.length }], body, 0);
   if (route === "open") return openBundle(body);
@@ -63,13 +67,14 @@ export function open(route: string, body: Buffer): { slots: Slot[]; encode(key: 
   // A poll has the same answer over HTTP as on the connection.
   const path = route === "presence-poll" ? "presence.body" : Array.isArray(root.value) ? `${route}.all` : route;
   const text = root.value?.claim;
-  const claim = text && openBinary("claim", Buffer.from(text, "hex"));
+  // The claim of a compact answer is not hexadecimal.
+  const claim = text && !text.includes("#") && openBinary("claim", Buffer.from(text, "hex"));
   const encode = (key: Uint8Array) => {
     if (claim && root.value.claim === text) root.value.claim = claim.encode(key).toString("hex");
     return root.value === null ? body : Buffer.from(JSON.stringify(root.value));
   };
   return {
-    slots: [...jsonSlots(root, "value", path), ...(claim?.slots ?? [])],
+    slots: [...jsonSlots(root, "value", path), ...(claim ? claim.slots : [])],
     encode,
   };
 }

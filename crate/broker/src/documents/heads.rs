@@ -31,6 +31,9 @@ pub(super) struct Query {
     replay: u64,
     /// The last broker epoch that the caller knows.
     epoch: Option<u64>,
+    /// Whether the answer names each lane by its rank among the sorted `lanes`, as in `#12;`.
+    #[serde(default)]
+    compact: bool,
 }
 
 /// The answer of `heads`.
@@ -86,8 +89,24 @@ pub(super) fn answer(
     }
     let replay = if grant.verbs.contains(Verb::Replay) { query.replay } else { 0 };
     let claimed = lanes.get(..MAX_LANE_IDS_PER_GRANT).unwrap_or(&lanes);
-    let claim = sign(claimed)?.map(|claim| hex::encode(claim.to_bytes()));
-    Ok(Heads { claim, ..heads(broker, &lanes, replay, query.epoch)? })
+    let claim = sign(claimed)?;
+    let mut heads = heads(broker, &lanes, replay, query.epoch)?;
+    let mut ranked = if query.compact { lanes.clone() } else { Vec::new() };
+    ranked.sort_unstable();
+    ranked.dedup();
+    let name = |lane: &Bytes32| ranked.binary_search(lane).map_or_else(|_| lane.to_string(), |at| format!("#{at};"));
+    for (head, lane) in heads.lanes.iter_mut().zip(&lanes) {
+        head.lane = name(lane);
+    }
+    Ok(Heads { claim: claim.map(|claim| claim_text(&claim, name)), ..heads })
+}
+
+/// The claim in hexadecimal, with `name` in the place of each lane's id. Only the signature follows its lanes.
+fn claim_text(claim: &HeadClaim, name: impl Fn(&Bytes32) -> String) -> String {
+    let (bytes, signature) = (claim.to_bytes(), claim.signature.to_bytes());
+    let start = bytes.len() - signature.len() - claim.lanes.len() * remuda_wire::claim::LaneHead::MIN_BYTES;
+    let lanes = claim.lanes.iter().flat_map(|lane| [name(&lane.lane_id), hex::encode(lane.head.to_bytes())]);
+    [hex::encode(&bytes[..start]), lanes.collect(), hex::encode(signature)].concat()
 }
 
 fn heads(broker: &Broker, lanes: &[Bytes32], replay: u64, known_epoch: Option<u64>) -> anyhow::Result<Heads> {

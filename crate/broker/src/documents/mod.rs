@@ -7,6 +7,7 @@ pub mod bundle;
 pub mod files;
 pub mod heads;
 pub mod history;
+pub mod outline;
 pub(crate) mod retention;
 pub(crate) mod versions;
 

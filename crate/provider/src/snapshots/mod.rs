@@ -8,6 +8,7 @@
 //! POST /snapshots/STREAM/groups/import  owner     JSON in: a group of the preceding stream, with a page of its jobs
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
 //! POST /snapshots/STREAM/open           CONSUME   JSON in; the heads out, and with REPLAY the documents' contents
+//! POST /snapshots/STREAM/outline        REPLAY    of all lanes; JSON in, an OutlinePage out
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
 //! POST /snapshots/STREAM/LANE/versions  REPLAY    JSON: the stored snapshots
@@ -25,7 +26,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use remuda_broker::claim;
-use remuda_broker::documents::{bundle, files as snapshots, heads, history, parse_lane, parse_place};
+use remuda_broker::documents::{bundle, files as snapshots, heads, history, outline, parse_lane, parse_place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
@@ -42,6 +43,7 @@ pub use self::presence_link::PresenceLink;
 use self::proof::Caller;
 use crate::stream::Endpoint;
 
+mod compression;
 mod denied;
 mod files;
 mod presence;
@@ -133,17 +135,23 @@ async fn transfer_request(exchange: Arc<Exchange>, mut caller: Caller, action: S
 }
 
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
-    caller.require(Verb::Consume, None)?;
+    caller.require(if action == "outline" { Verb::Replay } else { Verb::Consume }, None)?;
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let Caller { admitted, digest, .. } = caller;
     blocking(exchange, move |exchange| {
         let sign = |lanes: &[_]| claim::sign(exchange, digest, lanes);
-        match action.as_str() {
-            "heads" => Ok(Json(heads::read(&exchange.broker, &admitted, &body, sign)?).into_response()),
-            "open" => Ok(bundle::read(&exchange.broker, &admitted, &body, sign)?.into_response()),
-            "due" => Ok(Json(heads::due(&exchange.broker, &admitted.grant)?).into_response()),
-            _ => Err(Denied::no_route()),
-        }
+        let (broker, is_compact) = (&exchange.broker, compression::is_wanted(&body));
+        let answer = match action.as_str() {
+            "heads" if !is_compact => return Ok(Json(heads::read(broker, &admitted, &body, sign)?).into_response()),
+            "heads" => {
+                serde_json::to_vec(&heads::read(broker, &admitted, &body, sign)?).map_err(anyhow::Error::from)?
+            }
+            "open" => bundle::read(broker, &admitted, &body, sign)?,
+            "outline" => outline::read(broker, &admitted.grant, &body)?.to_bytes(),
+            "due" => return Ok(Json(heads::due(broker, &admitted.grant)?).into_response()),
+            _ => return Err(Denied::no_route()),
+        };
+        Ok(if is_compact { compression::compress(&answer)? } else { answer.into_response() })
     })
     .await
 }

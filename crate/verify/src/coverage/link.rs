@@ -42,12 +42,18 @@ impl Link {
     /// `before` is the verifier's state before the batch, and `passed` the end of the batch or floor that it stood at.
     /// Only the first batch of an epoch needs them, because it names a transition and not a checkpoint.
     pub fn new<R>(batch: &VerifiedBatch<R>, before: &FastState, passed: Option<StreamPoint>) -> Self {
-        let receipt = batch.receipt();
+        Self::of(batch.receipt(), batch.receipt().digest(), before, passed)
+    }
+
+    /// The caller has authenticated `receipt`, whose digest is `digest`.
+    pub(super) fn of(
+        receipt: &CheckpointReceipt,
+        digest: Bytes32,
+        before: &FastState,
+        passed: Option<StreamPoint>,
+    ) -> Self {
         let first = StreamPoint::before_batch(receipt);
-        let end = Point {
-            position: StreamPoint { next_sequence: receipt.last_sequence, ..first }.next(),
-            digest: receipt.digest(),
-        };
+        let end = Point { position: StreamPoint { next_sequence: receipt.last_sequence, ..first }.next(), digest };
         if first.next_sequence > 0 {
             return Self { previous: Some(receipt.previous_checkpoint), start: first, end };
         }
@@ -99,6 +105,11 @@ impl Link {
 
     pub(super) fn names(&self, point: &Point) -> bool {
         self.previous == Some(point.digest)
+    }
+
+    /// The batch's checkpoint.
+    pub const fn end(&self) -> Point {
+        self.end
     }
 
     /// Whether the batch comes directly after `point`.

@@ -8,6 +8,7 @@
 //! A stretch without evidence is unknown. Evidence joins by digest, and its order does not matter.
 
 mod link;
+mod outline;
 mod reader;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use core::ops::Range;
 use remuda_wire::range::StreamPoint;
 
 pub use link::{Floor, Link, Point, Step};
+pub use outline::verify_outline;
 pub use reader::{LaneReader, Request};
 
 /// What the evidence shows about a lane from the start of its stream through a goal.

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use remuda_wire::range::StreamPoint;
 
-use super::{Coverage, Point, Step, Verdict};
+use super::{Coverage, Link, Point, Step, Verdict};
 
 /// The replay that the pending lanes need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +26,7 @@ struct Lane {
 #[derive(Clone, Debug, Default)]
 pub struct LaneReader {
     lanes: Vec<Lane>,
+    replay: Coverage,
 }
 
 impl LaneReader {
@@ -35,14 +36,11 @@ impl LaneReader {
         self.lanes.push(Lane { coverage, goal, taken_after });
     }
 
-    /// Takes a step of a replay that covers every lane added so far.
+    /// Takes a step of a replay that covers every lane.
     pub fn take(&mut self, step: Step) {
-        for Lane { coverage, taken_after, .. } in &mut self.lanes {
-            match step {
-                Step::Batch(link) if link.end.position > *taken_after => coverage.add_batch(link),
-                Step::Batch(_) => {}
-                Step::Floor(floor) => coverage.add_floor(floor),
-            }
+        match step {
+            Step::Batch(link) => self.replay.add_batch(link),
+            Step::Floor(floor) => self.replay.add_floor(floor),
         }
     }
 
@@ -50,7 +48,17 @@ impl LaneReader {
     pub fn finish(self) -> (Vec<Verdict>, Option<Request>) {
         let mut next: Option<Request> = None;
         let mut verdicts = Vec::new();
-        for Lane { coverage, goal, .. } in self.lanes {
+        let all = &self.replay.links[..];
+        let is_chain = all.is_sorted_by(|one, next| next.follows(&one.end));
+        for Lane { mut coverage, goal, taken_after } in self.lanes {
+            let may_join = is_chain && coverage.links.is_empty();
+            let mut rest = &all[all.partition_point(|link| link.end.position <= taken_after)..];
+            while let Some(first) = rest.first() {
+                let count = if may_join { run_length(rest, &coverage, goal) } else { 1 };
+                coverage.add_batch(Link { end: rest[count - 1].end, ..*first });
+                rest = &rest[count..];
+            }
+            coverage.floor = coverage.floor.max(self.replay.floor);
             let verdict = coverage.verdict(goal);
             if let Verdict::Pending { after, .. } = verdict {
                 let request = next.get_or_insert(Request { after, through: goal.position });
@@ -63,4 +71,16 @@ impl LaneReader {
         }
         (verdicts, next)
     }
+}
+
+/// How many links at the start of a chain act as one for a lane, because its evidence names no point between them.
+/// Joining them keeps the work for a lane independent of the length of the replay.
+fn run_length(chain: &[Link], coverage: &Coverage, goal: Point) -> usize {
+    let mut count = chain.len();
+    for points in [&coverage.bases[..], &coverage.claimed, &coverage.unreadable, &[goal]] {
+        for point in points.iter().filter(|point| point.position > chain[0].start) {
+            count = count.min(1 + chain.partition_point(|link| link.end.position < point.position));
+        }
+    }
+    count
 }

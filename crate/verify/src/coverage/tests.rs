@@ -220,3 +220,27 @@ fn batches_that_a_lane_skips_for_a_mark_of_another_history_prove_nothing() {
         }
     }
 }
+
+#[test]
+fn joining_links_changes_no_verdict() {
+    for own in histories() {
+        let points: Vec<Point> = own.iter().chain(&branches(&own).concat()).map(|link| link.end).collect();
+        for (base, goal) in prefixes(&own).flat_map(|base| prefixes(&own).map(move |goal| (base, goal))) {
+            for (point, is_claimed) in points.iter().flat_map(|point| [(*point, true), (*point, false)]) {
+                let mut lane = coverage(&[], None, end_of(base));
+                if is_claimed {
+                    lane.add_claimed(point);
+                } else {
+                    lane.add_unreadable(point);
+                }
+                let mut reader = LaneReader::default();
+                reader.add_lane(lane.clone(), end_of(goal), StreamPoint::START);
+                for link in &own {
+                    reader.take(Step::Batch(*link));
+                    lane.add_batch(*link);
+                }
+                assert_eq!(reader.finish().0, [lane.verdict(end_of(goal))]);
+            }
+        }
+    }
+}

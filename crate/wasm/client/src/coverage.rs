@@ -2,18 +2,44 @@
 
 use js_sys::{Array, Uint8Array};
 use remuda_verify::coverage::{Coverage, LaneReader, Mark, Point, Request, Step, Verdict};
+use remuda_wire::outline::OutlinePage;
 use remuda_wire::range::StreamPoint;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::archive::place_before;
 use crate::client::Client;
-use crate::object::Builder;
+use crate::object::{Builder, ToJs};
 use crate::options::{flag, object, text, texts};
-use crate::thrown::bad_argument;
+use crate::thrown::{bad_argument, thrown};
 
 #[wasm_bindgen]
 impl Client {
+    /// Verifies a page of the outline after the point `after`. Returns `{ end, step, lanes }` for each batch.
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or `verify/…`, or `client/no-session`.
+    #[wasm_bindgen(js_name = verifyOutline)]
+    pub async fn verify_outline(&self, after: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+        let archive = self.archive(None).await?;
+        let page: OutlinePage = object(&bytes.to_vec())?;
+        let (batches, mut passed) = (Array::new(), point(&after)?);
+        for run in page.runs.iter() {
+            let links = archive.verify_outline(run, passed).map_err(|refusal| thrown(&refusal.into()))?;
+            for (link, batch) in links.iter().zip(run.batches.iter()) {
+                let lanes = Array::new();
+                for lane in batch.lanes.iter() {
+                    lanes.push(&lane.lane_id.to_js());
+                }
+                passed = link.end();
+                let entry =
+                    Builder::new().with("end", &point_text(link.end())).with("step", &Step::Batch(*link).export()[..]);
+                batches.push(&entry.with_value("lanes", &lanes).build());
+            }
+        }
+        Ok(batches.into())
+    }
+
     /// Judges lanes by the `steps` of a replay, and returns `{ verdicts, next }`. It works in every tab.
     /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipsProven }`.
     ///
