@@ -344,25 +344,13 @@ impl From<&ProviderError> for Failure {
 
 impl From<&TransportError> for Failure {
     fn from(error: &TransportError) -> Self {
-        Self {
-            code: error.code().into(),
-            remedy: error.remedy(),
-            rule: String::new(),
-            meaning: error.to_string(),
-            evidence: None,
-        }
+        Self::new(error.code(), error.remedy(), &error.to_string())
     }
 }
 
 impl From<ApiMisuse> for Failure {
     fn from(error: ApiMisuse) -> Self {
-        Self {
-            code: error.code().into(),
-            remedy: error.remedy(),
-            rule: String::new(),
-            meaning: error.to_string(),
-            evidence: None,
-        }
+        Self::new(error.code(), error.remedy(), &error.to_string())
     }
 }
 

@@ -27,6 +27,10 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, "no-stream", format!("There is no stream {id} here."))
     }
 
+    pub(crate) fn deleted() -> Self {
+        Self::new(StatusCode::NOT_FOUND, "stream-deleted", "The stream's owner has deleted it.")
+    }
+
     pub(crate) fn quarantined() -> Self {
         let message = "The provider cannot open this stream's database. Its log has the cause.";
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "stream-quarantined", message)

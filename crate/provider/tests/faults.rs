@@ -25,6 +25,8 @@ async fn a_damaged_or_missing_stream_is_quarantined_and_can_be_deleted() {
         assert_eq!(world.try_create(nonce, Fast).await, Err(json!("stream-exists")));
         assert_eq!(world.call("DELETE", &format!("/admin/streams/{id}"), Vec::new()).await.0, 204);
         assert_eq!(world.try_create(nonce, Fast).await, Err(json!("stream-deleted")));
+        let (status, problem) = world.get(&format!("/cbqs/broker-state?stream={id}")).await;
+        assert_eq!((status, &problem["code"]), (404, &json!("stream-deleted")));
     }
     assert_eq!(world.volume.list("streams").unwrap(), [healthy.to_string()]);
     assert_eq!(world.get("/health").await.1, json!({ "status": "ok" }));

@@ -20,3 +20,32 @@ for (const isReading of [true, false]) {
     for (const client of clients) expect(await outcome(client.append({ lane: "chat", payload: "late" }))).toBe(code);
   });
 }
+
+/** Opens a client of the team's stream in a tab, without an access endpoint. */
+async function connectExplicitly(team, { imports: { remuda } }) {
+  const [holder, member] = [await remuda.holderKey(), await remuda.memberKey()];
+  const keys = { holderKey: holder.publicKey, memberKey: member.publicKey };
+  const body = JSON.stringify(keys, (_, it) => (ArrayBuffer.isView(it) ? Buffer.from(it).toString("hex") : it));
+  const headers = { authorization: "Bearer alice", "content-type": "application/json" };
+  const answer = await (await team.node.realm.scope.fetch(team.url, { method: "POST", headers, body })).json();
+  const { context, streamId, node, endpoint } = answer;
+  const grant = new Uint8Array(Buffer.from(answer.grant, "hex"));
+  const options = { context, streamId, node, endpoint, allowLoopback: true, laneNames: true };
+  return remuda.connect({ ...options, grant, signer: holder.privateKey });
+}
+
+for (const kind of ["fast", "standard"]) {
+  test(`tabs with explicit options outlast an outage of a ${kind} stream, and halt after its deletion`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const device = world.device();
+    const clients = [await connectExplicitly(team, device.open()), await connectExplicitly(team, device.open())];
+    await team.provider.stop();
+    await world.sleep(120_000);
+    team.provider.start();
+    await put(clients[1], "before");
+    await team.server.imports.admin.deleteStream(team.owner);
+    await world.sleep(60_000);
+    expect(clients.map(({ status }) => status.halted?.code)).toEqual([code, code]);
+    for (const client of clients) expect(await outcome(client.append({ lane: "chat", payload: "late" }))).toBe(code);
+  });
+}

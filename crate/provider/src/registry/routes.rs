@@ -14,7 +14,7 @@ use axum::body::to_bytes;
 use axum::extract::{Query, Request, State};
 use axum::http::{header, HeaderMap, StatusCode, Uri};
 use axum::middleware::{from_fn_with_state, Next};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_registry::instruction::Instruction;
@@ -23,7 +23,7 @@ use remuda_wire::{Address, Bytes32, Canonical};
 use serde_json::{json, Value};
 use tower::{service_fn, Layer, ServiceExt};
 
-use super::{changes, operator, Entry, Registry};
+use super::{changes, operator, Entry, Registry, Status};
 use crate::http::{bytes32, StateQuery};
 use crate::problem::Problem;
 use crate::stream::Stream;
@@ -36,6 +36,8 @@ impl Registry {
     pub fn routes(self: &Arc<Self>, protected: Router, other: Router) -> Router {
         let (registry, cors) = (Arc::clone(self), self.options.cors.clone());
         let quarantined = Router::new().fallback(async || Problem::quarantined()).layer(cors.clone());
+        let deleted: Router = Router::new().fallback(async || Problem::deleted()).layer(cors.clone());
+        let absent: Router = Router::new().fallback(answer_absent).with_state((Arc::clone(self), deleted, other));
         let dispatch = move |request: Request| {
             let routes = match registry.named_by(request.uri()) {
                 Some(Entry::Serving(serving)) => {
@@ -45,7 +47,7 @@ impl Registry {
                     serving.routes.clone()
                 }
                 Some(Entry::Quarantined { .. }) => quarantined.clone(),
-                None => other.clone(),
+                None => absent.clone(),
             };
             routes.oneshot(request)
         };
@@ -126,6 +128,21 @@ async fn require_token(
 async fn open_stream(State(registry): State<Arc<Registry>>, request: Request, next: Next) -> Result<Response, Problem> {
     let _visit = registry.enter(stream_named_by(request.uri())).await?;
     Ok(next.run(request).await)
+}
+
+/// A read of a deleted stream's state names the deletion. While the storage fails, the stream only counts as unknown.
+async fn answer_absent(
+    State((registry, deleted, other)): State<(Arc<Registry>, Router, Router)>,
+    request: Request,
+) -> Response {
+    let read = if request.uri().path() == "/cbqs/broker-state" { stream_named_by(request.uri()) } else { None };
+    let clock = registry.options.clock.clone();
+    let is_deleted = match read {
+        Some(id) => matches!(clock.write(move || registry.index.status(&id)).await, Ok(Some(Status::Deleted))),
+        None => false,
+    };
+    let routes = if is_deleted { deleted } else { other };
+    routes.oneshot(request).await.into_response()
 }
 
 /// A quarantined stream leaves the status at 200, because a load balancer must keep sending the other streams here.
