@@ -123,6 +123,8 @@ const WORKERS: Record<string, Script> = {
 
 /** The script of a worker, by its URL or path. */
 export function workerScript(location: string): Script {
+  // A page restarts its worker from its own copy of the script.
+  if (location.startsWith("blob:")) return WORKERS["dist/worker.js"];
   const found = Object.keys(WORKERS).find((path) => location.endsWith(path));
   if (!found) throw new Error(`The world has no worker at ${location}.`);
   return WORKERS[found];
