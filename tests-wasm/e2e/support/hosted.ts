@@ -34,6 +34,8 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     userOf: (token: string) => token,
     /** The status of the web page that is served in the access endpoint's place. */
     portal: 0,
+    /** Where the access endpoint redirects its callers. */
+    redirect: "",
     /** The access endpoint answers only after this has resolved. */
     delay: null as Promise<unknown> | null,
     /** The HTML at the root. */
@@ -59,7 +61,8 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     if (request.url.split("?")[0] !== "/access") return pages(request, response);
     team.requests += 1;
     if (team.delay) await team.delay;
-    if (team.portal)
+    if (team.redirect) response.writeHead(302, { location: team.redirect }).end();
+    else if (team.portal)
       response.writeHead(team.portal, { "content-type": "text/html" }).end("<h1>Sign in to this network</h1>");
     else access(request, response);
   });

@@ -7,14 +7,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::extract::{ConnectInfo, Request, State};
-use axum::http::{header, HeaderValue, StatusCode};
+use axum::http::{header, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
+use super::address::Origins;
 use crate::problem::Problem;
 
 pub(super) struct Guard {
-    origins: Vec<HeaderValue>,
+    pub(super) origins: Origins,
     requests_per_second: u32,
     trusts_proxy: bool,
     /// The start of the current one-second window, and the requests of each client in it.
@@ -24,7 +25,7 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    pub(super) fn new(origins: Vec<HeaderValue>, requests_per_second: u32, trusts_proxy: bool) -> Self {
+    pub(super) fn new(origins: Origins, requests_per_second: u32, trusts_proxy: bool) -> Self {
         Self {
             origins,
             requests_per_second,
@@ -74,7 +75,7 @@ pub(super) async fn admit(
         let retry = [(header::RETRY_AFTER, "1"), (header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after")];
         return (readable, retry, Problem::new(StatusCode::TOO_MANY_REQUESTS, "rate-limited", message)).into_response();
     }
-    if let Some(origin) = origin.filter(|origin| !guard.origins.contains(origin)) {
+    if let Some(origin) = origin.filter(|origin| !guard.origins.allows(origin)) {
         // A browser hides this response from the page, so the log is where an operator finds the cause.
         let message = format!("The origin {origin:?} is not allowed. Add it with --origin.");
         tracing::warn!("{message}");

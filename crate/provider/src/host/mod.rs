@@ -1,5 +1,6 @@
 //! The provider for a team: its flags, and its start from them.
 
+mod address;
 mod backups;
 mod database;
 mod environment;
@@ -15,7 +16,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{ensure, Context, Result};
-use axum::http::{HeaderValue, StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::middleware::from_fn_with_state;
 use axum::routing::get;
 use axum::Router;
@@ -26,6 +27,7 @@ use remuda_store::embedded::{DataFolder, Directory};
 use remuda_store::Catalog;
 use tower_http::cors::CorsLayer;
 
+use self::address::{OriginPattern, Origins, PublicUrl};
 use self::backups::BackupFolder;
 use self::database::{DatabaseSettings, Joined};
 use self::guard::Guard;
@@ -48,12 +50,13 @@ pub struct HostSettings {
     /// The address to listen on. Put a proxy with TLS in front of it.
     #[arg(long, default_value = "127.0.0.1:8339")]
     listen: SocketAddr,
-    /// The public URL, with any path prefix that the proxy removes. Defaults to the listening address.
-    #[arg(long, value_parser = public_address)]
-    url: Option<String>,
+    /// The public URL, with any path prefix that the proxy removes. Pages are sent there. Defaults to the listening address.
+    #[arg(long)]
+    url: Option<PublicUrl>,
     /// An origin whose pages may connect; repeat it or use commas for several. Requests from other pages are refused.
-    #[arg(long = "origin", value_name = "ORIGIN", value_parser = origin, value_delimiter = ',')]
-    origins: Vec<HeaderValue>,
+    /// `https://*.example.com` allows every subdomain, but not the domain itself.
+    #[arg(long = "origin", value_name = "ORIGIN", value_delimiter = ',')]
+    origins: Vec<OriginPattern>,
     /// The limit on streams that are not closed.
     #[arg(long, default_value_t = MAX_STREAMS)]
     max_streams: usize,
@@ -109,7 +112,7 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
     );
     let secrets = host.services.secrets()?;
     let listener = bind(host.listen)?;
-    let guard = Arc::new(Guard::new(host.origins.clone(), host.requests_per_second, host.trust_proxy));
+    let guard = Arc::new(Guard::new(Origins::new(&host.origins), host.requests_per_second, host.trust_proxy));
     let (listening, clock) = (listener.local_addr()?, Clock::ahead_by(host.clock_ahead_ms));
     let start = Start { host: &host, operator_tokens, secrets, listening, guard: Arc::clone(&guard), clock };
     let (registry, routes, node) = match host.database.join(host.listen.ip(), host.idle_ms)? {
@@ -125,6 +128,7 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
     };
     // A proxy asks this before each request, so it is outside the limits.
     let alive = Router::new().route("/alive", get(StatusCode::NO_CONTENT));
+    let routes = routes.layer(from_fn_with_state(host.url.clone(), address::announce));
     let routes = alive.fallback_service(routes.layer(from_fn_with_state(guard, guard::admit)));
     let served = serve_until_stopped(listener, routes, &greeting, host.stop_on_stdin_close, close).await;
     served.and(registry.release())
@@ -164,17 +168,17 @@ impl Start<'_> {
     }
 
     fn services(&self, registry: &Registry) -> Vec<Service> {
-        self.host.services.services(&self.secrets, &self.host.origins, registry.provider_key(), &self.clock)
+        self.host.services.services(&self.secrets, &self.guard.origins, registry.provider_key(), &self.clock)
     }
 
     fn cors(&self) -> CorsLayer {
-        http::cors().allow_origin(self.host.origins.clone())
+        http::cors().allow_origin(self.guard.origins.for_cors())
     }
 
     fn options(&self, catalog: Arc<dyn Catalog>) -> Options {
         let host = self.host;
         Options {
-            address: host.url.clone().unwrap_or(self.listening.to_string()),
+            address: host.url.as_ref().map_or_else(|| self.listening.to_string(), |url| url.address().to_owned()),
             operator_tokens: self.operator_tokens.clone(),
             max_streams: host.max_streams,
             idle_ms: Some(host.idle_ms),
@@ -194,31 +198,4 @@ impl Start<'_> {
         let metrics = metrics::routes(Arc::clone(registry), Arc::clone(&self.guard), sources);
         registry.routes(metrics, Router::new().fallback(unknown).layer(self.cors()).merge(other))
     }
-}
-
-/// The origin as a browser writes it, and the path without its final slash.
-fn split_url(text: &str) -> anyhow::Result<(String, String)> {
-    let uri: Uri = text.trim().parse()?;
-    let (Some(scheme @ ("http" | "https")), Some(authority), None) = (uri.scheme_str(), uri.authority(), uri.query())
-    else {
-        anyhow::bail!("expected a URL such as https://example.com");
-    };
-    ensure!(!authority.as_str().contains(['*', '@']), "expected a host name without a wildcard or a user");
-    let authority = authority.as_str().trim_end_matches(if scheme == "https" { ":443" } else { ":80" });
-    Ok((format!("{scheme}://{}", authority.to_lowercase()), uri.path().trim_end_matches('/').to_owned()))
-}
-
-fn origin(text: &str) -> anyhow::Result<HeaderValue> {
-    let (origin, path) = split_url(text)?;
-    ensure!(path.is_empty(), "an origin has no path; use {origin}");
-    Ok(origin.parse()?)
-}
-
-fn public_address(text: &str) -> anyhow::Result<String> {
-    let (origin, path) = split_url(text)?;
-    ensure!(
-        origin.starts_with("https:") || http::is_loopback(&origin.parse()?),
-        "clients need TLS; use an https:// URL"
-    );
-    Ok(origin.trim_start_matches("https://").trim_start_matches("http://").to_owned() + &path)
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
-use axum::http::HeaderValue;
 use clap::Args;
 use remuda_broker::clock::Clock;
 use remuda_store::{Catalog, Store};
 use remuda_wire::Bytes32;
 
+use super::address::Origins;
 use crate::bps::{self, BpsSettings};
 use crate::feeds::{self, Feeds, FeedsSettings};
 use crate::registry::Registry;
@@ -37,8 +37,8 @@ impl ServiceSettings {
     }
 
     /// The services that are on, for pages of `origins`.
-    pub fn services(&self, secrets: &[String], origins: &[HeaderValue], key: Bytes32, clock: &Clock) -> Vec<Service> {
-        let shared = || (secrets.to_vec(), origins.to_vec(), clock.clone());
+    pub fn services(&self, secrets: &[String], origins: &Origins, key: Bytes32, clock: &Clock) -> Vec<Service> {
+        let shared = || (secrets.to_vec(), origins.for_cors(), clock.clone());
         let mut services = Vec::new();
         if self.topics.topics {
             let (secrets, origins, clock) = shared();
