@@ -125,7 +125,13 @@ impl Source {
         }
         let request = request.abort_signal(Some(&AbortSignal::timeout_with_u32(TIMEOUT_MS)));
         let response = request.body(body.to_string()).map_err(unreachable)?.send().await.map_err(unreachable)?;
+        let is_json = response.headers().get("content-type").is_some_and(|it| it.contains("json"));
         match response.status() {
+            ..=499 if response.redirected() && !is_json => Err(Failure::new(
+                "client/access-denied",
+                Remedy::Surface,
+                "The access endpoint redirects, probably to a sign-in page. Sign in, and let it answer 401 instead.",
+            )),
             200 => serde_json::from_str(&response.text().await.map_err(unreachable)?).map_err(unreachable),
             401 | 403 => Err(Failure::new(
                 "client/access-denied",
