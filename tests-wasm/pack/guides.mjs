@@ -147,13 +147,15 @@ export function nextGuide(...tarballs) {
       mkdirSync(cwd);
       for (const tarball of tarballs) cpSync(tarball, join(cwd, basename(tarball)));
       await follow(readPage(tarballs[0], "nextjs"), cwd, {
-        setUp: `export DATABASE_URL=${database} NEXT_TELEMETRY_DISABLED=1`,
+        setUp: `export DATABASE_URL=${database} NEXT_TELEMETRY_DISABLED=1 RUST_LOG=warn`,
         stopAfter: 2,
         async visit({ shell, next }) {
           assert.doesNotMatch(shell.output, /Turbopack build encountered/);
           renameSync(join(cwd, ".next/standalone"), deployed);
           symlinkSync(deployed, join(cwd, ".next/standalone"));
           await next();
+          // Next prints more lines until it answers, which would mix with the script's output.
+          assert.equal((await fetch(`${/Local: +(http\S+)\n/.exec(shell.output)[1]}/access`)).status, 405);
           await next();
         },
       });

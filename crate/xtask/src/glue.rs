@@ -41,13 +41,12 @@ const CLEAN_UP: [&str; 4] =
     ["Finalization.register(", "Finalization.unregister(", "if (Symbol.dispose)", "{ wasm.__wbindgen_free(ptr"];
 
 /// Replacements that shorten the glue, or after which a bundler drops parts that the package never needs.
-const UNUSED: [(&str, &str); 20] = [
+const UNUSED: [(&str, &str); 19] = [
     // Only the messages of libraries format a `JsValue`.
     ("= debugString(arg1);", "= String(arg1);"),
     ("if (!('encodeInto' in cachedTextEncoder))", "if (false)"),
     ("console.warn('using deprecated parameters", "void ('"),
-    // Every supported engine has it. The small modules, which are built without it, have neither constant.
-    ("CLOSURE_DTORS = (typeof FinalizationRegistry === 'undefined')", "CLOSURE_DTORS = false"),
+    // Every supported engine has it. The check for closures stays, so that `remuda/admin` loads in workerd and can explain itself.
     ("ClientFinalization = (typeof FinalizationRegistry === 'undefined')", "ClientFinalization = false"),
     // Only the worker holds a `Client`, and it has no `using`.
     ("if (Symbol.dispose) Client.", "if (false) Client."),

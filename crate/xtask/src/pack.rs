@@ -40,6 +40,8 @@ pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
         .args(&selection.filters);
     if selection.filters.is_empty() && !selection.full {
         command.args(ESSENTIAL);
+    } else {
+        command.env("POSTGRES_BIN", setup.postgres()?);
     }
     playwright::set_environment(&mut command, workspace, setup, selection)?;
     process::run_watched(&mut command, |line| tally.read(Runner::Pack, line))
