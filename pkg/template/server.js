@@ -5,7 +5,9 @@ import { accessHandler, streamSet } from "remuda/admin";
 
 /** @param {import("remuda/admin").StreamSetOptions} owner The provider's URL, the owner's keys and the state. */
 export function createApp(owner) {
-  const streams = streamSet({ ...owner, class: "standard", encrypted: true, authors: true });
+  // A fast stream serves documents and messages. Without `retentionMs`, messages would expire after a day.
+  const streams = streamSet({ ...owner, encrypted: true, authors: true, config: { retentionMs: Infinity } });
+  console.warn("The sign-in of server.js asks for no password. Replace it before others can reach this server.");
   /** Replace these with your database. @type {Map<string, Role>} */
   const roles = new Map(Object.entries(/** @type {const} */ ({ alice: "admin", bob: "editor", carol: "viewer" })));
   /** Users by token. @type {Map<string, string>} */

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { connect } from "remuda";
 import { startProvider } from "remuda/testing/node";
+import { RemudaProvider } from "remuda/yjs";
+import * as Y from "yjs";
 import { createApp } from "./server.js";
 
 test("a viewer reads, and writes only after an admin has changed the role", async (t) => {
@@ -18,7 +20,10 @@ test("a viewer reads, and writes only after an admin has changed the role", asyn
     const { token } = await (await app.request(`/api/sign-in/${user}`, { method: "POST" })).json();
     const remuda = await connect(url, { token });
     clients.push(remuda);
+    const notes = new RemudaProvider(remuda, "notes", new Y.Doc());
+    t.after(() => notes.doc.destroy());
     return {
+      notes,
       access: await remuda.access(),
       chat: await remuda.messages("chat", { parse: String }),
       put: (/** @type {string} */ path) =>
@@ -27,6 +32,11 @@ test("a viewer reads, and writes only after an admin has changed the role", asyn
   }
   const [alice, carol] = [await signIn("alice"), await signIn("carol")];
   await assert.rejects(connect(url, { token: "stranger" }), { code: "client/access-denied" });
+
+  const received = new Promise((resolve) => carol.notes.doc.once("update", resolve));
+  alice.notes.doc.getText().insert(0, "Agenda");
+  await received;
+  assert.equal(carol.notes.doc.getText().toString(), "Agenda");
 
   await alice.chat.append("Hello");
   const { value } = await carol.chat[Symbol.asyncIterator]().next();

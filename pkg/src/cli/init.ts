@@ -8,7 +8,7 @@ import { packagePath } from "../node/files.js";
 const DEFAULT_FOLDER = "remuda-app";
 
 export const USAGE = `remuda init [FOLDER]
-  Writes a small Vite application with sign-in, roles and a test. It never overwrites a file.
+  Writes a small Vite application with a document, messages, sign-in and roles. It never overwrites a file.
 
   FOLDER                default ${DEFAULT_FOLDER}`;
 
@@ -46,9 +46,20 @@ function filesFor(folder: string): Map<string, string> {
   const manifest = {
     private: true,
     type: "module",
-    scripts: { dev: "node dev.js", build: "vite build", test: "node --test test.js" },
-    dependencies: { "@hono/node-server": "^2.1.0", hono: "^4.13.0", ...ownPackages(folder) },
-    devDependencies: { vite: "^8.3.0" },
+    scripts: { dev: "node dev.js", build: "vite build", start: "node start.js", test: "node --test test.js" },
+    dependencies: {
+      "@hono/node-server": "^2.1.0",
+      hono: "^4.13.0",
+      "y-protocols": "^1.0.5",
+      yjs: "^13.6.0",
+      ...ownPackages(folder),
+    },
+    devDependencies: {
+      "@codemirror/state": "^6.7.0",
+      "@codemirror/view": "^6.44.0",
+      vite: "^8.3.0",
+      "y-codemirror.next": "^0.3.6",
+    },
   };
   files.set("package.json", `${JSON.stringify(manifest, null, 2)}\n`);
   // npm leaves a .gitignore out of a tarball.

@@ -1,4 +1,5 @@
 import { connect, RemudaError, signOut } from "remuda";
+import { showNotes } from "./notes.js";
 
 const $ = (/** @type {string} */ query) => /** @type {HTMLFormElement} */ (document.querySelector(query));
 addEventListener("unhandledrejection", ({ reason }) => $("[role=alert]").replaceChildren(reason.message));
@@ -23,7 +24,7 @@ async function api(method, path, token = "") {
 function render({ author, createdAt, data }) {
   const [line, name, time] = [document.createElement("p"), document.createElement("b"), document.createElement("time")];
   name.textContent = author ?? "unknown";
-  time.textContent = createdAt.toLocaleTimeString();
+  time.textContent = createdAt.toLocaleString();
   line.append(name, " ", time, document.createElement("br"), data);
   return line;
 }
@@ -34,7 +35,7 @@ function forgetSession() {
 }
 
 /** @param {{ user: string, token: string }} session */
-async function showChat({ user, token }) {
+async function showSpace({ user, token }) {
   // With `user`, each tab can have its own user.
   const remuda = await connect("/api/access", { user, token }).catch((error) => {
     if (RemudaError.is(error) && error.code === "client/access-denied") forgetSession();
@@ -48,6 +49,7 @@ async function showChat({ user, token }) {
   };
   access.addEventListener("change", showRights);
   showRights();
+  showNotes(remuda, access, $("#notes"), $("#saved"));
 
   const chat = await remuda.messages("chat", { from: { last: 50 }, parse: String });
   onSubmit("#send", async ({ text }) => {
@@ -67,5 +69,5 @@ onSubmit("#sign-in", async ({ user }) => {
   location.reload();
 });
 const session = sessionStorage.getItem("session");
-if (session) showChat(JSON.parse(session));
+if (session) showSpace(JSON.parse(session));
 else $("#sign-in").hidden = false;

@@ -1,0 +1,38 @@
+import { Compartment, EditorState } from "@codemirror/state";
+import { EditorView, keymap } from "@codemirror/view";
+import { RemudaProvider } from "remuda/yjs";
+import { yCollab, yUndoManagerKeymap } from "y-codemirror.next";
+import * as Y from "yjs";
+
+/**
+ * Shows the shared document in `parent`, and in `status` whether it is saved.
+ * @param {import("remuda").Remuda} remuda
+ * @param {Awaited<ReturnType<import("remuda").Remuda["access"]>>} access
+ * @param {Element} parent
+ * @param {Element} status
+ */
+export function showNotes(remuda, access, parent, status) {
+  const provider = new RemudaProvider(remuda, "notes", new Y.Doc());
+  provider.awareness.setLocalStateField("user", { name: access.user });
+  provider.on("sync-status", () => {
+    const { error, pendingDurable, synced } = provider;
+    status.textContent = error?.message ?? (pendingDurable ? "Saving" : synced ? "Saved" : "Connecting");
+  });
+
+  const rights = new Compartment();
+  const currentRights = () => {
+    const mayWrite = access.verbs.includes("APPEND");
+    return [EditorView.editable.of(mayWrite), EditorState.readOnly.of(!mayWrite)];
+  };
+  const editor = new EditorView({
+    parent,
+    extensions: [
+      yCollab(provider.doc.getText(), provider.awareness),
+      keymap.of(yUndoManagerKeymap),
+      rights.of(currentRights()),
+      EditorView.lineWrapping,
+      EditorView.contentAttributes.of({ "aria-label": "Notes" }),
+    ],
+  });
+  access.addEventListener("change", () => editor.dispatch({ effects: rights.reconfigure(currentRights()) }));
+}
