@@ -115,7 +115,7 @@ export class Alarm {
         { class: "fine", hidden: evidence ? undefined : "" },
         "The auditor below comes from this wiki’s server. For an independent check, open ",
         element("code", {}, "dist/auditor.html"),
-        " of the remuda package.",
+        " of the remuda package, and give it the provider’s key as its trust root.",
       ),
       element(
         "p",

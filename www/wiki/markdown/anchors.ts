@@ -8,9 +8,12 @@ const ANCHOR = "anchor";
 
 /** The tags at the start of an HTML block that only name a place, each alone on its line. */
 const LEADING_TAGS =
-  /^(?:[ \t]*<(a|span|div|p)\s+(?:name|id)\s*=\s*(?:"[^"\n]*"|'[^'\n]*'|[^\s"'>]+?)\s*(?:\/>|>\s*<\/\1>|(?<=<a\s[^>]*)>)[ \t]*(?:\r?\n|$))+/i;
-/** How Pandoc, kramdown, MkDocs and Docusaurus name a heading. */
-const HEADING_ID = /\s*\{:?\s*#([^\s{}]+)(?:\s+[^{}]*)?\}\s*$/;
+  /^(?:[ \t]*<(a|span|div|p)(?![^>]*\bhref\b)(?=[^>\n]*\s(?:name|id)\s*=)\s[^>\n]*(?:\/>|>\s*<\/\1>|(?<=<a\s[^>]*)>)[ \t]*(?:\r?\n|$))+/i;
+/** How Pandoc, kramdown, MkDocs and Docusaurus name a heading. Classes can follow the name. */
+const HEADING_ID = /\s*\{:?\s*#([^\s{}]+)(?:\s+\.[\w-]+)*\s*\}\s*$/;
+
+/** Markdown takes a line such as `<a name="x"></a><h2>Text</h2>` for a paragraph. */
+export const isAnchoredHeading = (source: string): boolean => /^<a\s[^>]*>(<\/a>)?\s*<h[1-6]\b.*>$/is.test(source);
 
 /** An anchor that `leadsOn` belongs to the next block, if no text follows it in its own. */
 export const anchor = (name: string, leadsOn = false): JSONContent => ({ type: ANCHOR, attrs: { name, leadsOn } });
@@ -35,7 +38,7 @@ export function inlineAnchorTags(tree: Md.Nodes, source: string): string {
 export function withHeadingId(content: JSONContent[]): JSONContent[] {
   const last = content.at(-1);
   const [written, name] = (last?.type === "text" && !last.marks?.length && HEADING_ID.exec(last.text ?? "")) || [];
-  if (!written || !name) return content;
+  if (!written || !name || (content.length === 1 && written === last?.text)) return content;
   const text = last?.text?.slice(0, -written.length);
   return [...content.slice(0, -1), ...(text ? [{ ...last, text }] : []), anchor(name)];
 }

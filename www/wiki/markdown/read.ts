@@ -5,7 +5,7 @@ import { fromMarkdown } from "mdast-util-from-markdown";
 import { gfmFromMarkdown } from "mdast-util-gfm";
 import { gfm } from "micromark-extension-gfm";
 import { isUnsafe } from "../content/addresses.js";
-import { anchor, attachAnchors, inlineAnchorTags, withHeadingId } from "./anchors.js";
+import { anchor, attachAnchors, inlineAnchorTags, isAnchoredHeading, withHeadingId } from "./anchors.js";
 import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights } from "./dialects.js";
 import { attributesOf, htmlBlocks, MARK_OF_TAG, namesInHtml, tagName } from "./html.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
@@ -100,13 +100,17 @@ class Reader {
   #block(node: Md.RootContent): JSONContent | JSONContent[] {
     switch (node.type) {
       case "paragraph": {
+        const value = this.source.slice(node.position?.start.offset, node.position?.end.offset);
+        if (isAnchoredHeading(value)) return this.#block({ type: "html", value });
         const id = this.options.dialect === "obsidian" ? takeBlockId(node) : undefined;
         if (id) this.blockIds.set(id.toLowerCase(), this.#heading);
         const content = this.#inline(node.children, []);
         return id && content.length === 0 ? [] : paragraph(content);
       }
       case "heading": {
-        const content = withHeadingId(this.#inline(node.children, []));
+        const written = this.#inline(node.children, []);
+        const content = withHeadingId(written);
+        if (content !== written) this.notes.add("A {#name} at the end of a heading became its invisible anchor.");
         this.#heading = textOf({ content });
         return { type: "heading", attrs: { level: node.depth }, content };
       }
