@@ -158,6 +158,8 @@ test("a document keeps the evidence that a restored provider has lost its edit",
   await alice.type("lost").whenDurable();
   alice.disconnect();
   await team.provider.stop();
+  // A signed head speaks only of the records that are older than a minute.
+  await world.sleep(120_000);
   team.provider.restart(backup);
   const errors = errorsOf(alice);
   alice.connect();

@@ -288,6 +288,25 @@ for (const [start, from] of Object.entries({ now: "now", last: { last: 1 }, floo
       expect(deceived.texts).not.toContain("shown");
     });
 
+test("a replay that starts late without a floor begins with a gap, also without the owner's facts", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const lies = startLying(world, team);
+  await write(await team.join("writer"), 54321, 1, 2);
+  world.network.wrap(team.provider.url, (server) => ({
+    fetch: async (request, from) =>
+      request.url.includes("/range") ? new Response(null, { status: 404 }) : server.fetch(request, from),
+  }));
+  world.network.wrap(team.url, (server) => ({
+    async fetch(request, from) {
+      const { facts: _, ...answer } = await (await server.fetch(request, from)).json();
+      return Response.json(answer);
+    },
+  }));
+  lies.frame = (frame) => !frame.includes("54321");
+  const view = await read(await team.join("reader"));
+  await world.eventually(() => expect(view).toMatchObject({ shown: [1, 2], skipped: ["gap"] }));
+});
+
 test("a page cannot drop the start of a lane, alone or among others", async (world) => {
   const team = await startTeam(world, { class: "standard" });
   const lies = startLying(world, team);
