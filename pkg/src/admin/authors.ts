@@ -16,6 +16,7 @@ import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import type { PlaceKey } from "../common/place.js";
 import { CertificateCopies, type StoredCertificate } from "./certificate-copies.js";
+import { HourlyLimit } from "./hourly-limit.js";
 import type { Owner } from "./owner.js";
 import { headPlace } from "./removal-place.js";
 import type { AuthorsState, StateFile } from "./state.js";
@@ -53,8 +54,12 @@ export async function enableAuthors(file: StateFile, isStrict: boolean): Promise
   });
 }
 
+/** The new devices of one member that get a stored certificate although they cannot write. */
+const NEW_VIEWERS_PER_HOUR = 256;
+
 export class Certificates {
   readonly #copies: CertificateCopies;
+  readonly #newViewers = new HourlyLimit(NEW_VIEWERS_PER_HOUR);
 
   constructor(
     private readonly owner: Owner,
@@ -124,6 +129,9 @@ export class Certificates {
   ): Promise<StoredCertificate> {
     const known = await this.#entry(id);
     if (known?.rights && hasRecorded(known.rights, granted)) return known;
+    // Only its presence needs a viewer's certificate, so a flood of devices is served without growing the state.
+    if (!known && granted.lanes.length === 0 && !this.#newViewers.take(statement.user))
+      return { ...statement, rights: { spans: [], generation: granted.generation } };
     // The copy has the rights that a lost or restored state lacks. It can add nothing to those of a new editor.
     const [copy] = known || granted.lanes !== "all" ? await this.#copies.find([id]) : [];
     let head: Promise<PlaceKey> | undefined;

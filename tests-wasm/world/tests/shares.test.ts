@@ -195,3 +195,22 @@ test("a member's devices share 256 peers of a stream", async (world) => {
   const watching = presence(await team.join("alice"), CHAT);
   await world.eventually(() => expect(watching.peers.length).toBe(1));
 });
+
+test("a viewer's new devices add at most 256 certificates an hour to the owner's state", async (world) => {
+  const team = await startTeam(world, { authors: true });
+  const { generateHolderKey } = team.node.imports.remuda;
+  const added = async (user: string, devices: number): Promise<number> => {
+    const before = team.owner.state.rows.size;
+    const admit = async () =>
+      team.admin.access({ user, role: "viewer", holderKey: (await generateHolderKey()).publicKey });
+    await Promise.all(Array.from({ length: devices }, admit));
+    return team.owner.state.rows.size - before;
+  };
+  expect([await added("victor", 260), await added("vera", 1)]).toEqual([256, 1]);
+  team.rights.victor = { role: "viewer" };
+  await (await (await team.join("alice")).messages("chat")).append("signed");
+  const messages = await (await team.join("victor")).messages("chat");
+  expect((await messages[Symbol.asyncIterator]().next()).value).toMatchObject({ data: "signed", author: "alice" });
+  await world.skip(3_600_000);
+  expect(await added("victor", 1)).toBe(1);
+});
