@@ -156,7 +156,7 @@ test("snapshots have shares, which a removal frees", async (world) => {
     fill(team, user, async (client) => {
       const page = team.open(client, `page ${documents++}`);
       await page.whenSynced;
-      page.doc.getMap("map").set("data", world.random.bytes(18 * KIB));
+      page.doc.getMap("map").set("data", Buffer.from(world.random.bytes(18 * KIB)).toString("base64"));
       await page.whenArchived().finally(() => page.destroy());
     });
   const share = expect.stringMatching(/^client\/snapshot-refused.*member's share/);

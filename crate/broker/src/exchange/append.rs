@@ -82,7 +82,9 @@ impl Exchange {
         let pending = self.broker.provisional_bytes();
         // The last message may be larger than the room that is left.
         let room = limit.saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
-        let bytes = u64::try_from(record.payload.len())?.min(room).max(1);
+        // Without room, only the freed shares of removed members can admit it, and it counts in full.
+        let length = u64::try_from(record.payload.len())?;
+        let bytes = if room == 0 { length } else { length.min(room) }.max(1);
         let active = self.env.chain.records().stream.encryption_generation;
         let mut admitted = check_generation(header.encryption_generation, active)
             .and(lane_book::check_open(store, &header.lane_id)?)

@@ -111,7 +111,7 @@ impl Exchange {
                 let message = "this holder has as many leases as its grant allows";
                 return Ok(Err(Refusal::new(Code::HolderInFlightLimitExceeded, message)));
             }
-            None => Group::leases(groups, group, row.updates, (holder, session.admitted.member()), grant.max_in_flight),
+            None => Group::leases(groups, group, row.updates, &session.admitted),
         };
         // Another subscription of this session may follow the group already.
         state.subscriptions.retain(|it| *it.id() != body.subscription_id);

@@ -180,13 +180,6 @@ impl Exchange {
         if !grant.verbs.contains(verb) {
             return Err(Refusal::new(Code::VerbDenied, format!("the grant lacks {}", verb.name())));
         }
-        // A lease uses up an attempt and keeps the job from the workers, so reading alone does not allow one.
-        if matches!(body.source, SubscriptionSource::StandardGroup(_)) && !grant.verbs.contains(Verb::Acknowledge) {
-            return Err(Refusal::new(
-                Code::VerbDenied,
-                "leasing jobs needs ACKNOWLEDGE; to list them, subscribe to the lane",
-            ));
-        }
         if !grant.lane_scope.covers(&scope_of(&body.source)) {
             return Err(Refusal::new(Code::LaneScopeDenied, "the scope is wider than the grant"));
         }

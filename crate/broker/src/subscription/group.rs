@@ -7,12 +7,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::grant::Verb;
+use remuda_wire::preimage::signing_key_id;
 use remuda_wire::Bytes32;
 
 use super::Owed;
+use crate::grant::AdmittedGrant;
 use crate::groups::{Attempt, Consumer, GroupId, Groups};
 use crate::outbox::{Outbox, Window};
 use crate::quota::Member;
+use crate::refusal::{Code, Refusal};
 
 /// Which update of each group a session is sent next.
 pub type GroupCursors = HashMap<GroupId, u64>;
@@ -20,8 +24,8 @@ pub type GroupCursors = HashMap<GroupId, u64>;
 /// What is read of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reads {
-    /// Records under leases.
-    Leases,
+    /// Records under leases. A lease uses up an attempt, so a grant that only reads gets the receipts alone.
+    Leases { is_allowed: bool },
     /// What died, from this update on, of records above a sequence.
     DeadLetters { next_update: u64, above: Option<u64> },
 }
@@ -47,15 +51,12 @@ pub(super) enum Then {
 }
 
 impl Group {
-    /// Leased deliveries to this holder key id.
-    pub const fn leases(
-        groups: Arc<Groups>,
-        group: GroupId,
-        follow_ons: u64,
-        (holder, member): (Bytes32, Member),
-        max_in_flight: u32,
-    ) -> Self {
-        Self { groups, group, holder, member, max_in_flight, follow_ons, reads: Reads::Leases }
+    /// Leased deliveries to the holder of a grant.
+    pub fn leases(groups: Arc<Groups>, group: GroupId, follow_ons: u64, caller: &AdmittedGrant) -> Self {
+        let (grant, member) = (&caller.grant, caller.member());
+        let reads = Reads::Leases { is_allowed: grant.verbs.contains(Verb::Acknowledge) };
+        let holder = signing_key_id(&grant.holder_signing_key);
+        Self { groups, group, holder, member, max_in_flight: grant.max_in_flight, follow_ons, reads }
     }
 
     /// The dead letters of records above a sequence.
@@ -95,7 +96,12 @@ impl Group {
                 );
             }
             match &mut self.reads {
-                Reads::Leases => {
+                Reads::Leases { is_allowed: false } if window.records > 0 => {
+                    let cause = "leasing jobs needs ACKNOWLEDGE; to list them, subscribe to the lane";
+                    let message = Refusal::new(Code::VerbDenied, cause).ending(*id).unasked();
+                    return Ok(Some(Owed { message, then: super::Then::End }));
+                }
+                Reads::Leases { .. } => {
                     let consumer = Consumer {
                         subscription_id: id,
                         holder: &self.holder,
