@@ -17,7 +17,6 @@ mod range;
 mod standard;
 
 pub(crate) use fast::BentBatch;
-pub(crate) use range::leave_to_session;
 
 /// Where a lie is met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

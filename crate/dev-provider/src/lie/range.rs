@@ -3,22 +3,11 @@
 use anyhow::Result;
 use remuda_broker::signer::sign;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
+use remuda_wire::range::{RangeEntry, RangePage};
 use remuda_wire::List;
 
 use super::{Liar, Lie};
 use crate::keys::DevKeys;
-
-/// Ends a subscription's page before its first record. An honest page would lead the client past a lie of the session.
-pub(crate) fn leave_to_session(page: &mut RangePage, query: &RangeQuery) -> Result<()> {
-    if query.until.is_some() || matches!(query.start, RangeStart::Last(_)) || page.end == RangeEnd::Diverged {
-        return Ok(());
-    }
-    let genesis = page.entries.first().filter(|entry| matches!(entry, RangeEntry::Transition(_)));
-    page.entries = List::new(Vec::from_iter(genesis.filter(|_| query.start == RangeStart::First).cloned()))?;
-    (page.backlog, page.end) = (0, RangeEnd::Done);
-    Ok(())
-}
 
 impl Liar {
     /// Bends the second batch of a page, or the second record on a standard stream. A page needs three for that.

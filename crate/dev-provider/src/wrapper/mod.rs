@@ -1,5 +1,6 @@
 //! The demo stream as its clients meet it: the honest broker behind a wrapper that applies faults and lies.
 
+mod page;
 mod peer;
 
 use std::collections::HashMap;
@@ -19,7 +20,7 @@ use remuda_wire::range::{RangePage, RangeQuery};
 use remuda_wire::{Bytes32, Signed};
 
 use self::peer::Peer;
-use crate::lie::{leave_to_session, Part};
+use crate::lie::Part;
 use crate::site::Site;
 
 /// Beyond this many grants or long-poll sessions, the wrapper forgets them and is honest to their holders.
@@ -126,7 +127,7 @@ impl Endpoint for Wrapper {
         }
         let mut page = range::read(exchange, grant, query, may_skip)?;
         if liar.lies().iter().any(|lie| lie.part() != Part::Range) {
-            leave_to_session(&mut page, query)?;
+            page::bend(&self.site, &grant.holder_signing_key.0, query, &mut page)?;
         } else if !liar.lies().is_empty() {
             liar.bend_page(&mut page, keys)?;
         }

@@ -1,0 +1,58 @@
+//! Range reads while the provider tells a lie of the session. An honest page would lead a client past that lie.
+
+use anyhow::Result;
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
+use remuda_wire::{Bytes32, List};
+
+use crate::lie::BentBatch;
+use crate::site::Site;
+
+/// Tells the lie in the page, or leaves the page's records to the session.
+pub(super) fn bend(site: &Site, holder: &Bytes32, query: &RangeQuery, page: &mut RangePage) -> Result<()> {
+    let has_position = !matches!(query.start, RangeStart::First | RangeStart::Last(_));
+    let is_fast = site.exchange.env.stream().delivery_class == DeliveryClass::Fast;
+    if query.until.is_some() || page.end == RangeEnd::Diverged {
+        return Ok(());
+    }
+    // Without a position, the session of a fast stream would start after these records.
+    if is_fast && !has_position {
+        if query.start != RangeStart::Last(0) {
+            page.entries = List::new(bend_batches(site, holder, query, page.entries.to_vec())?)?;
+        }
+    } else if !matches!(query.start, RangeStart::Last(_)) {
+        (page.entries, page.backlog, page.end) = (List::new(Vec::new())?, 0, RangeEnd::Done);
+    }
+    Ok(())
+}
+
+fn bend_batches(site: &Site, holder: &Bytes32, query: &RangeQuery, honest: Vec<RangeEntry>) -> Result<Vec<RangeEntry>> {
+    let Site { liar, keys, exchange, .. } = site;
+    let mut sent = Vec::new();
+    for entries in honest.split_inclusive(|entry| matches!(entry, RangeEntry::Checkpoint(_))) {
+        let batch = match entries.last() {
+            Some(RangeEntry::Checkpoint(frame)) if liar.is_armed(holder) => {
+                exchange.broker.batch_covering(frame.receipt.broker_epoch, frame.receipt.last_sequence)?
+            }
+            _ => None,
+        };
+        liar.count(holder);
+        let Some(mut batch) = batch.map(|batch| BentBatch::new(batch, Bytes32::ZERO, query.scope.clone(), None)) else {
+            sent.extend_from_slice(entries);
+            continue;
+        };
+        for entry in entries.iter().cloned() {
+            match entry {
+                RangeEntry::Record(record) => {
+                    sent.extend(batch.bend_record(liar, record)?.into_iter().map(RangeEntry::Record));
+                }
+                RangeEntry::Checkpoint(mut frame) => {
+                    sent.extend(batch.bend_checkpoint(liar, keys, &mut frame)?.map(RangeEntry::Record));
+                    sent.push(RangeEntry::Checkpoint(frame));
+                }
+                other => sent.push(other),
+            }
+        }
+    }
+    Ok(sent)
+}
