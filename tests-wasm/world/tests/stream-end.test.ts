@@ -22,7 +22,7 @@ for (const isReading of [true, false]) {
 }
 
 /** Opens a client of the team's stream in a tab, without an access endpoint. */
-async function connectExplicitly(team, { imports: { remuda } }) {
+async function connectExplicitly(team, { imports: { remuda } }, scheme) {
   const [holder, member] = [await remuda.holderKey(), await remuda.memberKey()];
   const keys = { holderKey: holder.publicKey, memberKey: member.publicKey };
   const body = JSON.stringify(keys, (_, it) => (ArrayBuffer.isView(it) ? Buffer.from(it).toString("hex") : it));
@@ -30,15 +30,31 @@ async function connectExplicitly(team, { imports: { remuda } }) {
   const answer = await (await team.node.realm.scope.fetch(team.url, { method: "POST", headers, body })).json();
   const { context, streamId, node, endpoint } = answer;
   const grant = new Uint8Array(Buffer.from(answer.grant, "hex"));
-  const options = { context, streamId, node, endpoint, allowLoopback: true, laneNames: true };
+  const options = {
+    context,
+    streamId,
+    node,
+    endpoint: endpoint.replace("http", scheme),
+    allowLoopback: true,
+    laneNames: true,
+  };
   return remuda.connect({ ...options, grant, signer: holder.privateKey });
 }
 
-for (const kind of ["fast", "standard"]) {
-  test(`tabs with explicit options outlast an outage of a ${kind} stream, and halt after its deletion`, async (world) => {
+for (const [kind, scheme] of [
+  ["fast", "ws"],
+  ["standard", "ws"],
+  ["standard", "http"],
+]) {
+  test(`tabs with explicit options outlast an outage of a ${kind} stream over ${scheme}, and halt after its deletion`, async (world) => {
     const team = await startTeam(world, { class: kind });
     const device = world.device();
-    const clients = [await connectExplicitly(team, device.open()), await connectExplicitly(team, device.open())];
+    const clients = [
+      await connectExplicitly(team, device.open(), scheme),
+      await connectExplicitly(team, device.open(), scheme),
+    ];
+    // Over HTTP, only a reader has a connection that can end.
+    if (scheme === "http") follow(clients[0], "chat", { verification: "receipts" });
     await team.provider.stop();
     await world.sleep(120_000);
     team.provider.start();
