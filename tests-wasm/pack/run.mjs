@@ -105,6 +105,7 @@ const projects = {
     await inPage(join(folder, "next/out"), { policy: "script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; worker-src 'self'" });
   },
   "bundled-server": () => bundledServer(folder, tool, SAMPLE),
+  vitest: () => tool("vitest", ["run", "--root", "vitest"]),
   workerd: async () => {
     await tool("esbuild", ["workerd/main.js", "--bundle", "--format=esm", "--conditions=workerd,worker,browser", "--outdir=workerd/dist"]);
     await tool("workerd", ["test", "workerd/config.capnp"]);
