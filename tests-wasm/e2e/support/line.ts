@@ -2,6 +2,20 @@
 import type { AddressInfo, Socket } from "node:net";
 import { connect, createServer } from "node:net";
 
+/** The download rate of one browser. Its lines share it. */
+export class Downlink {
+  #freeAtMs = 0;
+
+  constructor(private readonly bitsPerSecond: number) {}
+
+  /** The time until these bytes have passed, after all earlier ones. */
+  delayMs(bytes: number): number {
+    const nowMs = performance.now();
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + (8_000 * bytes) / this.bitsPerSecond;
+    return this.#freeAtMs - nowMs;
+  }
+}
+
 export class Line {
   /** The bytes that the browser has received. */
   bytesDown = 0;
@@ -9,6 +23,8 @@ export class Line {
   bytesUp = 0;
   /** The round-trip time of the connections that are opened from now on. */
   latencyMs = 0;
+  /** Limits the rate of those connections, if they have a latency. */
+  downlink: Downlink | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
@@ -62,7 +78,19 @@ export class Line {
     near.on("data", (bytes) => (this.bytesUp += bytes.length));
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
-    else for (const [from, to] of [[near, far], [far, near]] as const) from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.latencyMs / 2));
+    else {
+      this.#delay(near, far);
+      this.#delay(far, near, this.downlink);
+    }
     if (this.#isHeld) for (const socket of [near, far]) socket.pause();
+  }
+
+  #delay(from: Socket, to: Socket, downlink?: Downlink): void {
+    // Timers of different lengths can fire out of order, so each one writes the oldest bytes.
+    const waiting: Buffer[] = [];
+    from.on("data", (bytes: Buffer) => {
+      waiting.push(bytes);
+      setTimeout(() => to.write(waiting.shift()), this.latencyMs / 2 + (downlink?.delayMs(bytes.length) ?? 0));
+    });
   }
 }

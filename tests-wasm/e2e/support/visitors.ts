@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import type { BrowserContext } from "@playwright/test";
 import sirv from "sirv";
 import { startHosted } from "./hosted.js";
-import { Line } from "./line.js";
+import { Downlink, Line } from "./line.js";
 import { PAGES } from "./pages.js";
 import type { Programs } from "./programs.js";
 import { Teammate } from "./team.js";
@@ -20,6 +20,8 @@ export interface Visit {
   server?: string;
   /** The round-trip time to the application and to the server. */
   latencyMs?: number;
+  /** The download rate from both together. It needs a latency. */
+  bitsPerSecond?: number;
 }
 
 export async function startVisitors(programs: Programs, context: BrowserContext, kind = {}, data = "data") {
@@ -28,7 +30,7 @@ export async function startVisitors(programs: Programs, context: BrowserContext,
     programs.cleanups.push(() => line.close());
     return line;
   };
-  const [pages, lines] = [sirv(PAGES, { maxAge: 3_600 }), new Map<string, Line>()];
+  const [pages, lines] = [sirv(PAGES, { maxAge: 3_600, brotli: true }), new Map<string, Line>()];
   const access = async (request: IncomingMessage, response: ServerResponse) => {
     const line = lines.get(request.headers.host);
     if (line.isCut) return request.socket.destroy();
@@ -52,14 +54,15 @@ export async function startVisitors(programs: Programs, context: BrowserContext,
   const hosted = await startHosted(programs, { encrypted: true, state, ...kind }, origins, data);
   return {
     hosted,
-    async visit({ page: path, parameters, server = hosted.host.url, latencyMs = 0 }: Visit) {
+    async visit({ page: path, parameters, server = hosted.host.url, latencyMs = 0, bitsPerSecond }: Visit) {
       const [site, line, page] = [sites.pop(), await open(server), await context.newPage()];
       site.latencyMs = line.latencyMs = latencyMs;
+      site.downlink = line.downlink = bitsPerSecond ? new Downlink(bitsPerSecond) : undefined;
       lines.set(new URL(site.url).host, line);
       await page.goto(
         `${site.url}/${path}?${new URLSearchParams({ access: "/access", node: line.url, ...parameters })}`,
       );
-      return new Teammate(page, line);
+      return Object.assign(new Teammate(page, line), { site });
     },
   };
 }

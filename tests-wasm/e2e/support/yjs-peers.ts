@@ -4,16 +4,18 @@
  */
 import { join } from "node:path";
 import { chromium, type TestInfo } from "@playwright/test";
-import { build } from "vite";
+import { build, type Plugin } from "vite";
 import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
+import type { Line } from "./line.js";
 import { PAGES } from "./pages.js";
 import { freePort } from "./ports.js";
 import type { Programs } from "./programs.js";
 import { ROOT } from "./root.js";
 import type { Teammate } from "./team.js";
-import { startVisitors } from "./visitors.js";
+import { startVisitors, type Visit } from "./visitors.js";
 
-export type Join = () => Promise<Teammate>;
+/** `site` is the line to the application's own server. */
+export type Join = (visit?: Partial<Visit>) => Promise<Teammate & { site: Line }>;
 export type Figures = Record<string, [value: number, unit: string]>;
 /** It yields before each round. The two sides take turns, so that a change in the machine's speed affects both. */
 export type Rounds<T> = AsyncGenerator<void, T>;
@@ -33,9 +35,12 @@ export async function compareYjs(
   programs: Programs,
   info: TestInfo,
   scenario: (join: Join) => Rounds<Figures>,
+  { pageOf = (_kind: string): string => "compare.html", plugins = [] as Plugin[] } = {},
 ): Promise<void> {
-  const rollupOptions = { input: { compare: "compare.html" } };
-  await build({ configFile: join(PAGES, "../vite.config.ts"), build: { rollupOptions, emptyOutDir: false } });
+  for (const input of new Set(["remuda", "y-websocket"].map(pageOf))) {
+    const options = { rollupOptions: { input: { [input.replace(".html", "")]: input } }, emptyOutDir: false };
+    await build({ configFile: join(PAGES, "../vite.config.ts"), plugins, build: options });
+  }
   const context = await programs.own(chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS));
   const { visit } = await startVisitors(programs, context);
   const env = { HOST: "127.0.0.1", PORT: String(await freePort()) };
@@ -45,7 +50,7 @@ export async function compareYjs(
     env,
   );
   const measure = (kind: string, server?: string): Rounds<Figures> =>
-    scenario(() => visit({ page: "compare.html", parameters: { kind }, server }));
+    scenario((more) => visit({ ...more, page: pageOf(kind), parameters: { ...more?.parameters, kind }, server }));
   const [ours, theirs] = await alternate([measure("remuda"), measure("y-websocket", `http://${env.HOST}:${env.PORT}`)]);
   for (const [name, [value, unit]] of Object.entries(ours)) {
     console.log(`bench: Yjs, ${name} = ${value.toFixed(1)} ${unit}`);
