@@ -11,6 +11,7 @@ import { prefetchImages } from "./files/prefetch.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
+import { Loader } from "./loader.js";
 import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
 import { MergeNotices } from "./merges/notices.js";
@@ -77,6 +78,7 @@ class Wiki {
     this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
     this.#go();
+    const loader = new Loader(this.workspace);
     dataset["state"] = "readable";
     performance.mark("wiki-readable");
 
@@ -90,7 +92,9 @@ class Wiki {
     if (membership.info.kind === "team") void persistStorage().then((answer) => (dataset["storage"] = answer));
     tree.whenSynced.then(() => (membership.mayWrite ? files.replaceLost() : undefined)).catch((error: unknown) => console.warn("The files were not checked.", error));
     await this.#search.readAll(catalog.all.map(({ lane }) => lane));
-    prefetchImages(files, membership.remembered).catch(showError);
+    loader.whenLoaded.then(() => prefetchImages(files, membership.remembered)).catch(showError);
+    // The files for offline use must not delay the first page.
+    await loader.whenFirstShown;
     dataset["offline"] = (await keepOffline()) ? "ready" : "unsupported";
   }
 

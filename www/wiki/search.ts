@@ -100,7 +100,7 @@ export class Search extends EventTarget {
   #read(lane: string): void {
     const page = this.workspace.catalog.page(lane);
     if (!page) return;
-    const doc = this.workspace.read(lane);
+    const doc = this.workspace.library.peek(lane);
     const comments = doc.getArray<Y.Map<unknown>>(COMMENTS).map((comment) => `\n${comment.get("text")}`);
     const entry = { lane, title: page.title, text: plainText(doc.getXmlFragment(TEXT)) + comments.join("") };
     const before = this.#entries.get(lane);

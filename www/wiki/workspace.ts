@@ -36,11 +36,8 @@ export class Workspace {
     this.#legacyHead = start && "signed" in start ? start : null;
     this.library.addEventListener("edit", (event) => {
       const lane = (event as CustomEvent<string>).detail;
-      if (this.#isUntouchedSample(lane)) this.catalog.markEdited(lane);
+      if (this.isUntouchedSample(lane)) this.catalog.markEdited(lane);
       this.catalog.markWritten(lane);
-    });
-    this.catalog.watch(() => {
-      for (const { lane, isEdited } of this.catalog.all) if (isEdited) this.page(lane);
     });
     if (membership.info.kind === "demo") this.#reportSnapshots();
   }
@@ -60,7 +57,7 @@ export class Workspace {
 
   /** A page's document, for reading. From now on the page is synced, unless it is a sample that nobody has edited. */
   read(lane: string): Y.Doc {
-    return this.#isUntouchedSample(lane) ? this.library.peek(lane) : this.page(lane).doc;
+    return this.isUntouchedSample(lane) ? this.library.peek(lane) : this.page(lane).doc;
   }
 
   /** False while a page that has text, or may have some, has none on this device. */
@@ -70,7 +67,7 @@ export class Workspace {
     return !isWritten && (this.page(lane).synced || this.page(lane).durable !== null);
   }
 
-  #isUntouchedSample(lane: string): boolean {
+  isUntouchedSample(lane: string): boolean {
     const page = this.catalog.page(lane);
     return !this.#legacyHead && page?.room === null && !page.isEdited;
   }
@@ -100,7 +97,7 @@ export class Workspace {
       const [provider, update] = [this.page(lane), reader.take(payload)];
       await provider.whenLoaded;
       if (update) Y.applyUpdate(provider.doc, update, provider);
-      if (this.#isUntouchedSample(lane)) this.catalog.markEdited(lane);
+      if (this.isUntouchedSample(lane)) this.catalog.markEdited(lane);
     }
     // A moved page's lane is closed.
     for (const record of records.filter(({ lane }) => !this.catalog.page(lane)?.movedTo)) {

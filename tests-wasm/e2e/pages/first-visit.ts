@@ -30,6 +30,8 @@ export function openPages(open: (room: string, doc: Y.Doc) => Opened): void {
     return Promise.all(opened.slice(1).map(whenShown));
   };
   const shown = parameters.has("write") ? openOthers() : firstPageMs.then(openOthers);
-  const complete = shown.then(() => Promise.all(opened.map((page) => page.whenComplete()))).then(() => performance.now());
+  const complete = shown
+    .then(() => Promise.all(opened.map((page) => page.whenComplete())))
+    .then(() => performance.now());
   Object.assign(globalThis, { firstVisit: { opened, firstPageMs, completeMs: () => complete } satisfies FirstVisit });
 }

@@ -1,0 +1,56 @@
+/** A first visit to a team wiki: what it downloads, and in which order. `yjs-many.test.ts` of the world counts the pages' bytes. */
+import { FULL } from "../../support/machine.mjs";
+import { look } from "../support/look.js";
+import { expect } from "../support/test.js";
+import { test } from "../support/wiki-team.js";
+
+test.describe.configure({ timeout: 240_000 });
+test.skip(!FULL, "runs with --full");
+
+test("the open page shows first and the others follow with progress, after at most 1.5 MB of files", async ({
+  team,
+  browser,
+}) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const file = (n: number) => ({ name: `Page ${n}.md`, mimeType: "text/markdown", buffer: Buffer.from(`Text ${n}.`) });
+  await ada.part("more").click();
+  const [chooser] = await Promise.all([ada.page.waitForEvent("filechooser"), ada.part("import").click()]);
+  await chooser.setFiles(Array.from({ length: 12 }, (_, n) => file(10 + n)));
+  await expect(ada.part("note")).toContainText("Imported 12 pages");
+  await ada.verified();
+
+  const context = await browser.newContext();
+  const files = new Map<string, number>();
+  context.on("response", (response) => {
+    if (response.url().startsWith(team.url))
+      files.set(response.url(), Number(response.headers()["content-length"] ?? 0));
+  });
+  let release: () => void;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  // Only a request for many documents asks for a compact answer.
+  await context.route(/\/open$/, async (route) => {
+    if (route.request().postDataBuffer().includes('"compact":true')) await released;
+    await route.continue();
+  });
+  const page = await context.newPage();
+  await page.goto(await ada.invite());
+  await page.getByTestId("my-name").fill("Ben");
+  await page.keyboard.press("Enter");
+  await expect(page.getByTestId("editor")).toContainText("Text 10.");
+  const sizes = [...files];
+  await expect(page.getByTestId("loading")).toHaveText("Loading pages: 1 of 12");
+  await page.getByTestId("open-side").dispatchEvent("click");
+  await look(page, "loading");
+  release();
+  await expect(page.getByTestId("loading")).toBeHidden();
+  await page.getByTestId("find").click();
+  await page.getByTestId("finder-input").fill("21");
+  await expect(page.getByTestId("found")).toContainText("Text 21.");
+  await context.close();
+
+  const [, wasm] = sizes.find(([url]) => url.includes("remuda_client"));
+  const total = sizes.reduce((sum, [, bytes]) => sum + bytes, 0);
+  console.info(`Before the first page: ${total} bytes, of which ${wasm} are the client's module`);
+  expect(wasm).toBeLessThanOrEqual(400_000);
+  expect(total).toBeLessThanOrEqual(1_500_000);
+});
