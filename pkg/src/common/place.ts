@@ -8,6 +8,13 @@ export function placeKey(epoch: bigint | number | null, sequence: bigint | numbe
   return [epoch ?? 0, sequence].map((number) => number.toString(16).padStart(16, "0")).join("");
 }
 
+/** How many records lie between two places. The length of an earlier epoch is unknown, so each counts as 64. */
+export function recordsBetween(from: PlaceKey, to: PlaceKey): number {
+  const part = (place: PlaceKey, at: number): number => Number(`0x0${place.slice(at, at + 16)}`);
+  const epochs = part(to, 0) - part(from, 0);
+  return part(to, 16) + (epochs === 0 ? -part(from, 16) : 64 * epochs);
+}
+
 export function later(one: PlaceKey, other: PlaceKey): PlaceKey {
   return one > other ? one : other;
 }

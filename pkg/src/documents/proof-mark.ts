@@ -1,6 +1,6 @@
 /** The entry by which a snapshot says that part of its history rests on the provider's index (`spec/AUTHORS.md`). */
 
-import type { Checkpoint, Point } from "../cbqs/store/types.js";
+import type { Checkpoint, PlaceKey, Point } from "../cbqs/store/types.js";
 import { concatenate } from "../common/concatenate.js";
 import { jsonObject } from "../common/http.js";
 import { placeKey } from "../common/place.js";
@@ -60,6 +60,10 @@ function readMark(payload: Uint8Array): ProofState {
 
 export function pointOf(end: Pick<Checkpoint, "place" | "checkpoint"> | null): Point {
   return end ? end.place + end.checkpoint : "";
+}
+
+export function placeOf(point: Point): PlaceKey {
+  return point.slice(0, 32);
 }
 
 export function readPoint(point: Point): ProvenEnd | null {

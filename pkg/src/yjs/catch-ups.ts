@@ -3,9 +3,15 @@ import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Document, DocumentHub } from "./document.js";
+import { MANY_DOCUMENTS } from "./outline.js";
 import type { Replica } from "./replica.js";
 import { isRewritten, isRolledBack, type Known } from "./rollback.js";
-import { inParallel } from "./scheduling.js";
+import { inParallel, limited } from "./scheduling.js";
+
+/** The most documents in one request. */
+const REQUEST_DOCUMENTS = 1_024;
+/** A document without content counts as this many, so that the first ones show while the others download. */
+const EMPTY_WEIGHT = 8;
 
 export interface CatchUpOwner {
   /** The documents that still want their content. */
@@ -48,13 +54,14 @@ export class CatchUps {
     if (this.has(document)) this.#states.set(document, "outdated");
   }
 
-  /** The documents share one request, except those that have asked early. Each document records its own failure. */
+  /** The documents share requests, except those that have asked early. Each document records its own failure. */
   async run(documents: Document[]): Promise<void> {
     for (const document of documents) this.#states.set(document, "running");
     const early = documents.filter(({ early }) => early);
+    const [groups, inTurn] = [groupsOf(documents.filter(({ early }) => !early)), limited(2)];
     await Promise.all([
       ...early.map(async (document) => this.#catchUp([document], await this.#takeEarly(document))),
-      this.#catchUp(documents.filter((document) => !early.includes(document))),
+      ...groups.map((group) => inTurn(() => this.#catchUp(group))),
     ]);
   }
 
@@ -80,8 +87,8 @@ export class CatchUps {
   }
 
   async #catchUp(stale: Document[], early?: Bundle | null): Promise<void> {
-    if (stale.length === 0) return;
     const { hub, owner, signal } = this;
+    if (signal.aborted) return;
     const items = stale.map((document) => {
       const { end, last, rollbacks } = document.replica;
       return { document, end, last, rollbacks };
@@ -89,7 +96,9 @@ export class CatchUps {
     const query = {
       lanes: stale.map(({ lane }) => lane),
       documents: stale.filter(({ options }) => !options.snapshots).map(({ lane }) => lane),
-      replay: REPLAY_RECORDS,
+      // A replay would bring records that the snapshots have, and the outline does not.
+      replay: hub.usesOutline ? 0 : REPLAY_RECORDS,
+      compact: stale.length > MANY_DOCUMENTS,
       epoch: Math.min(...stale.map(({ epoch }) => epoch ?? Infinity)),
     };
     // A retry decides from the heads whether it downloads anything again.
@@ -143,4 +152,19 @@ export class CatchUps {
     this.#compared.add(replica);
     return hasLost;
   }
+}
+
+/** Splits documents into requests, in their order. */
+function groupsOf(documents: Document[]): Document[][] {
+  const groups: Document[][] = [];
+  let room = 0;
+  for (const document of documents) {
+    if (room <= 0) {
+      groups.push([]);
+      room = REQUEST_DOCUMENTS;
+    }
+    groups.at(-1)?.push(document);
+    room -= document.replica.end ? 1 : EMPTY_WEIGHT;
+  }
+  return groups;
 }

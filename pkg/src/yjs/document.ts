@@ -27,6 +27,8 @@ export interface DocumentHub extends HistoryClient, PublisherClient, SenderClien
   readonly archive: StoreClient;
   readonly store: RowStore;
   readonly provided: Set<Document>;
+  readonly prover: { wake(delayMs?: number): void; outline: { wants(document: Document): boolean } } | null;
+  readonly usesOutline: boolean;
   readonly isOffline: boolean;
   readonly ended: RemudaError | null;
   generation: number;
@@ -110,6 +112,11 @@ export class Document {
 
   get hasAuthors(): boolean {
     return Boolean(this.hub?.archive.hasAuthors);
+  }
+
+  /** Whether the stream's outline is about to prove the document. */
+  get isBeingProven(): boolean {
+    return Boolean(this.hub?.prover?.outline.wants(this));
   }
 
   rows(): Row[] {

@@ -1,3 +1,4 @@
+import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import { checkpointItem } from "../cbqs/store/client.js";
 import type { AuditItem, Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
@@ -49,7 +50,13 @@ const OUTDATED = [
   "admission/lane-scope-denied",
 ];
 
-/** One verified subscription and one tail, shared by up to 512 documents, for the length of one connection. */
+export interface FollowerHub extends DocumentHub {
+  canAppend: boolean;
+  hasAllLanes: boolean | null;
+  follow(document: Document): void;
+}
+
+/** One verified subscription and one tail, shared by many documents, for the length of one connection. */
 export class Follower {
   readonly documents = new Set<Document>();
   readonly #tail: Tail;
@@ -67,7 +74,7 @@ export class Follower {
   readonly #rolledBack = new WeakSet<Document>();
 
   constructor(
-    private readonly hub: DocumentHub & { canAppend: boolean },
+    private readonly hub: FollowerHub,
     private readonly signal: AbortSignal,
   ) {
     this.#isEarly = !hub.isOpen;
@@ -76,7 +83,7 @@ export class Follower {
       hub,
       {
         documents: this.documents,
-        hasMany: () => this.documents.size > MANY_LANES,
+        hasMany: () => this.documents.size > MANY_LANES || hub.usesOutline,
         onHeads: (heads) => this.#takeHeads(heads),
         rollBack: (document, signed) => this.#rollBack(document, signed),
       },
@@ -84,6 +91,11 @@ export class Follower {
     );
     this.#alarm = new Alarm(signal, this.wake);
     signal.addEventListener("abort", () => this.#unsubscribe());
+  }
+
+  /** The most documents. A subscription to the whole stream serves any number. */
+  get capacity(): number {
+    return this.hub.hasAllLanes === false ? MAX_PROOF_LANES_PER_SUBSCRIPTION : Infinity;
   }
 
   remove(document: Document): void {
@@ -191,10 +203,16 @@ export class Follower {
     const { lanes, canAppend } = await this.#permissions();
     const granted = lanes && new Set(lanes);
     hub.canAppend = canAppend;
+    hub.hasAllLanes = !granted;
     for (const document of this.documents) {
       const meaning = `The grant does not cover the document's lane ${document.lane}.`;
       if (granted?.has(document.lane) === false)
         hub.detach(document, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
+    }
+    for (const document of [...this.documents].slice(this.capacity)) {
+      this.remove(document);
+      document.history.reset();
+      hub.follow(document);
     }
     this.#isWide = !granted && this.documents.size > MANY_LANES;
     this.#tail.update(this.#isWide, granted);

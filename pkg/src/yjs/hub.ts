@@ -1,4 +1,3 @@
-import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
@@ -10,8 +9,10 @@ import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
+import { MANY_DOCUMENTS } from "./outline.js";
 import { Prover } from "./prover.js";
 import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT } from "./scheduling.js";
+import { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
@@ -30,9 +31,14 @@ export class Hub {
   /** The application's store, for documents that are opened in the background. */
   snapshots: SnapshotStore | undefined;
   canAppend = false;
+  /** Whether the grant covers all lanes. Null until that is known. */
+  hasAllLanes: boolean | null = null;
   /** The newest encryption generation that was seen in use. */
   generation = 0;
   prover: Prover | null = null;
+  #upkeep: Upkeep | null = null;
+  /** The first lanes that were opened. */
+  readonly #lanes = new Set<string>();
   #followers: Follower[] = [];
   /** Lasts while a session is open, and already while the first one opens. */
   #connection: AbortController | null = null;
@@ -57,6 +63,7 @@ export class Hub {
     remuda.addEventListener("status", () => this.#onStatus());
     remuda.addEventListener("followed", (event) => {
       for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);
+      if (this.usesOutline) this.#upkeep?.wake();
     });
     remuda.addEventListener("key", () => {
       for (const document of new Set([...this.documents, ...this.provided])) document.retryWithKey();
@@ -73,6 +80,11 @@ export class Hub {
     return this.#state === "waiting" || this.#state === "closed";
   }
 
+  /** Whether the documents are proven by the stream's outline. It costs the same for any number of them. */
+  get usesOutline(): boolean {
+    return this.#lanes.size > MANY_DOCUMENTS && this.hasAllLanes === true;
+  }
+
   /** Why the client has ended, if it has. */
   get ended(): RemudaError | null {
     return this.remuda.ended;
@@ -85,7 +97,8 @@ export class Hub {
     if (document.failure) return;
     document.isAttached = true;
     this.documents.add(document);
-    this.#follow(document);
+    if (this.#lanes.size <= MANY_DOCUMENTS) this.#lanes.add(document.lane);
+    this.follow(document);
   }
 
   detach(document: Document, failure: RemudaError | null = null): void {
@@ -94,6 +107,19 @@ export class Hub {
     this.documents.delete(document);
     for (const follower of this.#followers) follower.remove(document);
     document.history.reset();
+  }
+
+  /** Gives the document to a follower that has room. */
+  follow(document: Document): void {
+    if (!this.#connection) return;
+    let follower = this.#followers.find(({ documents, capacity }) => documents.size < capacity);
+    if (!follower) {
+      follower = new Follower(this, this.#connection.signal);
+      this.#followers.push(follower);
+    }
+    follower.documents.add(document);
+    this.#retry(document);
+    follower.wake();
   }
 
   wake(): void {
@@ -123,18 +149,6 @@ export class Hub {
     const failure = RemudaError.from(thrown).toFailure();
     if (failure.code === "client/closed") return;
     this.remuda.dispatchEvent(new CustomEvent("failure", { detail: { type: "failure", key: null, failure } }));
-  }
-
-  #follow(document: Document): void {
-    if (!this.#connection) return;
-    let follower = this.#followers.find(({ documents }) => documents.size < MAX_PROOF_LANES_PER_SUBSCRIPTION);
-    if (!follower) {
-      follower = new Follower(this, this.#connection.signal);
-      this.#followers.push(follower);
-    }
-    follower.documents.add(document);
-    this.#retry(document);
-    follower.wake();
   }
 
   #retry({ history, sender }: Document): void {
@@ -169,11 +183,12 @@ export class Hub {
     this.#connection = isConnected ? new AbortController() : null;
     this.#followers = [];
     this.prover = this.#connection && new Prover(this, this.#connection.signal);
+    this.#upkeep = this.#connection && new Upkeep(this, this.#connection.signal);
     this.#reencryptedFor = 0;
     for (const document of this.documents) {
       if (ended) this.detach(document, ended);
       document.history.reset();
-      this.#follow(document);
+      this.follow(document);
     }
   }
 

@@ -7,15 +7,16 @@
 
 import { checkpointItem, type StoreClient } from "../cbqs/store/client.js";
 import { historyWithheld } from "../cbqs/store/replay.js";
-import type { Checkpoint, FollowedEvent, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
+import type { Checkpoint, FollowedEvent, LaneCoverage, LaneVerdict } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { markOf } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import { type Entry, Joiner, PART } from "../documents/message.js";
-import { PROVEN, pointOf, readPoint } from "../documents/proof-mark.js";
+import { PROVEN, placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
 import { authorProblem } from "./author-problem.js";
 import type { Document } from "./document.js";
+import { OutlineProver, type OutlineProverOwner } from "./outline-prover.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
 import { contains, isUpdate } from "./updates.js";
@@ -27,9 +28,8 @@ const MAX_LANES = 32;
 /** Documents that open within this time share a replay. */
 const DELAY_MS = 1_000;
 
-export interface ProverOwner {
-  readonly archive: Pick<StoreClient, "replay" | "judge" | "withEvidence">;
-  readonly documents: ReadonlySet<Document>;
+export interface ProverOwner extends OutlineProverOwner {
+  readonly archive: OutlineProverOwner["archive"] & Pick<StoreClient, "withEvidence">;
   /** Lets documents catch up again. */
   wake(): void;
 }
@@ -47,6 +47,8 @@ interface Task {
 
 /** Lives as long as one connection. */
 export class Prover {
+  /** It comes first. A replay proves only the documents that it leaves. */
+  readonly outline: OutlineProver;
   #budget = BUDGET;
   readonly #alarm: Alarm;
 
@@ -54,6 +56,7 @@ export class Prover {
     private readonly owner: ProverOwner,
     private readonly signal: AbortSignal,
   ) {
+    this.outline = new OutlineProver(owner, signal, () => this.#alarm.within(0));
     this.#alarm = new Alarm(signal, this.#run);
     for (const { history } of owner.documents) history.proofError = null;
   }
@@ -61,11 +64,17 @@ export class Prover {
   /** Starts a replay soon, if a document needs one. */
   wake(delayMs = DELAY_MS): void {
     this.#alarm.within(delayMs);
+    this.outline.wake(delayMs);
   }
 
-  #wantsProof = ({ replica, history, observer, isAttached }: Document): boolean =>
-    Boolean(replica.completeness === "indexed" && isAttached && !history.proofError && observer) &&
-    (history.proofWaiters > 0 || history.orphanedAtMs !== null || (this.#budget > 0 && replica.end !== null));
+  #wantsProof = (document: Document): boolean => {
+    const { replica, history, observer, isAttached } = document;
+    return (
+      Boolean(replica.completeness === "indexed" && isAttached && !history.proofError && observer) &&
+      (history.proofWaiters > 0 || history.orphanedAtMs !== null || (this.#budget > 0 && replica.end !== null)) &&
+      !this.outline.covers(document)
+    );
+  };
 
   readonly #run = serialized(async () => {
     const due = [...this.owner.documents]
@@ -175,10 +184,6 @@ export class Prover {
 function taskOf(document: Document): Task {
   const { revision, coverage, end } = document.replica;
   return { document, revision, coverage, end, joiner: new Joiner() };
-}
-
-function placeOf(point: Point): string {
-  return point.slice(0, 32);
 }
 
 function secondHistory(): RemudaError {

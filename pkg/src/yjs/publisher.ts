@@ -34,6 +34,7 @@ export interface PublisherOwner {
   readonly replica: Replica;
   readonly history: { readonly synced: boolean };
   readonly hasEdited: boolean;
+  readonly isBeingProven: boolean;
   readonly observer: { published(snapshot: PublishedSnapshot): void; error(error: RemudaError): void } | null;
   changed(): void;
 }
@@ -51,6 +52,8 @@ export class Publisher {
   awaitsProof = false;
   readonly #quiet: Alarm;
   readonly #deadline: Alarm;
+  /** A snapshot before this place is replaced, although it has every record. */
+  #renews: PlaceKey = "";
   #generation = 0;
   #backlogBytes = 0;
   #attempts = 0;
@@ -103,6 +106,12 @@ export class Publisher {
     this.#mustReplace = true;
   }
 
+  /** Publishes again unless a snapshot reaches `place`. A newcomer's proof starts at the snapshot. */
+  renew(place: PlaceKey): void {
+    this.#renews = place;
+    this.schedule();
+  }
+
   /** Forgets a refusal. The quota may have been raised. */
   retry(): void {
     if (this.#refusedBytes === null) return;
@@ -143,10 +152,11 @@ export class Publisher {
     }
   }
 
-  /** A synced replica has no gap and no unreadable record. */
+  /** A synced replica has no gap and no unreadable record. Without its proof, each newcomer would replay its records. */
   get #isDue(): boolean {
-    const { history, replica } = this.document;
-    return history.synced && replica.isExact && !this.isFinished(replica.last);
+    const { history, replica, isBeingProven } = this.document;
+    const place = this.#renews > replica.place ? replica.last : later(replica.last, this.#renews);
+    return history.synced && replica.isExact && !isBeingProven && !this.isFinished(place);
   }
 
   get #lacksProof(): boolean {

@@ -5,7 +5,16 @@ import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
 import { pack, unpack } from "../documents/content.js";
 import { coverageOf, follows } from "../documents/coverage.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
-import { markEntries, PROVEN, type ProofState, pointOf, readMarks, UNPROVEN, weaker } from "../documents/proof-mark.js";
+import {
+  markEntries,
+  PROVEN,
+  type ProofState,
+  placeOf,
+  pointOf,
+  readMarks,
+  UNPROVEN,
+  weaker,
+} from "../documents/proof-mark.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { Attribution } from "./attribution.js";
 import { findConflict } from "./conflicts.js";
@@ -41,6 +50,9 @@ export class Replica {
   /** The checkpoints of the unproven content, and how many of them are in rows. */
   #claimed: Point[] = [];
   #storedClaims = 0;
+  /** Every batch after this place was taken. Of earlier unproven batches, those in `#taken` were. */
+  #followedAfter: PlaceKey = "";
+  readonly #taken = new Set<Point>();
   #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
   #deferred: Uint8Array[] = [];
@@ -85,6 +97,16 @@ export class Replica {
     return this.rows.reduce((sum, { bytes }) => sum + bytes.length + ROW_BYTES, 0);
   }
 
+  /** The place through which the rows have the content. It lags while the batches have no record of the document. */
+  get storedPlace(): PlaceKey {
+    return this.rows.reduce((place, { end }) => later(place, end?.place ?? ""), "");
+  }
+
+  /** Whether it is known to have the lane's records of an unproven batch in the history of `end`. */
+  hasTaken(batch: Point): boolean {
+    return placeOf(batch) > this.#followedAfter || this.#taken.has(batch);
+  }
+
   /** Takes stored rows and returns their updates. */
   restore(rows: Row[]): Uint8Array[] {
     const updates = this.#join(rows.flatMap(({ bytes }) => unpack(bytes)));
@@ -99,6 +121,7 @@ export class Replica {
       this.imported ??= row.imported ?? null;
     }
     this.#storedClaims = this.#claimed.length;
+    this.#followedAfter = this.place;
     return updates;
   }
 
@@ -152,14 +175,17 @@ export class Replica {
     this.#claimed = [];
     this.#storedClaims = 0;
     this.end = this.#mark = null;
-    this.last = this.imported = "";
+    this.last = this.imported = this.#followedAfter = "";
+    this.#taken.clear();
     return content;
   }
 
   /** Moves the end past a batch. Unless the batch names the end as its predecessor, that rests on the provider's word. */
   advance(batch: Batch): void {
-    if (follows(batch, this.end)) this.#extend(batch.end, PROVEN);
+    const isNext = follows(batch, this.end);
+    if (isNext) this.#extend(batch.end, PROVEN);
     else this.assume(batch.end);
+    if (this.#mark?.unproven && (!isNext || batch.records.length > 0)) this.#taken.add(pointOf(batch.end));
   }
 
   /** Moves the end on the provider's word that the lane has no further batch through it. */
@@ -167,18 +193,22 @@ export class Replica {
     if (!end || end.place <= this.place) return;
     if (this.end && !this.#mark?.unproven) this.#claimed.push(pointOf(this.end));
     this.#claimed.push(pointOf(end));
+    this.#followedAfter = end.place;
     this.#extend(end, { unproven: { after: this.end }, isUnprovable: false });
   }
 
   /** Forgets every proof, so that the next one starts at the stream's first batch. */
   distrust(): void {
     this.#extend(null, UNPROVEN);
+    this.#followedAfter = this.place;
+    this.#taken.clear();
   }
 
   /** Takes the lane reader's verdict on `coverage`. The `revision` must not have changed since that was read. */
   prove(mark: ProofState): void {
     this.hasFailedToProve ||= mark.isUnprovable && !this.#mark?.isUnprovable;
     this.#mark = mark;
+    if (!mark.unproven) this.#taken.clear();
     this.#claimed = this.#claimed.filter((point) => mark.unproven && point > pointOf(mark.unproven.after));
     this.#storedClaims = 0;
   }
@@ -202,6 +232,12 @@ export class Replica {
     if (bytes.length + ROW_BYTES > share * this.storedBytes) return;
     this.#storedClaims = 0;
     this.rows = [this.#row(bytes)];
+  }
+
+  /** Puts the end and the mark into the rows. The content is encoded again only if a row has a mark to remove. */
+  storeEnd(): void {
+    if (this.rows.some(({ unproven }) => unproven)) this.compact();
+    else this.rows = [...this.rows.filter(({ bytes }) => bytes.length > 0), this.#row(new Uint8Array())];
   }
 
   #row(bytes: Uint8Array): Row {

@@ -16,8 +16,10 @@ import type {
   LaneCoverage,
   LaneHead,
   OpenedSnapshot,
+  OutlinedBatch,
   Permissions,
   PlaceKey,
+  Point,
 } from "./types.js";
 
 export interface StoreClient {
@@ -29,6 +31,8 @@ export interface StoreClient {
   /** Verifies `answer` if it is given, and asks the provider otherwise. `history` does the same with `page`. */
   heads(query: HeadsQuery, answer?: Uint8Array, signal?: AbortSignal): Promise<Heads>;
   history(lane: string, after: PlaceKey, page?: Uint8Array, signal?: AbortSignal): Promise<HistoryPage>;
+  /** One page of the retained batches after a point, with the lanes of each. It needs a grant of all lanes. */
+  outline(after: Point, through: PlaceKey, signal: AbortSignal): Promise<OutlinedBatch[]>;
   /** The documents that have records after their snapshot, or a snapshot under an earlier key. */
   dueLanes(): Promise<{ generation: number; lanes: LaneHead[] }>;
   getSnapshot(lane: string): Promise<Uint8Array | null>;
@@ -40,7 +44,7 @@ export interface StoreClient {
   unfollow(id: string): Promise<unknown>;
   replay(options: Replay): Promise<Replayed>;
   /** Asks the lane reader in WebAssembly. Without a replay, it only says where one must start. */
-  judge(lanes: LaneCoverage[], replayed?: Replayed): Promise<Judgement>;
+  judge(lanes: LaneCoverage[], replayed?: Pick<Replayed, "steps">): Promise<Judgement>;
   /** Stores the signed objects that contradict a verified checkpoint, and resolves to `error` with that `evidence`. */
   withEvidence(error: RemudaError, own: Checkpoint, others: AuditItem[]): Promise<RemudaError>;
   wait(ms: number): Promise<void>;
@@ -72,6 +76,7 @@ export function storeClient(remuda: Remuda): StoreClient {
     bundle: (query, signal) => port.call("getBundle", [query], signal),
     heads: (query, answer, signal) => port.call("heads", [query, answer], signal),
     history: (lane, after, page, signal) => port.call("history", [lane, after, page], signal),
+    outline: (after, through, signal) => port.call("outline", [after, through], signal),
     dueLanes: () => port.call("dueLanes", []),
     getSnapshot: (lane) => port.call("getSnapshot", [lane]),
     putSnapshot: (...args) => port.call("putSnapshot", args),

@@ -1,4 +1,4 @@
-/** Compresses the content of a snapshot before it is encrypted. `spec/SNAPSHOTS.md` of the repository has the format. */
+/** The compression of snapshots and of answers about many documents. `spec/SNAPSHOTS.md` of the repository has the format. */
 import { concatenate } from "../../common/concatenate.js";
 import { readBounded } from "../../common/http.js";
 import { WorkerError } from "../../common/worker-error.js";
@@ -47,6 +47,6 @@ function pipe(input: Uint8Array, stream: GenericTransformStream, maxBytes: numbe
 }
 
 function damaged(code: string, length: number, cause?: unknown): WorkerError {
-  const meaning = `A compressed snapshot must inflate to its stated ${length} bytes, and to at most 64 MiB.`;
+  const meaning = `A compressed snapshot or answer must inflate to its stated ${length} bytes, and to at most 64 MiB.`;
   return new WorkerError({ code, remedy: "surface", meaning }, { cause });
 }

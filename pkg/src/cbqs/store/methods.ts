@@ -7,7 +7,17 @@ import { WorkerError } from "../../common/worker-error.js";
 import { bind } from "../../runtime/rpc.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
-import type { AuditItem, Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
+import type {
+  AuditItem,
+  Heads,
+  HeadsQuery,
+  HistoryPage,
+  OpenedSnapshot,
+  OutlinedBatch,
+  Permissions,
+  PlaceKey,
+  Point,
+} from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
 type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "signed"> & {
@@ -25,10 +35,14 @@ interface Keeper {
 export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">, { keep, refuse }: Keeper) {
   const permissions = (toWrite?: boolean): Promise<Permissions> => client.permissions(toWrite);
   const access: StoreAccess = { ...given, grant: async (toWrite) => (await permissions(toWrite)).grant };
-  const query = async <T extends Index>(route: string, body: object, answer?: Uint8Array): Promise<T> => {
-    const text = new TextDecoder().decode(answer ?? (await request(access, route, JSON.stringify(body))));
+  const ask = async (route: string, body: string): Promise<Uint8Array> =>
+    decompress(await request(access, route, body));
+  const query = async <T extends Index>(route: string, body: HeadsQuery, answer?: Uint8Array): Promise<T> => {
+    const text = new TextDecoder().decode(answer ?? (await ask(route, JSON.stringify(body))));
+    // A compact answer names each lane by its rank.
+    const ranked = [...new Set(body.lanes)].sort();
     try {
-      return JSON.parse(text);
+      return JSON.parse(text.replace(/#(\d+);/g, (_, rank: string) => ranked[Number(rank)] ?? ""));
     } catch (thrown) {
       throw WorkerError.client("client/snapshot-store", "its answer is not JSON", thrown);
     }
@@ -37,7 +51,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     ...bind(client, "readChain", "draftSnapshotsAt"),
     permissions,
     /** Nothing of it is verified. `heads`, `openSnapshot` and `history` take its parts. */
-    getBundle: (asked: string): Promise<Uint8Array> => request(access, "open", asked),
+    getBundle: (asked: string): Promise<Uint8Array> => ask("open", asked),
     async heads(asked: HeadsQuery, answer?: Uint8Array): Promise<Heads> {
       const { checkpoint, transitions, claim, ...rest } = await query<EncodedHeads>("heads", asked, answer);
       if (claim) client.recordClaim(`${claim}`);
@@ -61,7 +75,12 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       keep(new WorkerError({ ...error, evidence }));
       return evidence;
     },
-    dueLanes: (): Promise<Index> => query("due", {}),
+    dueLanes: (): Promise<Index> => query("due", { lanes: [] }),
+    outline: async (after: Point, through: PlaceKey): Promise<OutlinedBatch[]> =>
+      client.verifyOutline(
+        after,
+        await ask("outline", JSON.stringify({ after: after.slice(0, 32), through, compact: true })),
+      ),
     history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
       client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after))).catch(refuse),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {

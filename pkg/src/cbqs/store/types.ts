@@ -68,6 +68,15 @@ export interface HistoryPage {
 /** A checkpoint's place followed by its digest. The empty string is the start of the stream. */
 export type Point = string;
 
+/** A batch of the stream's outline, verified. */
+export interface OutlinedBatch {
+  end: Point;
+  /** Evidence for the lane reader. It holds for one of `lanes` only if the reader has taken that lane's records. */
+  step: Uint8Array;
+  /** Every lane that has a record in the batch. */
+  lanes: string[];
+}
+
 /** The evidence that a reader has of one lane before a replay. */
 export interface LaneCoverage {
   /** The lane is judged through this checkpoint. */
@@ -125,6 +134,8 @@ export interface HeadsQuery {
   replay?: number;
   /** The last broker epoch that the caller knows. Infinity, which JSON writes as null, stands for none. */
   epoch?: number;
+  /** Asks for a compressed answer that does not repeat the lanes' ids. */
+  compact?: boolean;
 }
 
 export interface Heads {
