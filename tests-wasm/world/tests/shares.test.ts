@@ -162,10 +162,10 @@ test("snapshots have shares, which a removal frees", async (world) => {
   const share = expect.stringMatching(/^client\/snapshot-refused.*member's share/);
   expect([await publish("mallory"), await publish("alice")]).toEqual([
     [8, share],
-    [2, share],
+    [1, share],
   ]);
   await team.admin.removeMember("mallory");
-  expect(await publish("alice")).toEqual([6, share]);
+  expect(await publish("alice")).toEqual([7, share]);
 });
 
 test("a member's devices share 32 peers of a lane, which a removal dismisses", async (world) => {
