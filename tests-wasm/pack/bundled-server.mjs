@@ -31,7 +31,10 @@ export async function bundledServer(folder, tool, auditFile) {
   const check = async (main, STATE) => {
     const options = { cwd, env: { ...env, STATE }, timeout: 120_000 };
     const printed = await promisify(execFile)(process.execPath, [main, auditFile], options);
-    assert.deepEqual({ main, ...printed }, { main, stdout: "Hello consistent client/access-denied\n", stderr: "" });
+    assert.deepEqual(
+      { main, ...printed },
+      { main, stdout: "Notes Hello consistent client/access-denied\n", stderr: "" },
+    );
   };
   /** @type {(state: string) => Promise<void>} */
   const checkBundles = async (state) => {

@@ -6,6 +6,7 @@ const { connect } = require("remuda");
 const { accessHandler, createStream, generateOwnerKeys } = require("remuda/admin");
 const { audit } = require("remuda/verify");
 const { RemudaProvider } = require("remuda/yjs");
+const { editDocument } = require("remuda/yjs/keeper");
 
 async function main() {
   const { REMUDA_URL: node, REMUDA_OPERATOR_TOKEN: token, STATE: state } = process.env;
@@ -23,12 +24,13 @@ async function main() {
   const writer = new RemudaProvider(connect(url), "notes", new Y.Doc());
   writer.doc.getText().insert(0, "Hello");
   await writer.whenDurable();
+  await editDocument(stream, "notes", (doc) => doc.getMap("meta").set("title", new Y.Text("Notes")));
   const reader = new RemudaProvider(connect(url), "notes", new Y.Doc());
   await reader.whenSynced;
   const { verdict } = await audit(readFileSync(process.argv[2]));
   await stream.removeMember("alice");
   const refusal = await connect(url).catch(({ code }) => code);
-  console.log(reader.doc.getText().toString(), verdict, refusal);
+  console.log(reader.doc.getMap("meta").toJSON().title, reader.doc.getText().toString(), verdict, refusal);
   process.exit();
 }
 
