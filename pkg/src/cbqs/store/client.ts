@@ -63,6 +63,7 @@ type Reads =
   | "subscribe"
   | "unsubscribe"
   | "judgeLanes"
+  | "outline"
   | "keepEvidence";
 type Snapshots = `${"get" | "put" | "open" | "seal"}Snapshot`;
 
