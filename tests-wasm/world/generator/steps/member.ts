@@ -47,6 +47,13 @@ async function rawClient({ site }: Stage, { tab, device }: Visit): Promise<Remud
   });
 }
 
+/** `send` fails without a session. */
+async function connected(client: Remuda): Promise<Remuda> {
+  while (client.status.connection !== "open")
+    await new Promise((resolve) => client.addEventListener("status", resolve, { once: true }));
+  return client;
+}
+
 /** Signs with the key and the certificate of a device's latest answer, whatever its rights are now. */
 async function signerOf({ site }: Stage, { tab, device }: Visit) {
   const [answer, { privateKey }] = [site.answers.get(`${device}/acme`), await tab.imports.remuda.holderKey()];
@@ -82,8 +89,11 @@ const smuggling =
       if (!(await OWNER_STEPS.changeRole.run(stage, "acme", "server1", signer.user, "viewer"))) return;
     }
     await misuse(async (_, visit, lane) => {
-      const item = Object.assign(model.add(name === "chat" ? "message" : "edit", signer), { isUnauthorized: true });
-      await publish(await rawClient(stage, visit), visit, lane, item, sign);
+      const item = Object.assign(model.add(name === "chat" ? "message" : "edit", signer), {
+        isUnauthorized: true,
+        isForfeit: true,
+      });
+      await publish(await connected(await rawClient(stage, visit)), visit, lane, item, sign);
     })(stage, "m", name);
   };
 
@@ -136,14 +146,17 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
   orphan: {
     args: [MEMBERS],
     streamClass: "fast",
-    run: misuse((_, { client }, lane) =>
-      client.send({ lane, payload: encode(UPDATE, [], Uint8Array.of(1, 1, 7, 5, 0x84, 7, 4, 1, 97, 0)) }),
+    run: misuse(async (_, { client }, lane) =>
+      (await connected(client)).send({
+        lane,
+        payload: encode(UPDATE, [], Uint8Array.of(1, 1, 7, 5, 0x84, 7, 4, 1, 97, 0)),
+      }),
     ),
   },
   smuggle: {
     args: [ROLES, LANES],
     run: smuggling((client, visit, lane, item, sign) => {
-      const messageId = Buffer.from(item.text).toString("hex").padStart(64, "0");
+      const messageId = item.text.replace(/\D/g, "").padStart(64, "0");
       const content = item.kind === "edit" ? editOf(visit, item) : Buffer.from(JSON.stringify(item.text));
       return client.send({ lane, messageId, payload: sign(lane, messageId, 0, content) });
     }),
