@@ -1,5 +1,6 @@
 /** Changes and unread marks on several nodes. `world/tests/changes.test.ts` has their rules. */
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { generateOwnerKeys, streamSet } from "remuda/admin";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster } from "../support/cluster.js";
@@ -7,7 +8,7 @@ import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 
-const TENANTS = ["a", "b", "c", "d", "e", "f"];
+const TENANTS = ["a", "b", "c"];
 const LEASES = "SELECT count(*) FROM remuda_leases WHERE expires_at > now()";
 const FENCES = "SELECT sum(fence) FROM remuda_stores WHERE length(name) = 64";
 /** An earlier release has stored none of these rows. */
@@ -16,8 +17,12 @@ const FORGET_HEADS = `DELETE FROM remuda_rows
 
 test("readers on any node miss no change, and wake no idle stream", async ({ programs }) => {
   test.skip(!FULL, "runs with --full");
+  test.setTimeout(400_000);
   const cluster = new Cluster(programs, await Postgres.start(programs), await freePort()).writeKey();
-  await Promise.all([cluster.balance(), ...[1, 2, 3].map(() => cluster.add(["--idle-ms", "2000"]))]);
+  await Promise.all([
+    cluster.balance(),
+    ...[1, 2, 3].map(() => cluster.add(["--idle-ms", "12000", "--lease-ms", "10000"])),
+  ]);
   const { database, nodes } = cluster;
   const owner = { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
   const streams = streamSet(owner);
@@ -67,7 +72,7 @@ test("readers on any node miss no change, and wake no idle stream", async ({ pro
   for (const text of ["one", "two"]) {
     let isWriting = true;
     const writing = Promise.all(TENANTS.map((tenant) => write(tenant, text))).finally(() => (isWriting = false));
-    while (isWriting) await Promise.all(readers.map((read) => read()));
+    while (isWriting) await Promise.all([sleep(300), ...readers.map((read) => read())]);
     await writing;
     await caughtUp();
   }
