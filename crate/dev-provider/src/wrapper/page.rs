@@ -10,16 +10,12 @@ use crate::site::Site;
 
 /// Tells the lie in the page, or leaves the page's records to the session.
 pub(super) fn bend(site: &Site, holder: &Bytes32, query: &RangeQuery, page: &mut RangePage) -> Result<()> {
-    let has_position = !matches!(query.start, RangeStart::First | RangeStart::Last(_));
-    let is_fast = site.exchange.env.stream().delivery_class == DeliveryClass::Fast;
-    if query.until.is_some() || page.end == RangeEnd::Diverged {
+    if query.until.is_some() || query.start == RangeStart::Last(0) || page.end == RangeEnd::Diverged {
         return Ok(());
     }
-    // Without a position, the session of a fast stream would start after these records.
-    if is_fast && !has_position {
-        if query.start != RangeStart::Last(0) {
-            page.entries = List::new(bend_batches(site, holder, query, page.entries.to_vec())?)?;
-        }
+    // The session of a fast stream may start after these records.
+    if site.exchange.env.stream().delivery_class == DeliveryClass::Fast {
+        page.entries = List::new(bend_batches(site, holder, query, page.entries.to_vec())?)?;
     } else if !matches!(query.start, RangeStart::Last(_)) {
         (page.entries, page.backlog, page.end) = (List::new(Vec::new())?, 0, RangeEnd::Done);
     }

@@ -104,7 +104,8 @@ fn of_a_liar_says_what_the_client_said() {
                 world.write_some(12).await;
                 world.run_for(200).await;
             }
-            assert!(world.failures(client).iter().any(|code| code == lie.verdict()));
+            let failures = world.failures(client);
+            assert!(failures.iter().any(|code| code == lie.verdict()), "{lie:?}: {failures:?}");
             let report = judge(&stop(world, client));
             assert_eq!(report.verdict, AuditVerdict::Violations);
             let codes: Vec<_> = report.findings.iter().map(|finding| finding.refusal.code()).collect();
