@@ -3,7 +3,7 @@ import type { StoreClient } from "../cbqs/store/client.js";
 import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isDamage } from "../common/failure.js";
-import { later } from "../common/place.js";
+import { later, recordsBetween } from "../common/place.js";
 import { unpack } from "../documents/content.js";
 import { follows } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
@@ -19,6 +19,8 @@ import { applyAll, hasOrphans } from "./updates.js";
 
 /** An update that builds on a missing one waits this long for its author, and then as long for any other member. */
 const ORPHAN_MS = 2_500;
+/** The end of a replay is stored if it lies this many records after the stored one. */
+const STORED_AFTER_RECORDS = 4;
 
 export interface HistoryClient {
   readonly archive: Pick<StoreClient, "history" | "openSnapshot" | "getSnapshot" | "putSnapshot">;
@@ -238,6 +240,10 @@ export class History {
     if (!batches.every((batch, index) => follows(batch, batches[index - 1]?.end ?? end))) return;
     const unreadable = this.#take(batches, true);
     if (unreadable) throw unreadable;
+    // Batches without a record of the lane write no row, so the next start would download them again.
+    if (recordsBetween(replica.storedPlace, replica.place) < STORED_AFTER_RECORDS) return;
+    replica.storeEnd();
+    this.document.showVerified([]);
   }
 
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */

@@ -120,6 +120,8 @@ export class Hub {
     follower.documents.add(document);
     this.#retry(document);
     follower.wake();
+    // The first documents may have replayed a stretch before the client had many.
+    if (this.#lanes.size > MANY_DOCUMENTS) this.#upkeep?.wake();
   }
 
   wake(): void {

@@ -24,7 +24,7 @@ export class Upkeep {
     this.#deadline = new Alarm(signal, this.#run);
   }
 
-  /** The stream has grown. */
+  /** The stream has grown, or a document has opened. */
   wake(): void {
     this.#quiet.postpone(QUIET_MS);
     this.#deadline.within(LATEST_MS);
