@@ -44,8 +44,11 @@ test("the open page shows first and the others follow with progress, after at mo
   release();
   await expect(page.getByTestId("loading")).toBeHidden();
   await page.getByTestId("find").click();
-  await page.getByTestId("finder-input").fill("21");
-  await expect(page.getByTestId("found")).toContainText("Text 21.");
+  // A page is indexed shortly after it arrives.
+  await expect(async () => {
+    await page.getByTestId("finder-input").fill("Text 21");
+    await expect(page.getByTestId("found")).toContainText("Text 21.", { timeout: 1_000 });
+  }).toPass();
   await context.close();
 
   const [, wasm] = sizes.find(([url]) => url.includes("remuda_client"));
