@@ -41,7 +41,7 @@ export interface Device {
 }
 
 export interface StoredMember extends Member {
-  /** By member key, unless there is nothing to record. Release 0.5.0 had no such field, and enrolled every device. */
+  /** By member key, unless there is nothing to record. Release 0.4.0 had no such field, and enrolled every device. */
   devices?: Record<string, Device>;
 }
 
