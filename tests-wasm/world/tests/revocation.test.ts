@@ -127,7 +127,7 @@ test("a lost device gets no new key, and the user's other devices go on", async 
   expect([await openedBy(team, lost, sleep), await openedBy(team, enrolled, sleep)]).toEqual([[], [0n, 1n]]);
 });
 
-test("the devices of release 0.5.0 get envelopes until the endpoint serves their user", async (world) => {
+test("the devices of release 0.4.0 get envelopes until the endpoint serves their user", async (world) => {
   const team = await startTeam(world, { class: "standard", encrypted: true });
   const [lost, phone, bot] = [await newDevice(team), await newDevice(team), await newDevice(team)];
   const state = JSON.parse(team.owner.state.rows.get(team.admin.streamId));
