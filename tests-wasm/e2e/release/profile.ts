@@ -29,7 +29,8 @@ async function inject<T>(page: Page, pages: string, script: (argument: T) => voi
   const source = `(${script})(${JSON.stringify(argument)});`;
   await page.addInitScript(source);
   const copy = test.info().outputPath("pages");
-  if (pages !== copy) cpSync(pages, copy, { recursive: true });
+  // A server would prefer the compressed files, which lack the script.
+  if (pages !== copy) cpSync(pages, copy, { recursive: true, filter: (path) => !/\.(br|gz)$/.test(path) });
   for (const name of readdirSync(join(copy, "assets")).filter((name) => /worker.*\.js$/.test(name))) {
     const file = join(copy, "assets", name);
     writeFileSync(file, source + readFileSync(file, "utf8"));
