@@ -11,7 +11,7 @@ import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
 import { MANY_DOCUMENTS } from "./outline.js";
 import { Prover } from "./prover.js";
-import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT } from "./scheduling.js";
+import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT, sharedController } from "./scheduling.js";
 import { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
@@ -182,7 +182,7 @@ export class Hub {
 
   #reconnect(isConnected: boolean, ended: RemudaError | null): void {
     this.#connection?.abort();
-    this.#connection = isConnected ? new AbortController() : null;
+    this.#connection = isConnected ? sharedController() : null;
     this.#followers = [];
     this.prover = this.#connection && new Prover(this, this.#connection.signal);
     this.#upkeep = this.#connection && new Upkeep(this, this.#connection.signal);

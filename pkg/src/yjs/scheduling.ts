@@ -1,3 +1,10 @@
+/** A controller whose signal any number of tasks may share. Node otherwise warns of a leak at the eleventh listener. */
+export function sharedController(): AbortController {
+  const controller = new AbortController();
+  globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, controller.signal);
+  return controller;
+}
+
 /** Runs a task once, at the earliest time that was asked for. */
 export class Alarm {
   #timer: ReturnType<typeof setTimeout> | undefined;
