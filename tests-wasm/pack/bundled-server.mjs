@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -52,7 +52,13 @@ export async function bundledServer(folder, tool, auditFile) {
     });
     // pg is optional, so a server without it must still build.
     renameSync(pg, hidden);
-    await checkBundles("state").finally(() => renameSync(hidden, pg));
+    // A package without exports keeps the bundlers from finding the checkout's pg further up.
+    mkdirSync(pg);
+    writeFileSync(join(pg, "package.json"), '{ "name": "pg", "exports": {} }');
+    await checkBundles("state").finally(() => {
+      rmSync(pg, { recursive: true });
+      renameSync(hidden, pg);
+    });
     await assert.rejects(check("esbuild.cjs", "postgres://app@127.0.0.1/app"), /admin\/state.*postgresStore/);
   } finally {
     await shell.close();
