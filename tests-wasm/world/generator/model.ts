@@ -74,8 +74,6 @@ export interface Violation {
   /** `CHECK/SYMPTOM`. */
   symptom: string;
   detail: string;
-  /** The steps that had happened by then. */
-  after: string[];
 }
 
 export class Model {
@@ -84,7 +82,6 @@ export class Model {
   readonly violations = new Map<string, Violation>();
   /** The kinds of the steps so far. */
   readonly happened = new Set<string>();
-  readonly steps: string[] = [];
   /** The machines that a lie has reached. `owner` stands for the servers and the command line. */
   readonly deceived = new Set<string>();
   /** The machines that were shown a second history as their own. */
@@ -122,7 +119,7 @@ export class Model {
 
   /** Keeps the first violation of each symptom. */
   report(symptom: string, detail: string): void {
-    if (!this.violations.has(symptom)) this.violations.set(symptom, { symptom, detail, after: [...this.steps] });
+    if (!this.violations.has(symptom)) this.violations.set(symptom, { symptom, detail });
   }
 }
 

@@ -53,7 +53,6 @@ export async function play(history: History, coverage = new Coverage(), until?: 
       if (started) {
         const entry = { kind };
         model.happened.add(kind);
-        model.steps.push(step);
         coverage.countStep(
           kind,
           Array.from(running, (it) => it.kind),

@@ -1,7 +1,13 @@
 /** The shrunk histories of faults that are fixed. */
-import type { Failure } from "./known-failures.js";
+import type { History } from "./history.js";
 
-export const REGRESSIONS: Failure[] = [
+interface Regression extends History {
+  title: string;
+  /** The violation that the history showed before the fix. */
+  symptom: string;
+}
+
+export const REGRESSIONS: Regression[] = [
   {
     title: "an editor repeats another member's message under a new date",
     symptom: "access/wrong-date",

@@ -5,7 +5,6 @@
 import { afterAll, expect, test } from "vitest";
 import { Coverage } from "../generator/coverage.js";
 import { generate, type History, shrink } from "../generator/history.js";
-import { isKnown, KNOWN_FAILURES } from "../generator/known-failures.js";
 import { play } from "../generator/play.js";
 import { REGRESSIONS } from "../generator/regressions.js";
 
@@ -20,10 +19,10 @@ const shrunk = new Set<string>();
 const violationOf = async (history: History, symptom: string) =>
   (await play(history, undefined, symptom)).find((it) => it.symptom === symptom);
 
-/** Describes each violation that no known failure explains. */
+/** Describes each violation of a seed. */
 async function failuresOf(seed: number): Promise<string[]> {
   const [history, failures] = [generate(seed), []];
-  for (const { symptom, detail } of (await play(history, coverage)).filter((it) => !isKnown(it))) {
+  for (const { symptom, detail } of await play(history, coverage)) {
     failures.push(`seed ${seed}: ${symptom}: ${detail}`);
     if (shrunk.has(symptom) || failures.length > 1) continue;
     shrunk.add(symptom);
@@ -33,17 +32,8 @@ async function failuresOf(seed: number): Promise<string[]> {
   return failures;
 }
 
-for (const { title, symptom, ...history } of KNOWN_FAILURES)
-  test(`known failure: ${title}`, async () => {
-    const violation = await violationOf(history, symptom);
-    expect(violation, "It has passed. If it is fixed, move it to regressions.ts.").toBeDefined();
-    expect(isKnown(violation), "Its patterns must cover its own steps.").toBe(true);
-  });
-
-for (const { title, symptom, ...history } of REGRESSIONS)
-  test(`regression: ${title}`, async () => {
-    expect((await play(history)).filter((it) => it.symptom === symptom || !isKnown(it))).toEqual([]);
-  });
+for (const { title, ...history } of REGRESSIONS)
+  test(`regression: ${title}`, async () => expect(await play(history)).toEqual([]));
 
 test("shrinking keeps only the steps and features that a failure needs", async () => {
   const steps = ["open a1 +1", "send a1 +2", "cut a +4", "send b1 +8", "close a1 +16"];
