@@ -4,6 +4,9 @@ import { RemudaError } from "../common/error.js";
 import type { Peer, Presence } from "../presence/presence.js";
 import type { Entry, SharedAwareness } from "./awareness.js";
 
+/** Ids from here on stand for a holder key. No Yjs client has one. */
+const SUBSTITUTES = 2 ** 52;
+
 export class Relay {
   #room: Presence<Entry> | null = null;
   /** The latest attempt to join. Leaving voids it. */
@@ -69,7 +72,7 @@ export class Relay {
 
   /** Shows every peer again, after the awareness has forgotten them. */
   refresh(): void {
-    for (const { state } of this.#speakers.values()) this.awareness.replace(state);
+    for (const [client, { state }] of this.#speakers) this.awareness.replace({ ...state, client });
   }
 
   leave(): void {
@@ -82,27 +85,40 @@ export class Relay {
   }
 
   readonly #show = (): void => {
-    const claims = new Map<number, Peer<Entry>[]>();
-    for (const peer of this.#room?.peers ?? []) {
-      const { client, clock } = peer.state;
-      if (peer.author === null || client === this.awareness.client || ![client, clock].every(isCount)) continue;
-      const holderKey = this.#speakers.get(client)?.holderKey ?? peer.holderKey;
-      if (holderKey === peer.holderKey) claims.set(client, [...(claims.get(client) ?? []), peer]);
-    }
+    const claims = this.#claims();
     for (const client of this.#speakers.keys()) if (!claims.has(client)) this.#remove(client);
     let hasNewcomer = false;
     for (const [client, peers] of claims) {
-      // One document may have two providers for a moment. Two members who claim one client are both ignored.
+      // One document may have two providers for a moment.
       const peer = peers.reduce((newest, other) => (other.state.clock > newest.state.clock ? other : newest));
       const known = this.#speakers.get(client);
-      if (peer === known || peers.some(({ holderKey }) => holderKey !== peer.holderKey)) continue;
+      if (peer === known) continue;
       this.#speakers.set(client, peer);
       hasNewcomer ||= !known;
-      if (known) this.awareness.hear(peer.state);
-      else this.awareness.replace(peer.state);
+      this.awareness[known ? "hear" : "replace"]({ ...peer.state, client });
     }
     this.onChange(hasNewcomer);
   };
+
+  /** The peers to show, by Yjs client. Nobody can hide a member by claiming that member's client. */
+  #claims(): Map<number, Peer<Entry>[]> {
+    const claims = new Map<number, Peer<Entry>[]>();
+    const peers = (this.#room?.peers ?? []).filter(
+      ({ author, state: { client, clock } }) =>
+        author !== null && client !== this.awareness.client && [client, clock].every(isCount),
+    );
+    for (const peer of peers) {
+      const { client } = peer.state;
+      const holderKey = this.#speakers.get(client)?.holderKey ?? peer.holderKey;
+      if (holderKey === peer.holderKey) claims.set(client, [...(claims.get(client) ?? []), peer]);
+    }
+    for (const [client, claimants] of claims)
+      if (claimants.some(({ holderKey }) => holderKey !== claimants[0]?.holderKey)) claims.delete(client);
+    const shown = new Set([...claims.values()].map(([peer]) => peer?.holderKey));
+    for (const peer of peers)
+      if (!shown.has(peer.holderKey)) claims.set(SUBSTITUTES + Number.parseInt(peer.holderKey.slice(-13), 16), [peer]);
+    return claims;
+  }
 
   #remove(client: number): void {
     const deferred = this.#deferred.get(client);
@@ -114,5 +130,5 @@ export class Relay {
 }
 
 function isCount(value: number): boolean {
-  return Number.isSafeInteger(value) && value >= 0;
+  return Number.isInteger(value) && value >= 0 && value < SUBSTITUTES;
 }

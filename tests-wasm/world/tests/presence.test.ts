@@ -149,6 +149,23 @@ test("awareness travels on the open connection, shows viewers and stores nothing
   await shows(world, alice, "alice again", "viewer");
 });
 
+test("a viewer who claims an editor's Yjs id does not hide that editor from a newcomer", async (world) => {
+  const team = await startTeam(world);
+  team.rights.victor = { role: "viewer" };
+  const [[alice], victor] = [await edit(team, "alice"), await team.join("victor")];
+  const { awareness: lane } = await team.node.imports.yjs.lanesOf(victor, "page");
+  const state = { client: alice.doc.clientID, clock: 1e6, state: { name: "victor" } };
+  const forged = team.node.imports.presence.presence(victor, { lane, state });
+  await world.sleep(2_000);
+  const [bob] = await edit(team, "bob");
+  await shows(world, bob, "alice", "bob", "victor");
+  alice.awareness.setLocalState({ name: "alice again" });
+  await shows(world, bob, "alice again", "bob", "victor");
+  await forged.leave();
+  await shows(world, bob, "alice again", "bob");
+  expect(bob.awareness.getStates().get(alice.doc.clientID)).toEqual({ name: "alice again" });
+});
+
 test("a member without the relay, or with a state too large for it, still meets the others", async (world) => {
   const team = await startTeam(world);
   const network = intercept(team);
