@@ -42,7 +42,7 @@ export async function requestAccess(
     sent = typeof token === "function" ? await abortable({ signal }, token) : token;
     const headers = { "content-type": "application/json", ...bearer(sent) };
     onToken?.(sent);
-    const init = { method: "POST", headers, body: JSON.stringify(keys), credentials, signal };
+    const init = { method: "POST", headers, body: JSON.stringify({ ...keys, envelopes: false }), credentials, signal };
     // A page that follows a redirect to another site sees only a network error.
     response = await fetch(url.href, { ...init, redirect: "manual" });
     if (isRedirect(response)) {

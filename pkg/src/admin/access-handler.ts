@@ -79,6 +79,8 @@ export function jsonEndpoint(
       if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
       if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
       if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
+      if (code === "admin/too-many-devices")
+        return refusal(429, "too-many-devices", "You have too many new devices. Try again later.");
       onError(thrown);
       return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
     });
@@ -121,7 +123,12 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     const { details, meaning } = RemudaError.from(thrown);
     return refusal(400, "invalid-key", details ?? meaning);
   }
-  const answer = await admin.access({ ...admission, ...keys, signal: request.signal });
+  const answer = await admin.access({
+    ...admission,
+    ...keys,
+    envelopes: body?.envelopes !== false,
+    signal: request.signal,
+  });
   served.set(answer.streamId, new WeakRef(admin));
   return [200, answer];
 }

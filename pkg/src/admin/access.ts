@@ -1,4 +1,4 @@
-/** Answers requests for access. A renewal takes no lock and writes nothing. */
+/** Answers requests for access. A renewal takes no lock and writes nothing, unless its device needs a key envelope. */
 import type { AccessAnswer } from "../access/types.js";
 import { MAX_LOOKUP } from "../authors/format.js";
 import type { Abortable } from "../common/abort.js";
@@ -6,9 +6,11 @@ import { invalid } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import { settleDeletions } from "./deleted-documents.js";
 import { admitDevice, admittedDevice } from "./devices.js";
+import { Envelopes } from "./envelopes.js";
 import { adminError, nullFor } from "./error.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "./generation.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "./grants.js";
+import { HourlyLimit } from "./hourly-limit.js";
 import { publicKeyHex } from "./keys.js";
 import { checkUser, memberOf, requireAdmitted } from "./members.js";
 import type { Owner } from "./owner.js";
@@ -29,10 +31,15 @@ export interface Admission extends Permissions {
   history?: boolean;
 }
 
-/** The certificates that a client asks for, on a stream with `authors`. */
+/** The fields of a client's request besides its keys. */
 export interface AuthorLookup {
-  /** Pass on the `authorIds` of the client's request. */
+  /** Pass on the `authorIds` of the client's request. They name certificates, on a stream with `authors`. */
   authorIds?: readonly string[] | undefined;
+  /**
+   * Pass on the `envelopes` of the client's request. False means that it takes its keys from the answer.
+   * Otherwise its first request after a rotation also waits until the key stream has the new key for it.
+   */
+  envelopes?: boolean | undefined;
 }
 
 export type AccessRequest = Admission & GrantRequest & AuthorLookup & Abortable;
@@ -66,14 +73,21 @@ interface View {
   state: StreamState;
 }
 
+/** The new devices of one member that each server stores. Each one rewrites the entry that a removal must write too. */
+const STORED_DEVICES_PER_HOUR = 256;
+
 export class Access {
+  readonly envelopes: Envelopes;
+  readonly #newDevices = new HourlyLimit(STORED_DEVICES_PER_HOUR);
   readonly #view = sharedRead(() => this.#readSettled());
 
   constructor(
     private readonly owner: Owner,
     private readonly file: StateFile,
     private readonly isEncrypted: boolean,
-  ) {}
+  ) {
+    this.envelopes = new Envelopes(owner);
+  }
 
   async answer(request: AccessRequest): Promise<AccessAnswer> {
     const { owner } = this;
@@ -106,6 +120,7 @@ export class Access {
       answer.authors = await certificates.answer(state.authors, caller, authorIds);
     }
     if (!keyStream || !memberKey) return answer;
+    if (request.envelopes !== false) await this.envelopes.send(registered, stream, memberKey);
     const device = history ? { firstKey: 0 } : admittedDevice(memberOf(registered, user), memberKey, history);
     const dataKeys = await owner.dataKeys(stream, BigInt(device?.firstKey ?? stream.encryptionGeneration));
     return {
@@ -120,19 +135,21 @@ export class Access {
   async #register(
     seen: StreamState,
     stream: StreamRecord,
-    { user, history = true, signal }: AccessRequest,
+    { user, history = true, envelopes, signal }: AccessRequest,
     memberKey: string | null,
   ): Promise<StreamState> {
     const known = seen.members.find((member) => member.user === user);
-    if (known && (!memberKey || admittedDevice(known, memberKey, history)) && seen.generation !== undefined)
-      return seen;
+    const isStored = known && seen.generation !== undefined;
+    if (isStored && (!memberKey || admittedDevice(known, memberKey, history))) return seen;
     if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
+    if (!this.#newDevices.take(user) && isStored) return seen;
     return this.file.change((state) => {
       signal?.throwIfAborted();
       check(state, stream, user);
       account(state, stream);
       const member = memberOf(state, user);
-      if (memberKey) admitDevice(state, member, memberKey, history ? null : Number(stream.encryptionGeneration));
+      const needs = { history, envelopes: envelopes !== false };
+      if (memberKey) admitDevice(state, member, memberKey, Number(stream.encryptionGeneration), needs);
       return state;
     });
   }

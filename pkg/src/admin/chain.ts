@@ -103,9 +103,11 @@ export class Chain {
   /** The stream at a finalized block, by default the latest. Null if it does not exist, or the block is pruned. */
   async find(streamId: string, block: ChainQuery["block"] = null): Promise<BrokerState | null> {
     const context = await this.context();
+    // With the token, a read does not count in the provider's limit for this address, which a member could use up.
+    const headers = this.#options.submit ? {} : bearer(this.#options.token);
     const bytes = await (this.readChain
       ? readBrokerState(this.readChain, { streamId, block })
-      : this.#fetch(`/cbqs/broker-state?stream=${streamId}${block ? `&block=${block.hash}` : ""}`));
+      : this.#fetch(`/cbqs/broker-state?stream=${streamId}${block ? `&block=${block.hash}` : ""}`, { headers }));
     const state: BrokerState | null = bytes?.length
       ? await this.platform.use((wasm) => wasm.decodeBrokerState(bytes, { context, streamId }))
       : null;

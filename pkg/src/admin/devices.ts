@@ -1,7 +1,7 @@
 /**
  * Which data keys a member's device gets. These functions change the state that they are given, and store nothing.
  *
- * A device of the access endpoint gets each key in an answer, so only after `authorize` has admitted it again.
+ * A device of the access endpoint gets each key only after `authorize` has admitted it again.
  * A member key is public and two users of a browser share one, so every entry belongs to one member.
  */
 import type { Device, StoredMember, StreamState } from "./state.js";
@@ -25,22 +25,38 @@ export function admittedDevice(member: StoredMember | undefined, memberKey: stri
   return history || device?.firstKey !== undefined ? device : null;
 }
 
-/** `firstKey` is the active key generation, unless the device gets the history. */
+/** Stores a device that the endpoint admits while `generation` is the active key generation. */
 export function admitDevice(
   state: StreamState,
   member: StoredMember,
   memberKey: string,
-  firstKey: number | null,
+  generation: number,
+  { history, envelopes }: { history: boolean; envelopes: boolean },
 ): void {
   const isKnown = member.memberKeys.includes(memberKey);
-  // The endpoint serves this member, so the devices that an earlier release has stored need no envelopes.
-  member.devices ??= {};
-  if (firstKey === null) {
-    addDevice(member, memberKey, {});
-    return;
-  }
-  const stored = isKnown ? (member.devices[memberKey]?.firstKey ?? state.firstKeys?.[memberKey]) : firstKey;
-  addDevice(member, memberKey, stored === undefined ? { firstKey, hasEarlierKeys: true } : { firstKey: stored });
+  const served: Device = generation > 0 ? { lastEnvelope: generation } : {};
+  // The endpoint serves this member, so the devices that an earlier release has stored must be admitted again too.
+  member.devices ??= Object.fromEntries(member.memberKeys.map((key) => [key, served]));
+  const firstKey = isKnown ? (member.devices[memberKey]?.firstKey ?? state.firstKeys?.[memberKey]) : generation;
+  addDevice(member, memberKey, {
+    ...(!isKnown && envelopes && served),
+    ...(!history && (firstKey === undefined ? { firstKey: generation, hasEarlierKeys: true } : { firstKey })),
+  });
+}
+
+/** Whether a rotation has left out this stored device. */
+export function lacksEnvelope({ members }: StreamState, memberKey: string, generation: number): boolean {
+  return members.some(({ memberKeys, devices }) => {
+    if (!devices || !memberKeys.includes(memberKey)) return false;
+    const { isEnrolled, lastEnvelope = 0 } = devices[memberKey] ?? {};
+    return !isEnrolled && lastEnvelope < generation;
+  });
+}
+
+export function noteEnvelope({ members }: StreamState, memberKey: string, generation: number): void {
+  for (const member of members)
+    if (member.devices && member.memberKeys.includes(memberKey))
+      addDevice(member, memberKey, { lastEnvelope: generation });
 }
 
 function addDevice(member: StoredMember, memberKey: string, fields: Device): void {

@@ -60,6 +60,10 @@ const CODES = {
     "surface",
     "The provider cannot read the stream's files. Restore them from a backup, or delete the stream.",
   ],
+  "admin/too-many-devices": [
+    "retry",
+    "This user has added too many devices within an hour. Reuse a client or its stored keys, or give each bot its own user.",
+  ],
   "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
   "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],
 } as const;

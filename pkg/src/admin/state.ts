@@ -34,6 +34,8 @@ export interface Member {
 export interface Device {
   /** The owner has passed it to `addMember`, so each rotation encrypts the new key to it on the key stream. */
   isEnrolled?: true;
+  /** The last key generation that it has an envelope for, or was first admitted in. Absent means zero. */
+  lastEnvelope?: number;
   /** The first key generation that the endpoint gives it, if it gets no history. */
   firstKey?: number;
   /** It may have keys from before `firstKey`, which only the key stream gives. */

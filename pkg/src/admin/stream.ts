@@ -71,14 +71,19 @@ export class StreamAdmin {
     return abortable(options, async () => (await this.selected()).owner.read());
   }
 
-  /** Signs a grant, without regard to the member list. */
+  /** Signs a grant, without regard to the member list. A device that `access` has stored also gets the active data key on the key stream. */
   issueGrant(request: GrantRequest & Abortable): Promise<Uint8Array> {
     return abortable(request, async () => {
-      const { owner } = await this.latest();
+      const latest = await this.latest();
+      const { owner } = latest;
       const state = await owner.state.load();
       requireInCharge(state);
       if (state.migration) throw adminError("admin/migrating");
-      return owner.grant((await owner.read()).stream, request);
+      const { stream } = await owner.read();
+      const grant = await owner.grant(stream, request);
+      if (request.memberKey)
+        await latest.#access.envelopes.send(state, stream, publicKeyHex(request.memberKey, "memberKey"));
+      return grant;
     });
   }
 

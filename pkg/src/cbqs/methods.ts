@@ -15,6 +15,10 @@ import { snapshotMethods } from "./store/methods.js";
 import type { Judgement, LaneCoverage } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
+const KEY_POLL_MS = 50;
+
+const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
 export function streamMethods(service: StreamService) {
   const { client, context, subscriptions, appends, dataKeys, names } = service;
   /** Has the page store the evidence of a failed call. */
@@ -55,7 +59,11 @@ export function streamMethods(service: StreamService) {
       },
       async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
         await dataKeys.received;
-        const items = await client.read(key, after, maxBytes, maxItems);
+        let items = await client.read(key, after, maxBytes, maxItems);
+        while (performance.now() < service.keyDueMs && items.some((item) => item.sealed === "encryption/no-key")) {
+          await wait(KEY_POLL_MS);
+          items = await client.read(key, after, maxBytes, maxItems);
+        }
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};
         if (lastItem < after)
@@ -68,7 +76,7 @@ export function streamMethods(service: StreamService) {
         // The key works in this tab even where it cannot be wrapped for the others.
         await dataKeys.share(dataKey).catch((thrown: unknown) => context.report(thrown));
       },
-      wait: (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms)),
+      wait,
     },
     once: {
       append: (record: AppendRecord, isRetry: boolean): Promise<Enqueued> =>

@@ -22,6 +22,8 @@ import type { AppendRecord, Status } from "./types.js";
 
 /** How often a leader retries its fence while the database is full. */
 const FULL_RETRY_MS = 2_000;
+/** How long after a renewal the key stream may still bring the new data key. */
+const KEY_LAG_MS = 5_000;
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
@@ -33,6 +35,7 @@ export function streamService(environment: Environment): OpenService {
       key ? environment.sign(key, digest) : context.callPage("sign", digest);
     const renewGrant = async (): Promise<Uint8Array> => {
       const grant = await askOwner(client, context);
+      if (service && keyStream) service.keyDueMs = performance.now() + KEY_LAG_MS;
       service?.announceGrant(grant);
       return grant;
     };
@@ -71,6 +74,8 @@ export class StreamService implements Service {
   readonly appends: OwnAppends;
   readonly dataKeys: SharedKeys;
   readonly storeAccess: Omit<StoreAccess, "grant">;
+  /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
+  keyDueMs = 0;
   readonly #environment: Environment;
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();

@@ -127,6 +127,62 @@ test("a lost device gets no new key, and the user's other devices go on", async 
   expect([await openedBy(team, lost, sleep), await openedBy(team, enrolled, sleep)]).toEqual([[], [0n, 1n]]);
 });
 
+for (const [kind, renewal] of [
+  ["fast", "access"],
+  ["standard", "access"],
+  ["standard", "issueGrant"],
+] as const) {
+  test(`a ${kind} client that reads only the key stream gets each key once ${renewal} admits it again`, async (world) => {
+    const team = await startTeam(world, { class: kind, encrypted: true });
+    const [device, lost] = [await newDevice(team), await newDevice(team)];
+    const keys = { holderKey: device.holder.publicKey, memberKey: device.member.publicKey };
+    const granted = async (name: "grant" | "keyGrant") => Buffer.from((await ask(team, "alice", device))[name], "hex");
+    await ask(team, "alice", lost);
+    const client = await team.node.imports.remuda.connect({
+      ...(await ask(team, "alice", device)),
+      grant: await granted("grant"),
+      renewGrant: () => (renewal === "access" ? granted("grant") : team.admin.issueGrant({ user: "alice", ...keys })),
+      signer: device.holder.privateKey,
+      allowLoopback: true,
+      laneNames: true,
+      dataKeys: undefined,
+      keyStream: { memberKey: device.member, grant: await granted("keyGrant"), renewGrant: () => granted("keyGrant") },
+    });
+    const [{ texts }, bob] = [follow(client), await team.join("bob")];
+    await team.admin.removeMember("mallory");
+    await put(bob, "one");
+    await world.eventually(() => expect(texts).toEqual(["one"]));
+    await team.admin.revokeGrants();
+    await put(bob, "two");
+    await world.eventually(() => expect(texts).toEqual(["one", "two"]));
+    await put(client, "three");
+    await world.eventually(() => expect(texts).toEqual(["one", "two", "three"]));
+    const sleep = () => world.sleep(5_000);
+    expect([await openedBy(team, lost, sleep), await openedBy(team, device, sleep)]).toEqual([[], [1n, 2n]]);
+  });
+}
+
+test("devices that return together share key batches, and clients of connect(url) need none", async (world) => {
+  const team = await startTeam(world, { class: "standard", encrypted: true });
+  const devices = await Promise.all(Array.from({ length: 6 }, () => newDevice(team)));
+  const admitAll = () => Promise.all(devices.map((device) => ask(team, "alice", device)));
+  const [bob] = [await team.join("bob"), await admitAll()];
+  await team.admin.revokeGrants();
+  const { state } = team.owner;
+  const store = state.compareAndSet.bind(state);
+  let batches = 0;
+  state.compareAndSet = (key, expected, value) => {
+    batches += Number(value.includes("lastBatch"));
+    return store(key, expected, value);
+  };
+  await put(bob, "under the new key");
+  expect(batches).toBe(0);
+  await admitAll();
+  await admitAll();
+  expect([1, 2]).toContain(batches);
+  expect(await openedBy(team, devices[5], () => world.sleep(5_000))).toEqual([1n]);
+});
+
 test("the devices of release 0.4.0 get envelopes until the endpoint serves their user", async (world) => {
   const team = await startTeam(world, { class: "standard", encrypted: true });
   const [lost, phone, bot] = [await newDevice(team), await newDevice(team), await newDevice(team)];
