@@ -58,7 +58,7 @@ export class ScriptedStream {
   /** Commits a batch of one sequence. Null stands for a record without its key. */
   commit(payloads: (Uint8Array | null)[], isDelivered = true): void {
     const [brokerEpoch, after] = [this.epoch, this.#head?.place ?? null];
-    const previous = this.#head?.checkpoint ?? "0".repeat(64);
+    const previous = this.#head?.checkpoint ?? "";
     const sequence = this.#head?.brokerEpoch === brokerEpoch ? this.#head.sequence + 1n : 0n;
     const place = placeKey(brokerEpoch, sequence);
     this.#head = { place, brokerEpoch, sequence, checkpoint: place, receipt: new Uint8Array() };

@@ -26,6 +26,7 @@ use crate::batches::{self, CHECKPOINTS, CLEAN, FLOORS, TRANSITIONS};
 use crate::env::Env;
 use crate::epoch::{self, Head};
 use crate::lane_index::{self, Place};
+use crate::opened::Opened;
 use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
@@ -65,6 +66,7 @@ struct OpenBatch {
 #[derive(Debug)]
 pub struct Broker {
     pub(crate) env: Arc<Env>,
+    pub(crate) opened: Opened,
     open: tokio::sync::Mutex<OpenBatch>,
     /// Changed only by whoever holds `open`.
     provisional: Mutex<Provisional>,
@@ -81,14 +83,14 @@ impl Broker {
     ///
     /// # Errors
     /// When the store fails.
-    pub(crate) fn open(env: Arc<Env>, resumes: bool) -> anyhow::Result<Self> {
+    pub(crate) fn open(env: Arc<Env>, resumes: bool, opened: Opened) -> anyhow::Result<Self> {
         let head = watch::Sender::new(match (env.store.loss(), resumes) {
             (Some(_), _) => epoch::last(&env),
-            (None, true) => epoch::resume(&env),
-            (None, false) => epoch::begin(&env),
+            (None, true) => epoch::resume(&env, opened),
+            (None, false) => epoch::begin(&env, opened),
         }?);
         let (open, provisional, tails, changed, recent, unpublished) = Default::default();
-        Ok(Self { env, open, provisional, tails, changed, head, recent, unpublished })
+        Ok(Self { env, opened, open, provisional, tails, changed, head, recent, unpublished })
     }
 
     /// False while an append or a commit runs.
@@ -346,7 +348,7 @@ impl Broker {
             ordered_range_root: Bytes32::ZERO,
             previous_checkpoint: head.tail,
             durable_high_water: last_sequence,
-            committed_at_ms: self.env.now_ms(),
+            committed_at_ms: self.opened.commit_ms(self.env.now_ms()),
             signature: Signature::ZERO,
         };
         receipt.ordered_range_root = range_root(&receipt, &lanes);

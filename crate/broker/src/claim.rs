@@ -10,7 +10,6 @@ use crate::batches::RECORDS;
 use crate::broker::Broker;
 use crate::documents::versions::DELETED;
 use crate::exchange::Exchange;
-use crate::grant::MAX_CLOCK_SKEW_MS;
 use crate::lane_index::{Place, BATCHES};
 use crate::log::{Log, LANES};
 
@@ -48,7 +47,7 @@ pub fn sign(exchange: &Exchange, request: Bytes32, lanes: &[Bytes32]) -> Result<
         request,
         floor: heads.floor,
         head: heads.head,
-        as_of_ms: heads.now_ms.saturating_sub(MAX_CLOCK_SKEW_MS),
+        as_of_ms: exchange.broker.opened.as_of_ms(heads.now_ms),
         lanes: List::new(heads.lanes)?,
         signature: Signature::ZERO,
     };

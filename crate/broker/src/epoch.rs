@@ -10,6 +10,7 @@ use anyhow::Context;
 
 use crate::batches::{last_checkpoint, CLEAN, EPOCH, INDEXED_EPOCH, TRANSITIONS};
 use crate::env::Env;
+use crate::opened::Opened;
 use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::transition::{BrokerEpochTransition, FastLineage, TransitionKind};
 use remuda_wire::{Bytes32, ProviderEpoch, Signature, Signed};
@@ -53,12 +54,13 @@ pub(crate) fn last(env: &Env) -> anyhow::Result<Head> {
 ///
 /// # Errors
 /// When the store fails.
-pub(crate) fn resume(env: &Env) -> anyhow::Result<Head> {
+pub(crate) fn resume(env: &Env, opened: Opened) -> anyhow::Result<Head> {
     if CLEAN.get(&*env.store)?.is_none() {
-        return begin(env);
+        return begin(env, opened);
     }
     env.write(|transaction| {
         CLEAN.delete(transaction);
+        opened.store(transaction);
         Ok(())
     })?;
     last(env)
@@ -68,7 +70,7 @@ pub(crate) fn resume(env: &Env) -> anyhow::Result<Head> {
 ///
 /// # Errors
 /// When the store fails.
-pub(crate) fn begin(env: &Env) -> anyhow::Result<Head> {
+pub(crate) fn begin(env: &Env, opened: Opened) -> anyhow::Result<Head> {
     let (store, context, stream_id) = (&*env.store, env.chain.context(), env.stream_id());
     let last_run = EPOCH.get(store)?;
     let last = last_checkpoint(store)?;
@@ -95,6 +97,7 @@ pub(crate) fn begin(env: &Env) -> anyhow::Result<Head> {
         EPOCH.put(transaction, &epoch);
         INDEXED_EPOCH.put(transaction, &epoch);
         CLEAN.delete(transaction);
+        opened.store(transaction);
         TRANSITIONS.put(transaction, epoch, &transition);
         Ok(())
     })?;

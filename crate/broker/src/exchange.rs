@@ -19,6 +19,7 @@ use crate::groups::Groups;
 use crate::key_stream::KeyStream;
 use crate::lane_book::LaneBook;
 use crate::log::{Log, LogOf};
+use crate::opened::Opened;
 use crate::presence::Relay;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Sessions, Transport};
@@ -133,13 +134,14 @@ impl Exchange {
     fn assemble(env: Env, options: Options, closing: watch::Receiver<bool>, resumes: bool) -> anyhow::Result<Self> {
         let env = Arc::new(env);
         upgrade::run(&env)?;
-        let log = |of, stream_id| Log::open(of, stream_id, Arc::clone(&env)).map(Arc::new);
+        let opened = Opened::now(&env)?;
+        let log = |of, stream_id| Log::open(of, stream_id, Arc::clone(&env), opened).map(Arc::new);
         let main = log(LogOf::Main, env.stream_id())?;
         let groups = Arc::new(Groups::open(Arc::clone(&main))?);
         let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
         let key_log = key_stream_id.map(|id| log(LogOf::Key, id)).transpose()?;
         Ok(Self {
-            broker: Broker::open(Arc::clone(&env), resumes)?,
+            broker: Broker::open(Arc::clone(&env), resumes, opened)?,
             options,
             monitor: Monitor::default(),
             append_window: Mutex::default(),

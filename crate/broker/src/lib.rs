@@ -31,6 +31,7 @@ pub mod key_stream;
 pub mod lane_book;
 mod lane_index;
 pub mod log;
+mod opened;
 pub mod outbox;
 pub mod pipeline;
 pub mod presence;

@@ -22,6 +22,7 @@ use remuda_wire::{bound, object, Bytes, Bytes32, Canonical, ProviderEpoch, Signa
 
 use crate::env::Env;
 use crate::lane_index::Place;
+use crate::opened::Opened;
 use crate::quota::{Budget, Member};
 use crate::record::StoredRecord;
 use crate::table::{size, Raw, Table};
@@ -110,15 +111,16 @@ pub struct Log {
     /// The id of the stream.
     pub stream_id: Bytes32,
     pub(crate) env: Arc<Env>,
+    opened: Opened,
     pub(crate) tail: Tail,
     pub(crate) unpublished: Unpublished,
 }
 
 impl Log {
-    pub(crate) fn open(of: LogOf, stream_id: Bytes32, env: Arc<Env>) -> anyhow::Result<Self> {
+    pub(crate) fn open(of: LogOf, stream_id: Bytes32, env: Arc<Env>, opened: Opened) -> anyhow::Result<Self> {
         let state = STATE.get(&*env.store, of.number())?;
         let (floor, end) = state.map_or((0, 0), |state| (state.first_retained, state.next_sequence));
-        Ok(Self { of, stream_id, env, tail: Tail::new(floor, end), unpublished: Unpublished::default() })
+        Ok(Self { of, stream_id, env, opened, tail: Tail::new(floor, end), unpublished: Unpublished::default() })
     }
 
     pub(crate) fn state(&self, source: &dyn Read) -> anyhow::Result<LogState> {
@@ -183,7 +185,7 @@ impl Log {
             previous_global_receipt: state.tail,
             previous_lane_receipt: lane_tail
                 .unwrap_or_else(|| lane_receipt_genesis(context, &self.stream_id, &header.lane_id)),
-            committed_at_ms: self.env.now_ms(),
+            committed_at_ms: self.opened.commit_ms(self.env.now_ms()),
             signature: Signature::ZERO,
         };
         state.tail = receipt.digest();

@@ -20,6 +20,7 @@ mod range;
 mod read_ahead;
 mod recording;
 mod rights;
+mod rollback;
 mod snapshot_draft;
 mod stall;
 mod tail;

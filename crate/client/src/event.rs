@@ -266,4 +266,6 @@ pub struct FollowedBatch {
     pub receipt: CheckpointReceipt,
     /// Its records in the subscribed lanes.
     pub records: Vec<DeliveredRecord>,
+    /// In a replay, a `RangePage` for an audit file. It has the transitions before the batch and its lane proofs, but no record.
+    pub proof: Option<Vec<u8>>,
 }

@@ -49,6 +49,8 @@ pub struct KeyBook {
     pub(crate) expired_before_ms: Option<u64>,
     /// Whether the owner says that the provider serves the receipts before a floor and before a page.
     pub(crate) has_predecessors: bool,
+    /// The floors of a standard stream through this sequence may lack their receipts.
+    pub(crate) undated_floor: u64,
     /// The newest key generation that the owner has activated.
     pub(crate) activated_generation: u64,
     /// Oldest read first.
@@ -68,6 +70,7 @@ impl KeyBook {
             owner: None,
             expired_before_ms: None,
             has_predecessors: false,
+            undated_floor: 0,
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,

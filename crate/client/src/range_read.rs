@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 use crate::{CommandId, Failure};
 
 const FAILED: &str = "client/range-read";
+pub(crate) const ROLLED_BACK: &str = "client/position-rolled-back";
 
 /// Who waits for a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,7 +111,7 @@ impl Failure {
     /// The provider's history lacks records that this client has verified.
     pub fn rolled_back() -> Self {
         Self::new(
-            "client/position-rolled-back",
+            ROLLED_BACK,
             Remedy::Surface,
             "The provider has lost records that this client verified, for example by restoring a backup. The stored items stay. Ask the stream's owner to recover it, or call `remove()` and subscribe again.",
         )

@@ -11,6 +11,7 @@ use remuda_wire::codec::{ProviderEpoch, Text};
 use remuda_wire::context::SigningContext;
 use remuda_wire::error_frame::CbqsError;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
+use remuda_wire::range::RangeEntry;
 use remuda_wire::record::StandardRecordId;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::{bound, Bytes, Bytes32, Canonical, List};
@@ -29,6 +30,12 @@ pub struct Recording {
     pub items: u32,
     /// False when something was left out for want of room: what is there is judged all the same.
     pub is_complete: bool,
+}
+
+/// A `RangePage` that only carries `count` encoded entries.
+pub(crate) fn page_of(count: u32, entries: &[u8]) -> Vec<u8> {
+    // The version, a head and backlog of zero, no earlier records, and `Done`.
+    [&[1][..], &[0; 25], &[1], &count.to_be_bytes(), entries].concat()
 }
 
 /// A recording under way. It holds at most the bytes that it was given, and chain reads.
@@ -129,9 +136,7 @@ impl Recorder {
 
     /// A receipt that the next frames must link to. It is a page of its own, so an audit needs no chain read for it.
     pub(crate) fn predecessor(&mut self, receipt: HeldObject) {
-        // The version, a head and backlog of zero, no earlier records, `Done`, one entry, and that entry's tag.
-        let start = [&[1][..], &[0; 25], &[1, 0, 0, 0, 1, 6], &receipt.to_bytes()];
-        if let Ok(page) = Bytes::new(start.concat()) {
+        if let Ok(page) = Bytes::new(page_of(1, &RangeEntry::Predecessor(receipt).to_bytes())) {
             self.item(&AuditItem::Page(page));
         }
     }

@@ -191,6 +191,8 @@ pub struct Subscription {
     /// The signed floor that it is behind: it failed for that.
     pub(crate) floor: Option<JustifiedRefusal>,
     pub(crate) doubt: Option<Doubt>,
+    /// The failure of a position that the provider lacks, while its evidence is requested.
+    pub(crate) rollback: Option<Failure>,
     pub(crate) trail: Trail,
     /// The receipts that came with `floor`. `None` if they were not asked for.
     pub(crate) predecessors: Option<Vec<remuda_wire::audit::HeldObject>>,
@@ -242,6 +244,7 @@ impl Subscription {
             held: Vec::new(),
             floor: None,
             doubt: None,
+            rollback: None,
             trail: Trail::default(),
             predecessors: None,
             failure: None,
@@ -281,7 +284,7 @@ impl Subscription {
         self.verifier = Some(verifier);
         self.subscription_id = Some(subscription_id);
         self.state = SubscriptionState::Opening;
-        (self.floor, self.doubt) = (None, None);
+        (self.floor, self.doubt, self.rollback) = (None, None, None);
         self.request(stream.stream_id, subscription_id)
     }
 

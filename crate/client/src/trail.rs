@@ -9,15 +9,16 @@ use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::range::RangeEntry;
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{FastRecordId, StandardRecordId};
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
-use remuda_wire::{Bytes32, ProviderEpoch, Signed};
+use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signed};
 
 use crate::group::GroupUpdate;
-use crate::recorder::Recorder;
+use crate::recorder::{page_of, Recorder};
 use crate::Failure;
 
 /// A larger file is not kept. It travels with every status of its subscription.
@@ -123,6 +124,20 @@ impl Trail {
         let Some(receipt) = receipt else { return };
         self.note(&[receipt]);
         self.frames.clear();
+    }
+
+    /// The transitions and the checkpoint since the last accepted frame, as a `RangePage`.
+    pub(crate) fn proof(&self) -> Vec<u8> {
+        let (mut entries, mut count) = (Vec::new(), 0);
+        for frame in &self.frames {
+            entries.extend(match frame {
+                Frame::Checkpoint(it) => RangeEntry::Checkpoint(it.clone()).to_bytes(),
+                Frame::Transition(it) => RangeEntry::Transition(*it).to_bytes(),
+                _ => continue,
+            });
+            count += 1;
+        }
+        page_of(count, &entries)
     }
 
     /// Attaches an audit file to a failure of the last frame, if the frames are enough to show it.

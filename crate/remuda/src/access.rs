@@ -89,7 +89,8 @@ impl Access {
         source.add_data_keys(&answer)?;
         remuda.client().commands.send(expiry(&answer));
         if answer["facts"]["hasPredecessors"] == true {
-            remuda.client().commands.send(Command::RequirePredecessors);
+            let undated_floor = answer["facts"]["undatedFloor"].as_u64().unwrap_or(0);
+            remuda.client().commands.send(Command::RequirePredecessors(undated_floor));
         }
         Ok(remuda)
     }

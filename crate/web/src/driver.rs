@@ -157,7 +157,7 @@ pub enum Command {
     /// See [`Engine::note_receipts`].
     Receipts(PositionKey, Vec<HeldObject>),
     /// See [`Engine::require_predecessors`].
-    RequirePredecessors,
+    RequirePredecessors(u64),
     /// Report the grant and the keys that verify snapshots.
     Archive(CommandId, Option<FinalizedView>),
     /// The same for a write beside the session. It fails while the grant has run out.
@@ -439,7 +439,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
             Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
             Input::Command(Command::Receipts(key, receipts)) => engine.note_receipts(key, &receipts),
-            Input::Command(Command::RequirePredecessors) => engine.require_predecessors(),
+            Input::Command(Command::RequirePredecessors(undated)) => engine.require_predecessors(undated),
             Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
             Input::Command(Command::PermitWrite(id)) => engine.permit_write(id, now),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),

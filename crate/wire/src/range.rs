@@ -109,7 +109,7 @@ union! {
         Link(receipt: AppendReceipt) = 4,
         /// On a fast stream, it stands for batches without a record of the scope.
         Skip(claim: HeadClaim) = 5,
-        /// The receipt that the page's floor names, or the last receipt of one lane before the page.
+        /// The receipt that the page's floor names, the last one of a lane before the page, or the rival of a diverged position.
         Predecessor(receipt: HeldObject) = 6,
     }
 }

@@ -4,7 +4,6 @@ import { historyWithheld } from "../cbqs/store/replay.js";
 import type { Batch } from "../cbqs/store/types.js";
 import { isTable } from "../documents/author-table.js";
 import { pack } from "../documents/content.js";
-import { follows } from "../documents/coverage.js";
 import { decode, type Entry, encode, PART, PART_BYTES, split, UPDATE } from "../documents/message.js";
 import { markEntries, PROVEN, readMarks, UNPROVABLE, UNPROVEN } from "../documents/proof-mark.js";
 import type { LaneStore, Snapshot } from "./archive.js";
@@ -69,7 +68,7 @@ export async function ensureSnapshot(
   if (current) await target.publish(pack([...current.entries, ...marks]), current.end);
   else {
     const batch = await first();
-    const isStart = follows(batch, null);
+    const isStart = batch.previous === "";
     const archived = isStart ? [] : (await target.batches(index, "", batch.end.place)).batches;
     const own = { ...batch, records: batch.records.filter(({ lane }) => lane === target.lane) };
     const covered = [...recordsOf(target, [...archived, own]), ...markEntries(isStart ? PROVEN : UNPROVEN)];

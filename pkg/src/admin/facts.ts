@@ -64,8 +64,9 @@ export function retentionOf({ config }: StreamState, stream: { config: { retenti
 
 /** Only records from before this time can have expired. It is zero if none can have, and undefined if the state does not know. */
 export function expiredBeforeMs({ config, expiry }: StreamState): number | undefined {
-  if (config?.retentionMs === undefined || !expiry) return undefined;
-  const beforeMs = Math.max(expiry.removedBeforeMs, Date.now() - config.retentionMs);
+  const retentionMs = config?.retentionMs ?? expiry?.retentionMs;
+  if (retentionMs === undefined || !expiry) return undefined;
+  const beforeMs = Math.max(expiry.removedBeforeMs, Date.now() - retentionMs);
   return beforeMs < expiry.createdAtMs ? 0 : beforeMs;
 }
 
@@ -78,7 +79,8 @@ export function allowExpiry({ expiry }: StreamState, ageMs: number): void {
 export function storeConfig(state: StreamState, config: Record<string, number>): void {
   // The earlier retentions of a stream that this state did not see created are unknown.
   state.expiry ??= { createdAtMs: 0, removedBeforeMs: Date.now() };
-  if (state.config?.retentionMs !== config.retentionMs) allowExpiry(state, state.config?.retentionMs ?? 0);
+  const earlierMs = state.config?.retentionMs ?? state.expiry.retentionMs;
+  if (earlierMs !== config.retentionMs) allowExpiry(state, earlierMs ?? 0);
   state.config = config;
 }
 

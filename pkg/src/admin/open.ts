@@ -6,6 +6,7 @@ import { Chain } from "./chain.js";
 import type { ConfigChanges } from "./config.js";
 import { create, wasDeleted } from "./create.js";
 import { adminError } from "./error.js";
+import { pinExpiry } from "./expiry.js";
 import { requireKind } from "./facts.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkOwnerKeys } from "./keys.js";
@@ -158,6 +159,7 @@ function opening(
     needsOwnState: authors || code?.set !== undefined,
     guard: code?.set?.guard,
     async record(owner, stream) {
+      await pinExpiry(owner, stream);
       if (authors) await enableAuthors(owner.state, false);
       if ("streamId" in options) return;
       const [name, record] = [options.name.normalize(), await owner.directory.record(options.name)];

@@ -167,6 +167,7 @@ export class Owner {
       adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
       ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
       ...(state.expiry?.hasPredecessors && { hasPredecessors: true }),
+      ...(state.expiry?.undatedFloor && { undatedFloor: state.expiry.undatedFloor }),
     };
   }
 

@@ -1,5 +1,6 @@
 /** Reads every kept record of a lane of a fast stream, and has the lane reader judge the result. */
 import { authorError } from "../cbqs/author-error.js";
+import { checkpointItem } from "../cbqs/store/audit-items.js";
 import { historyWithheld, type Replayed } from "../cbqs/store/replay.js";
 import type { Batch, Checkpoint, LaneCoverage, PlaceKey, Point } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
@@ -86,8 +87,12 @@ export async function isProven({ client, lane }: LaneStore, evidence: Evidence):
     replayed,
   );
   const kinds = verdicts.map(({ kind }) => kind);
-  if (kinds.includes("forked") || kinds.includes("mixed"))
-    throw adminError("admin/copy-incomplete", `it shows two histories of lane ${lane}`);
+  if (kinds.includes("forked") || kinds.includes("mixed")) {
+    const error = adminError("admin/copy-incomplete", `it shows two histories of lane ${lane}`);
+    // If the replay alone leads to the goal, the snapshot is of the other history.
+    const foreign = kinds[1] === "proven" || kinds[1] === "expired" ? snapshot?.end : undefined;
+    throw foreign ? await client.withEvidence(error, [checkpointItem(foreign)], [lane, foreign.place]) : error;
+  }
   if (kinds.includes("pending")) throw historyWithheld();
   return kinds[0] === "proven";
 }

@@ -1,8 +1,12 @@
 /** Reads a stream from its oldest retained record to its end, with a bounded part of it in memory. */
 import { placeOf } from "../access/stored-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { storeClient } from "../cbqs/store/client.js";
 import type { Item } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { coverageOf } from "../documents/coverage.js";
+import { PROVEN, pointOf } from "../documents/proof-mark.js";
+import type { AnyRecord } from "./copy-places.js";
 import type { End } from "./end-place.js";
 import { adminError } from "./error.js";
 
@@ -23,15 +27,7 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
     if (items.length === 0 && isAtHead) return;
     if (items.length === 0) isAtHead = await download(remuda, after, isEnd, end === null);
     for (const item of items) {
-      // A standard subscription accepts any first record. After a signed floor, a gap item comes first.
-      if (after === 0n && item.kind === "standard-record" && item.sequence > 0n)
-        throw adminError(
-          "admin/copy-incomplete",
-          `the stream starts at record ${item.sequence} without a signed floor`,
-        );
-      // Two histories share their places, so only the digest shows that this one leads to the end.
-      if (isEnd(item) && digestOf(item) !== (end?.goal?.checkpoint ?? end?.receipt))
-        throw adminError("admin/copy-incomplete", "its records are of another history than its signed end");
+      if (end && isEnd(item)) await requireEnd(remuda, item as AnyRecord, end);
       yield item;
       if (isEnd(item)) return subscription.remove();
       after = item.item;
@@ -40,8 +36,12 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
   }
 }
 
-function digestOf(item: Item): string | null {
-  return item.kind === "record" ? item.checkpoint : item.kind === "standard-record" ? item.receipt : null;
+/** The subscription has linked its items through `last`, and reported each gap. The lane reader joins them to the end. */
+async function requireEnd(remuda: Remuda, last: AnyRecord, { place, goal, receipt }: End): Promise<void> {
+  const read = { place: placeOf(last), checkpoint: last.kind === "record" ? last.checkpoint : last.receipt };
+  const coverage = { ...coverageOf(PROVEN, read), goal: pointOf(goal ?? { place, checkpoint: receipt }) };
+  if ((await storeClient(remuda).judge([coverage])).verdicts[0]?.kind !== "proven")
+    throw adminError("admin/copy-incomplete", "its records are of another history than its signed end");
 }
 
 /** Stores the next items. Returns whether it has stopped at the claimed head. */

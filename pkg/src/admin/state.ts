@@ -108,8 +108,12 @@ export interface StreamState extends NameState {
   expiry?: {
     createdAtMs: number;
     removedBeforeMs: number;
-    /** Whether the provider promised at the creation to keep the receipt before each floor. */
+    /** Whether the provider has promised to keep the receipt before each floor. */
     hasPredecessors?: boolean;
+    /** The floor that a standard stream had before that promise. */
+    undatedFloor?: number;
+    /** The provider's retention at that time, for a state without a `config`. */
+    retentionMs?: number;
   };
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];

@@ -551,4 +551,6 @@ export interface OwnerFacts {
   expiredBeforeMs?: number;
   /** Whether the provider must show the receipt before a floor, and before the start of each lane. */
   hasPredecessors?: boolean;
+  /** The floors of a standard stream through this sequence are from before 0.5.0, and lack those receipts. */
+  undatedFloor?: number;
 }

@@ -2,7 +2,7 @@
 
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
-import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
@@ -39,7 +39,7 @@ export interface Row {
   /** Some of those batches expired before they were proven complete. */
   isUnprovable?: boolean;
   /** The checkpoints of those batches. The proof must pass through each. */
-  claimed?: string[];
+  claimed?: Claimed[];
 }
 
 interface StoredRow extends Omit<Row, "bytes"> {

@@ -1,4 +1,4 @@
-import type { AuditItem, Heads, HeadsQuery } from "../cbqs/store/types.js";
+import type { Heads, HeadsQuery } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
@@ -19,8 +19,8 @@ export interface CatchUpOwner {
   /** Whether there are too many documents to make a request for each unchanged one. */
   hasMany(): boolean;
   onHeads(heads: Heads): void;
-  /** `signed` are the provider's objects that contradict the document. */
-  rollBack(document: Document, signed: AuditItem[]): void;
+  /** The provider's `heads` show that it lacks content of the document. */
+  rollBack(document: Document, heads: Heads): void;
 }
 
 /** Brings documents up to the stream's head over HTTP, for the length of one connection. Several runs may overlap. */
@@ -118,7 +118,7 @@ export class CatchUps {
           if (item.toEpoch > (document.epoch ?? Infinity)) document.observer?.transition(item);
         document.epoch = heads.epoch;
         const hasLost = await this.#hasLost(document, heads, known);
-        if (hasLost && document.replica.rollbacks === known.rollbacks) owner.rollBack(document, heads.signed);
+        if (hasLost && document.replica.rollbacks === known.rollbacks) owner.rollBack(document, heads);
         await document.history.catchUp(hub, heads, signal, bundle?.contents[wanted.indexOf(document)]);
       } catch (thrown) {
         if (!isWanted()) return;

@@ -1,6 +1,6 @@
 import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
-import { checkpointItem } from "../cbqs/store/client.js";
-import type { AuditItem, Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
+import { checkpointItem, claimItem } from "../cbqs/store/audit-items.js";
+import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
@@ -72,6 +72,7 @@ export class Follower {
   #isWide = false;
   /** A provider is restored between connections, so a second mismatch in one connection is a false proof. */
   readonly #rolledBack = new WeakSet<Document>();
+  #rollback: Promise<RemudaError> | undefined;
 
   constructor(
     private readonly hub: FollowerHub,
@@ -85,7 +86,7 @@ export class Follower {
         documents: this.documents,
         hasMany: () => this.documents.size > MANY_LANES || hub.usesOutline,
         onHeads: (heads) => this.#takeHeads(heads),
-        rollBack: (document, signed) => this.#rollBack(document, signed),
+        rollBack: (document, heads) => this.#rollBack(document, heads),
       },
       signal,
     );
@@ -115,7 +116,7 @@ export class Follower {
     subscription.isAnchored = true;
     subscription.cursor = null;
     for (const document of this.documents)
-      if (replaces(batch, document.replica.end)) this.#rollBack(document, [checkpointItem(end)]);
+      if (replaces(batch, document.replica.end)) this.#rollBack(document, { checkpoint: end });
     const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
@@ -264,14 +265,18 @@ export class Follower {
     this.hub.noteGeneration(heads.generation);
   }
 
-  /** `signed` are the provider's objects that contradict the document's end. */
-  #rollBack(document: Document, signed: AuditItem[] = []): void {
-    const [{ end }, error] = [document.replica, documentError("client/stream-rolled-back")];
+  /** `theirs` is the latest that the provider has signed. One file of evidence serves all documents of a connection. */
+  #rollBack(document: Document, theirs: Pick<Heads, "checkpoint" | "claim"> | null): void {
+    const { lane, replica } = document;
+    const [{ end }, error] = [replica, documentError("client/stream-rolled-back")];
+    const { checkpoint, claim } = theirs ?? {};
     this.#rolledBack.add(document);
     document.rebase();
-    if (end && signed.length > 0)
-      void this.hub.archive.withEvidence(error, end, signed).then((it) => document.report(it));
-    else document.report(error);
+    if (end) {
+      const items = [checkpointItem(end), checkpoint ? checkpointItem(checkpoint) : [], claim ? claimItem(claim) : []];
+      this.#rollback ??= this.hub.archive.withEvidence(error, items.flat(), [lane, end.place]);
+    }
+    void Promise.resolve(this.#rollback ?? error).then((it) => document.report(it));
   }
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
@@ -324,7 +329,7 @@ export class Follower {
       (document) => document.replica.end?.checkpoint === cursor && !this.#rolledBack.has(document),
     );
     if (forked.length > 0) {
-      for (const document of forked) this.#rollBack(document);
+      for (const document of forked) this.#rollBack(document, this.#heads);
       this.#restart();
       this.wake();
       return;

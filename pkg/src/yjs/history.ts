@@ -5,7 +5,6 @@ import { RemudaError } from "../common/error.js";
 import { hasCode, isDamage } from "../common/failure.js";
 import { later, recordsBetween } from "../common/place.js";
 import { unpack } from "../documents/content.js";
-import { follows } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
@@ -221,7 +220,7 @@ export class History {
       this.#missingAt = head.expired;
       throw problem;
     }
-    replica.assume(checkpoint);
+    replica.assume(checkpoint, heads.claim);
     if (!acceptsGap) return;
     this.acceptsGap = false;
     this.document.addVerified([GAP_ACCEPTED]);
@@ -237,7 +236,7 @@ export class History {
     const [answer] = await Promise.allSettled([archive.history(lane, end.place, page)]);
     if (answer.status === "rejected" || replica.rollbacks !== rollbacks) return;
     const { batches } = answer.value;
-    if (!batches.every((batch, index) => follows(batch, batches[index - 1]?.end ?? end))) return;
+    if (!batches.every(({ previous }, index) => previous === (batches[index - 1]?.end ?? end).checkpoint)) return;
     const unreadable = this.#take(batches, true);
     if (unreadable) throw unreadable;
     // Batches without a record of the lane write no row, so the next start would download them again.

@@ -5,10 +5,12 @@
  * The prover then replays that stretch of the stream, adds any update that the document lacks, and asks the lane reader.
  */
 
-import { checkpointItem, type StoreClient } from "../cbqs/store/client.js";
+import { checkpointItem, claimItem, pageItem } from "../cbqs/store/audit-items.js";
+import type { StoreClient } from "../cbqs/store/client.js";
 import { historyWithheld } from "../cbqs/store/replay.js";
-import type { Checkpoint, FollowedEvent, LaneCoverage, LaneVerdict } from "../cbqs/store/types.js";
+import type { AuditItem, Claimed, FollowedEvent, LaneCoverage, LaneVerdict } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { bytesToHex } from "../common/hex.js";
 import { NEVER } from "../common/place.js";
 import { markOf } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
@@ -40,9 +42,10 @@ interface Task {
   revision: number;
   coverage: LaneCoverage;
   joiner: Joiner;
-  /** The checkpoint of `coverage.goal`, and the replayed one that has its place. */
-  end: Checkpoint | null;
-  rival?: Checkpoint;
+  /** The replica's sources that the replay has not passed yet, latest first. */
+  ahead: Claimed[];
+  /** The evidence that one of the sources is of another history than the replay. */
+  fork?: AuditItem[];
 }
 
 /** Lives as long as one connection. */
@@ -119,7 +122,9 @@ export class Prover {
     } catch (thrown) {
       if (isFromStart || RemudaError.from(thrown).remedy === "retry") throw thrown;
       // A mark may name a checkpoint of another history, from which no replay leads to the document's end.
-      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), false).catch(() => Promise.reject(thrown));
+      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), false).catch((second: unknown) =>
+        Promise.reject(RemudaError.from(second).evidence ? second : thrown),
+      );
     }
   }
 
@@ -145,10 +150,9 @@ export class Prover {
         through: next.through,
         onBatch: (batch) => {
           this.#budget -= 1;
-          const reached = batch.end.place;
           for (const task of all.filter(isCurrent)) {
-            if (reached >= placeOf(task.coverage.goal)) task.rival ??= batch.end;
-            if (!trustsMarks || reached > placeOf(task.coverage.proven)) take(task, batch);
+            if (!trustsMarks || batch.end.place > placeOf(task.coverage.proven)) take(task, batch, archive);
+            pass(task, batch);
           }
         },
         isDone: () => {
@@ -157,33 +161,62 @@ export class Prover {
         },
       }));
     const { verdicts } = await archive.judge(coverages, replayed ?? undefined);
+    const mixed: Promise<void>[] = [];
     let failed: [task: Task, isShort: boolean] | undefined;
     for (const [index, task] of all.entries()) {
       const verdict = verdicts[index] as LaneVerdict;
       const mark = markOf(verdict, task.coverage.goal);
       if (!isCurrent(task)) continue;
-      if (verdict.kind === "mixed") this.#rollBack(task.document);
+      if (verdict.kind === "mixed") mixed.push(this.#rollBack(task));
       else if (mark && (verdict.kind !== "pending" || wasStopped)) task.document.replica.prove(mark);
-      else failed ??= [task, mark !== null && !task.rival];
+      else failed ??= [task, mark !== null && task.ahead.length > 0];
     }
+    await Promise.all(mixed);
     if (!failed) return;
-    const [{ end, rival }, isShort] = failed;
-    if (isShort) throw historyWithheld();
-    if (!end || !rival || rival.checkpoint === end.checkpoint) throw secondHistory();
-    throw await archive.withEvidence(secondHistory(), end, [checkpointItem(rival)]);
+    const [{ fork }, isShort] = failed;
+    if (fork) throw await archive.withEvidence(secondHistory(), fork);
+    throw isShort ? historyWithheld() : secondHistory();
   }
 
   /** The document has content that its history lacks, as after a restored backup. */
-  #rollBack(document: Document): void {
+  async #rollBack({ document, revision, fork }: Task): Promise<void> {
+    let error = documentError("client/stream-rolled-back");
+    // The rows are the only other copy of the evidence, so it is stored before they are cleared.
+    if (fork) error = await this.owner.archive.withEvidence(error, fork);
+    if (document.replica.revision !== revision) return;
     document.rebase();
-    fail(document, documentError("client/stream-rolled-back"));
+    fail(document, error);
     this.owner.wake();
   }
 }
 
 function taskOf(document: Document): Task {
-  const { revision, coverage, end } = document.replica;
-  return { document, revision, coverage, end, joiner: new Joiner() };
+  const { revision, coverage, sources } = document.replica;
+  const ahead = sources.sort((one, other) => (one.place < other.place ? 1 : -1));
+  return { document, revision, coverage, ahead, joiner: new Joiner() };
+}
+
+const proofItem = ({ proof }: FollowedEvent): AuditItem => pageItem(bytesToHex(proof ?? new Uint8Array()));
+
+/** Collects the evidence for a verdict of two histories: a source whose place the batch has passed with another digest. */
+function pass(task: Task, batch: FollowedEvent): void {
+  const { end, after } = batch;
+  while ((task.ahead.at(-1)?.place ?? NEVER) <= end.place) {
+    const own = task.ahead.pop() as Claimed;
+    if (own.place > (after ?? "") && own.checkpoint !== end.checkpoint)
+      task.fork ??= [checkpointItem(own), proofItem(batch)];
+  }
+}
+
+/** Whether a claim says that the lane has no record at a place. The offsets are those of `spec/CLAIMS.md`. */
+function denies(claim: string, lane: string, place: string): boolean {
+  const at = claim.indexOf(lane, 442) + 64;
+  const [floor, head, laneHead] = [354, 386, at].map((start) => claim.slice(start, start + 32)) as [
+    string,
+    string,
+    string,
+  ];
+  return at > 64 && floor <= place && laneHead <= place && place < head;
 }
 
 function secondHistory(): RemudaError {
@@ -201,7 +234,12 @@ function fail(document: Document, error: RemudaError): void {
 }
 
 /** Adds the updates of a batch that the document lacks. */
-function take({ document, coverage, joiner }: Task, { end, records, committedAtMs }: FollowedEvent): void {
+function take(
+  { document, coverage, joiner, ahead }: Task,
+  batch: FollowedEvent,
+  archive: ProverOwner["archive"],
+): void {
+  const { end, records, committedAtMs } = batch;
   const { replica, lane } = document;
   const own = records.filter((record) => record.lane === lane && end.place <= placeOf(coverage.goal));
   const problem = own.map(authorProblem).find(Boolean);
@@ -230,11 +268,13 @@ function take({ document, coverage, joiner }: Task, { end, records, committedAtM
   // An update that builds on nothing, or that every reader refuses, always seems to be missing.
   if (!missing.some(([payload]) => contains(replica.doc, payload.subarray(1)))) return;
   document.publisher.replace();
-  document.report(
-    new RemudaError({
-      code: "client/index-incomplete",
-      remedy: "surface",
-      meaning: "The provider's index left out edits of this document. They were added. Tell its operator.",
-    }),
-  );
+  const error = new RemudaError({
+    code: "client/index-incomplete",
+    remedy: "surface",
+    meaning: "The provider's index left out edits of this document. They were added. Tell its operator.",
+  });
+  // Without a false claim, nothing that is signed shows whether the provider or a snapshot's author left them out.
+  const claim = ahead.find(({ claim }) => claim && denies(claim, lane, end.place))?.claim;
+  if (claim) void archive.withEvidence(error, [claimItem(claim), proofItem(batch)]).then((it) => document.report(it));
+  else document.report(error);
 }

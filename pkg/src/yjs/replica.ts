@@ -1,9 +1,9 @@
 import * as Y from "yjs";
-import type { Batch, Checkpoint, LaneCoverage, PlaceKey, Point } from "../cbqs/store/types.js";
+import type { Batch, Checkpoint, Claimed, LaneCoverage, PlaceKey, Point } from "../cbqs/store/types.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
 import { pack, unpack } from "../documents/content.js";
-import { coverageOf, follows } from "../documents/coverage.js";
+import { coverageOf } from "../documents/coverage.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
 import {
   markEntries,
@@ -24,6 +24,8 @@ import { applyAll, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
+/** A longer claim is about many documents, and would be repeated in the rows of each. It stays in memory. */
+const MAX_STORED_CLAIM = 4_096;
 /** This entry records that a member accepted the loss of some history. No record has the time zero. */
 export const GAP_ACCEPTED: Entry = [Uint8Array.of(255), 0];
 
@@ -48,7 +50,7 @@ export class Replica {
   /** How much of the content through `end` is proven. Null until there is any evidence. */
   #mark: ProofState | null = null;
   /** The checkpoints of the unproven content, and how many of them are in rows. */
-  #claimed: Point[] = [];
+  #claimed: Claimed[] = [];
   #storedClaims = 0;
   /** Every batch after this place was taken. Of earlier unproven batches, those in `#taken` were. */
   #followedAfter: PlaceKey = "";
@@ -90,7 +92,12 @@ export class Replica {
 
   /** The input of the lane reader. */
   get coverage(): LaneCoverage {
-    return { ...coverageOf(this.#mark ?? UNPROVEN, this.end), claimed: [...this.#claimed] };
+    return { ...coverageOf(this.#mark ?? UNPROVEN, this.end), claimed: this.#claimed.map(pointOf) };
+  }
+
+  /** The signed objects that its unproven content rests on, and its end. */
+  get sources(): Claimed[] {
+    return this.#claimed.concat(this.end ?? []);
   }
 
   get storedBytes(): number {
@@ -116,10 +123,11 @@ export class Replica {
       this.rows.push(row);
       const { end = null, unproven = null, isUnprovable = false, claimed = [] } = row;
       if (end || unproven || isUnprovable) this.#extend(end, { unproven, isUnprovable });
-      if (claimed.length > 0) this.#claimed = [...new Set([...this.#claimed, ...claimed])];
+      for (const it of claimed) this.#claimed.push(it);
       this.last = later(this.last, row.last ?? "");
       this.imported ??= row.imported ?? null;
     }
+    this.#claimed = [...new Map(this.#claimed.map((it) => [it.checkpoint + Boolean(it.claim), it])).values()];
     this.#storedClaims = this.#claimed.length;
     this.#followedAfter = this.place;
     return updates;
@@ -128,7 +136,7 @@ export class Replica {
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
     this.#extend(end, readMarks(unpack(content)));
-    if (this.#mark?.unproven) this.#claimed.push(pointOf(end));
+    if (this.#mark?.unproven) this.#claimed.push(end);
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
       this.#doc.gc = false;
@@ -182,17 +190,17 @@ export class Replica {
 
   /** Moves the end past a batch. Unless the batch names the end as its predecessor, that rests on the provider's word. */
   advance(batch: Batch): void {
-    const isNext = follows(batch, this.end);
+    const isNext = batch.previous === (this.end?.checkpoint ?? "");
     if (isNext) this.#extend(batch.end, PROVEN);
     else this.assume(batch.end);
     if (this.#mark?.unproven && (!isNext || batch.records.length > 0)) this.#taken.add(pointOf(batch.end));
   }
 
   /** Moves the end on the provider's word that the lane has no further batch through it. */
-  assume(end: Checkpoint | null): void {
+  assume(end: Checkpoint | null, claim?: string): void {
     if (!end || end.place <= this.place) return;
-    if (this.end && !this.#mark?.unproven) this.#claimed.push(pointOf(this.end));
-    this.#claimed.push(pointOf(end));
+    if (this.end && !this.#mark?.unproven) this.#claimed.push(this.end);
+    this.#claimed.push({ ...end, claim });
     this.#followedAfter = end.place;
     this.#extend(end, { unproven: { after: this.end }, isUnprovable: false });
   }
@@ -209,7 +217,7 @@ export class Replica {
     this.hasFailedToProve ||= mark.isUnprovable && !this.#mark?.isUnprovable;
     this.#mark = mark;
     if (!mark.unproven) this.#taken.clear();
-    this.#claimed = this.#claimed.filter((point) => mark.unproven && point > pointOf(mark.unproven.after));
+    this.#claimed = this.#claimed.filter((it) => mark.unproven && pointOf(it) > pointOf(mark.unproven.after));
     this.#storedClaims = 0;
   }
 
@@ -242,7 +250,9 @@ export class Replica {
 
   #row(bytes: Uint8Array): Row {
     const { end, last, imported } = this;
-    const claimed = this.#claimed.slice(this.#storedClaims);
+    const claimed = this.#claimed
+      .slice(this.#storedClaims)
+      .map((it) => ((it.claim?.length ?? 0) > MAX_STORED_CLAIM ? { ...it, claim: undefined } : it));
     this.#storedClaims = this.#claimed.length;
     return { id: rowId(), kind: "state", bytes, end, last, imported, ...this.#mark, claimed };
   }

@@ -164,6 +164,13 @@ for (const release of releasesWith("host")) {
       expect(await access.lanes(jobs("bob"))).toMatchObject(expected.lanes.jobs);
     });
 
+    await test.step("floors are dated from now on, and a reader of several lanes joins the release's floors", async () => {
+      const { facts } = await access.answer(jobs("reader"));
+      expect(facts).toMatchObject({ hasPredecessors: true, undatedFloor: expect.any(Number) });
+      const items = await access.read(jobs("reader-lanes"), ["log", "mail"], "retried");
+      expect(labels(items)).toEqual(["gap", "kept", "lapsed", "retried"]);
+    });
+
     await test.step("a retry gets the first answer and adds no record", async () => {
       expect(await access.flush(jobs("alice"))).toMatchObject(expected.retried);
       const { sequence } = await access.append(jobs("alice"), "work", "new");

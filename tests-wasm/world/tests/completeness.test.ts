@@ -1,9 +1,11 @@
 /** Documents and copies against a provider that withholds or has two histories, and writers with false snapshots. */
 import type { Remuda } from "remuda";
+import { secretKeyOf } from "../generator/liar.js";
+import { open } from "../lies/answers.js";
 import { errorsOf, fill } from "../support/author-and-reader.js";
 import { publishSnapshot } from "../support/false-snapshot.js";
 import type { Provider } from "../support/provider.js";
-import { type Page, put, refusal, startTeam, type Team } from "../support/team.js";
+import { openDocument, type Page, put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -148,23 +150,75 @@ for (const [route, text, code] of [
     expect([kept, found]).toEqual([expect.stringMatching(code), kept]);
   });
 
-test("a document keeps the evidence that a restored provider has lost its edit", async (world) => {
+const CONVICTION = expect.stringMatching(/^evidence\//);
+
+for (const restarts of [0, 1, 2])
+  for (const hasGrown of [false, true])
+    test(`a document convicts a provider that loses ${restarts} restarts and a new edit${hasGrown ? ", and grows" : ""}`, async (world) => {
+      const team = await startTeam(world);
+      const alice = await read(team, "alice");
+      await alice.type("kept").whenDurable();
+      const backup = team.provider.folder.copy();
+      for (let count = 0; count < restarts; count++) team.provider.restart();
+      for (const words of ["lost", "too"]) await alice.type(words).whenDurable();
+      alice.disconnect();
+      team.provider.restart(backup);
+      if (hasGrown) await fill(await team.join("erin"));
+      const errors = errorsOf(alice);
+      alice.connect();
+      await world.eventually(() => expect(errors).toContain("client/stream-rolled-back"));
+      const kept = (await auditEvidence(team, alice.remuda)).filter(([code]) => code === "client/stream-rolled-back");
+      expect(kept.map(([, found]) => found)).toEqual([CONVICTION]);
+    });
+
+/** Opens the document in a browser until it is synced, ends the lies, and returns it after a reload. */
+async function syncAndReload(world: World, team: Team, endLies: (() => void)[], options = {}) {
+  const openIn = ({ imports }) =>
+    openDocument(imports, imports.remuda.connect(team.url), "page", { presence: false, ...options });
+  const endRefusal = answer(team, /\/range/, async () => new Response(null, { status: 503 }));
+  const tab = team.device("bob").open();
+  await openIn(tab).whenSynced;
+  await world.sleep(100);
+  const reloaded = await tab.reload();
+  for (const end of [endRefusal, ...endLies]) end();
+  const evidence = async () => auditEvidence(team, await (await reloaded.reload()).imports.remuda.connect(team.url));
+  return { page: openIn(reloaded), evidence };
+}
+
+for (const isSigned of [true, false])
+  test(`an index that leaves out an edit is ${isSigned ? "convicted by its" : "not accused without a"} false claim`, async (world) => {
+    const team = await startTeam(world);
+    const key = secretKeyOf(team.provider, (await team.admin.read()).stream.providerSigningKey);
+    await write(team, "dave", "hidden", NO_SNAPSHOTS);
+    await fill(await team.join("erin"));
+    const end = changeHeads(team, (heads) => {
+      for (const head of heads.lanes) head.last = "";
+      if (!isSigned || heads.lanes.length === 0) return;
+      const claim = open("claim", Buffer.from(heads.claim, "hex"));
+      claim.slots.findLast(({ path }) => path.endsWith("next_sequence")).falsify("empty", []);
+      heads.claim = claim.encode(key).toString("hex");
+    });
+    // Without the lie, the index would supply the edit before the proof does.
+    const { page, evidence } = await syncAndReload(world, team, [], NO_SNAPSHOTS);
+    const errors = errorsOf(page);
+    expect([await page.whenProven(), keysOf(page)]).toEqual(["proven", ["hidden"]]);
+    await world.eventually(() => expect(errors).toContain("client/index-incomplete"));
+    end();
+    expect(await evidence()).toEqual(isSigned ? [["client/index-incomplete", "evidence/false-claim"]] : []);
+  });
+
+test("a document convicts the index of a second history after a reload", async (world) => {
   const team = await startTeam(world);
-  const alice = await read(team, "alice");
-  await alice.type("kept").whenDurable();
-  await team.provider.stop();
-  const backup = team.provider.folder.copy();
-  team.provider.start();
-  await alice.type("lost").whenDurable();
-  alice.disconnect();
-  await team.provider.stop();
-  // A signed head speaks only of the records that are older than a minute.
-  await world.sleep(120_000);
-  team.provider.restart(backup);
-  const errors = errorsOf(alice);
-  alice.connect();
+  await write(team, "alice", "shared", NO_SNAPSHOTS);
+  const second = await secondHistory(team, () => write(team, "dave", "foreign", NO_SNAPSHOTS));
+  await write(team, "dave", "own", NO_SNAPSHOTS);
+  await fill(await team.join("erin"));
+  const lies = [changeHeads(team, () => {}), answer(team, /\/history$/, (request) => second.fetch(request))];
+  const { page, evidence } = await syncAndReload(world, team, lies, NO_SNAPSHOTS);
+  const errors = errorsOf(page);
+  await Promise.allSettled([page.whenProven()]);
   await world.eventually(() => expect(errors).toContain("client/stream-rolled-back"));
-  expect((await auditEvidence(team, alice.remuda)).flat()).toContainEqual(expect.stringMatching(/^evidence\//));
+  expect((await evidence()).map((codes) => codes.slice(0, 2))).toEqual([["client/stream-rolled-back", CONVICTION]]);
 });
 
 test("a replay of a second history proves nothing, and does not spoil the next proof", async (world) => {
@@ -180,6 +234,7 @@ test("a replay of a second history proves nothing, and does not spoil the next p
   const bob = await read(team, "bob");
   expect(await refusal(bob.whenProven())).toMatch(/^verify\/checkpoint-predecessor/);
   expect(bob.completeness).toBe("indexed");
+  expect((await auditEvidence(team, bob.remuda)).flat()).toContainEqual(CONVICTION);
   end();
   expect([await bob.whenProven(), keysOf(bob)]).toEqual(["proven", ["objection"]]);
 });
@@ -195,6 +250,7 @@ test("a document with an edit of a second history is proven only once its stream
   await bob.whenSynced;
   for (const end of ends) end();
   expect(await refusal(bob.whenProven())).toMatch(/^client\/stream-rolled-back/);
+  expect((await auditEvidence(team, bob.remuda))[0].slice(0, 2)).toEqual(["client/stream-rolled-back", CONVICTION]);
   expect(await bob.whenProven()).toBe("proven");
   const carol = await read(team, "carol");
   expect([keysOf(bob), keysOf(carol)]).toEqual(Array(2).fill(["foreign", "own", "shared"]));
@@ -291,7 +347,9 @@ for (const [name, copy] of Object.entries(COPIES)) {
     });
     await write(team, "dave", "second");
     const end = answer(team, new RegExp(`${team.admin.streamId}/.*/get`), async () => new Response(file));
-    expect(await refusal(copy(team))).toMatch(/^admin\/copy-incomplete/);
+    const { code, evidence } = await copy(team).catch((error) => error);
+    const report = await team.node.imports.verify.audit(Uint8Array.from(evidence));
+    expect([code, report.evidence[0].code]).toEqual(["admin/copy-incomplete", CONVICTION]);
     end();
     await team.server.imports.admin.cancelMigration(team.admin);
     await write(team, "dave", "still open");

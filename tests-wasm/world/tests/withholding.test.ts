@@ -5,9 +5,10 @@ import { expect, test } from "../support/test.js";
 
 const DAY_MS = 86_400_000;
 const PREDECESSOR = 6;
+const END_OFFSET = 26;
 const UNEXPLAINED = "client/unexplained-gap";
 
-/** `page` changes the entries of each range page, and `frame` says whether a record's frame passes. */
+/** `page` changes the entries of each range page by its `end`, and `frame` says whether a record's frame passes. */
 function startLying(world, { provider }) {
   const lies = { page: null, frame: null };
   world.network.wrap(provider.url, (server) => ({
@@ -16,7 +17,8 @@ function startLying(world, { provider }) {
       if (!lies.page || !request.url.includes("/range") || !response.ok) return response;
       const body = Buffer.from(await response.arrayBuffer());
       const { start, elements } = fieldsOf("RangePage", body).find(({ path }) => path === "RangePage.entries");
-      const entries = lies.page(elements.map((from, index) => body.subarray(from, elements[index + 1])));
+      const honest = elements.map((from, index) => body.subarray(from, elements[index + 1]));
+      const entries = lies.page(honest, body.subarray(END_OFFSET, start));
       return new Response(Buffer.concat([body.subarray(0, start), integer(entries.length, 4), ...entries]));
     },
     socket(request, client, from) {
@@ -57,6 +59,22 @@ async function prune(world, team, admin?) {
   await world.sleep(180_000);
   await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
 }
+
+/** Removes what a release did not store in the owner's state, and starts the owner again. */
+async function upgrade(team, ...fields: string[]) {
+  const { rows } = team.owner.state;
+  for (const [key, text] of rows) {
+    if (!text.includes('"expiry"')) continue;
+    const state = JSON.parse(text);
+    for (const field of ["expiry", "declared", ...fields]) delete state[field];
+    rows.set(key, JSON.stringify(state));
+  }
+  team.admin = await team.server.imports.admin.openStream(team.owner);
+}
+
+/** A release kept no receipt of an expired record, so its floor stands for that receipt. */
+const undated = (entries: Buffer[], end: Buffer): Buffer[] =>
+  end[0] === 3 ? [...entries.slice(0, -1), Buffer.concat([Buffer.of(PREDECESSOR), end.subarray(1)])] : entries;
 
 /** Every ordered choice of distinct entries. */
 const arrangements = (all: number[]): number[][] => [
@@ -135,6 +153,65 @@ for (const kind of ["fast", "standard"] as const) {
       const view = await read(await team.join("reader"));
       await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
     });
+
+  for (const lacking of [[], ["config"]])
+    test(`an upgraded ${kind} chat accepts its earlier floor, and no early one${lacking[0] ? " without a stored retention" : ""}`, async (world) => {
+      const team = await startTeam(world, { class: kind, config: { retentionMs: Infinity } });
+      const writer = await team.join("writer");
+      await write(writer, 0);
+      await prune(world, team, team.admin);
+      await team.admin.configure({ retentionMs: Infinity });
+      await world.sleep(120_000);
+      await write(writer, 1);
+      await world.sleep(120_000);
+      await upgrade(team, ...lacking);
+      const first = await read(await team.join("first"));
+      await world.eventually(() => expect(first).toMatchObject({ shown: [1], skipped: ["gap"], failures: [] }));
+      // The provider now deletes a record from before the upgrade.
+      await prune(world, team);
+      const second = await read(await team.join("second"));
+      await world.eventually(() => expect(second.error).toMatchObject({ code: UNEXPLAINED }));
+    });
+
+  test(`a ${kind} stream that names its provider has dated floors`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const { provider } = (await team.admin.read()).stream;
+    const options = { name: "named", class: kind, provider, config: { retentionMs: DAY_MS } };
+    team.admin = await team.server.imports.admin.createStream(Object.assign(team.owner, options));
+    await world.skip(2 * DAY_MS);
+    await write(await team.join("writer"), 0);
+    await prune(world, team);
+    const view = await read(await team.join("reader"));
+    await world.eventually(() => expect(view.error).toMatchObject({ code: UNEXPLAINED }));
+  });
+
+  for (const later of [0, 3])
+    for (const reloads of [false, true])
+      test(`${reloads ? "a reloaded" : "an open"} ${kind} chat convicts a restored provider that has ${later} new records`, async (world) => {
+        const team = await startTeam(world, { class: kind });
+        const [writer, device] = [await team.join("writer"), team.device("reader")];
+        await write(writer, 0);
+        await team.provider.stop();
+        const backup = team.provider.folder.copy();
+        team.provider.start();
+        const tab = device.open();
+        let view = await read(await tab.imports.remuda.connect(team.url));
+        await write(writer, 1, 2);
+        await world.eventually(() => expect(view.shown).toEqual([0, 1, 2]));
+        await writer.close();
+        if (reloads) await tab.close();
+        device.setOnline(false);
+        team.provider.restart(backup);
+        const other = await team.join("other");
+        for (let count = 0; count < later; count++) await put(other, "new", "elsewhere");
+        device.setOnline(true);
+        if (reloads) view = await read(await device.open().imports.remuda.connect(team.url));
+        await world.eventually(() => expect(view.error?.evidence).toBeDefined());
+        const { blame } = await team.node.imports.verify.audit(Uint8Array.from(view.error.evidence));
+        expect([...blame.contradictions, ...blame.signed]).not.toEqual([]);
+        const kept = await (await device.open().imports.remuda.connect(team.url)).evidence();
+        expect(kept.map(({ code }) => code)).toContain(view.error.code);
+      });
 
   test(`records that have really expired are a gap to new and returning readers of a ${kind} chat`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { retentionMs: DAY_MS } });
@@ -230,6 +307,28 @@ for (const kind of ["fast", "standard"] as const) {
     expect(await (await tab.imports.remuda.connect(team.url)).evidence()).toEqual([]);
   });
 }
+
+test("only a floor from before the upgrade may lack its receipt", async (world) => {
+  const team = await startTeam(world, { class: "standard", config: { retentionMs: DAY_MS } });
+  const lies = startLying(world, team);
+  const expire = async (number: number) => {
+    await write(await team.join("writer"), number);
+    await world.skip(2 * DAY_MS);
+    await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
+  };
+  const outcome = async () => {
+    const view = await read(await team.join("reader"));
+    await world.eventually(() => expect(view.error ?? view.skipped[0]).toBeDefined());
+    return view.error?.code ?? view.skipped[0];
+  };
+  lies.page = undated;
+  await expire(0);
+  expect(await outcome()).toBe(UNEXPLAINED);
+  await upgrade(team);
+  expect(await outcome()).toBe("gap");
+  await expire(1);
+  expect(await outcome()).toBe(UNEXPLAINED);
+});
 
 test("deleting a document at once explains the gap in a chat", async (world) => {
   const team = await startTeam(world);

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use remuda_store::{Read, Transaction};
+use remuda_wire::audit::HeldObject;
 use remuda_wire::key_batch::KeyRotationBatch;
 use remuda_wire::preimage::stream_receipt_genesis;
 use remuda_wire::receipt::AppendReceipt;
@@ -72,8 +73,8 @@ impl Log {
         let Some(tail) = tail else { return Ok(()) };
         FLOORS.put(transaction, number, &self.anchor(state.first_retained, tail, None));
         for (lane, (floor, receipt)) in lanes {
-            if let Some(earlier) = self.last_expired(transaction, lane)? {
-                FLOOR_RECEIPTS.delete(transaction, (number, earlier));
+            if let Some(earlier) = self.lane_floor(transaction, lane)? {
+                FLOOR_RECEIPTS.delete(transaction, (number, earlier.first_retained_sequence.saturating_sub(1)));
             }
             FLOOR_RECEIPTS.put(transaction, (number, receipt.record_id.sequence()), &receipt);
             LANE_FLOORS.put(transaction, (number, lane), &self.anchor(floor, tail, Some((lane, receipt.digest()))));
@@ -84,10 +85,19 @@ impl Log {
         Ok(())
     }
 
-    /// The sequence of the last record that a lane has lost.
-    pub(crate) fn last_expired(&self, source: &dyn Read, lane: Bytes32) -> anyhow::Result<Option<u64>> {
-        let anchor = LANE_FLOORS.get(source, (self.of.number(), lane))?;
-        Ok(anchor.and_then(|anchor| anchor.first_retained_sequence.checked_sub(1)))
+    /// The floor of a lane that has lost records.
+    pub(crate) fn lane_floor(
+        &self,
+        source: &dyn Read,
+        lane: Bytes32,
+    ) -> anyhow::Result<Option<StandardRetentionAnchor>> {
+        Ok(LANE_FLOORS.get(source, (self.of.number(), lane))?)
+    }
+
+    /// The receipt that a floor names. Releases before 0.5.0 kept none, so their floor stands for it.
+    pub(crate) fn last_behind(&self, source: &dyn Read, floor: &StandardRetentionAnchor) -> anyhow::Result<HeldObject> {
+        let receipt = self.receipt(source, floor.first_retained_sequence.saturating_sub(1))?;
+        Ok(receipt.map_or_else(|| (*floor).into(), HeldObject::from))
     }
 
     /// The receipt of a retained record, or of the last expired record of its lane.

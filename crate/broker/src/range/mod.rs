@@ -11,7 +11,7 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::range::{RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
 
-pub use self::predecessors::add_predecessors;
+pub use self::predecessors::{add_predecessors, expiry, Expiry};
 use crate::documents::Denied;
 use crate::exchange::Exchange;
 

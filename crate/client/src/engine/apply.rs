@@ -154,6 +154,8 @@ impl Engine {
                 let before = *verifier.state();
                 subscription.trail.push(Frame::Checkpoint((*frame).clone()));
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
+                let is_replay = subscription.is_transient && subscription.start == Start::First;
+                let proof = is_replay.then(|| subscription.trail.proof());
                 subscription.trail.accept();
                 // A session without a cursor starts anywhere. Only range reads can fill the hole, and they were refused.
                 let (boundary, passed) = (&subscription.boundary, &subscription.passed);
@@ -170,6 +172,7 @@ impl Engine {
                     link: super::follow::link(&batch, before, &subscription.boundary),
                     receipt: **receipt,
                     records: batch.records().to_vec(),
+                    proof,
                 });
                 subscription.seen.verified(receipt.broker_epoch, receipt.last_sequence);
                 if self.readings.has_any() {
@@ -206,7 +209,7 @@ impl Engine {
                 }
                 Ok(())
             }
-            (Work::Ended(_, failure), _) => Err(failure),
+            (Work::Ended(_, failure), _) => self.meet_end(key, failure, now_ms),
             (Work::TooOld(subscription_id, too_old), _) => {
                 let failure = self.judge_floor(key, subscription_id, *too_old);
                 self.meet_floor(key, failure, now_ms)

@@ -196,7 +196,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         // What waited is either superseded or comes again.
         subscription.discarded = 0;
-        (subscription.floor, subscription.doubt) = (None, None);
+        (subscription.floor, subscription.doubt, subscription.rollback) = (None, None, None);
         subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
         self.tell(Event::StatusChanged);
     }

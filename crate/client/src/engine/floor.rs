@@ -6,12 +6,17 @@
 //! ```
 //! The receipt that an anchor names shows how old the last expired record is. Range reads bring it.
 
+use alloc::vec::Vec;
+
 use remuda_position::{PositionKey, StreamPoint};
 use remuda_session::TransportError;
+use remuda_verify::signature::verify_signature;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::Purpose;
 use remuda_wire::grant::Verb;
+use remuda_wire::range::{RangeEntry, RangePage};
+use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::Signed;
 
 use super::beginning::is_behind_restarts;
@@ -35,9 +40,26 @@ impl Engine {
         self.keys.expired_before_ms = expired_before_ms;
     }
 
-    /// Takes the owner's word that the provider has stored predecessors since the stream's creation (`spec/RANGE-READS.md`).
-    pub const fn require_predecessors(&mut self) {
-        self.keys.has_predecessors = true;
+    /// Takes the owner's word that the provider has predecessors (`spec/RANGE-READS.md`).
+    /// The floors of a standard stream through `undated_floor` are from a release that kept none.
+    pub const fn require_predecessors(&mut self, undated_floor: u64) {
+        (self.keys.has_predecessors, self.keys.undated_floor) = (true, undated_floor);
+    }
+
+    /// The predecessors of a page. A floor stands for its receipt only if it is signed, and from before the upgrade.
+    pub(super) fn predecessors_of(&self, page: &RangePage) -> Vec<HeldObject> {
+        let is_undated = |floor: &StandardRetentionAnchor| {
+            let key = self.keys.stream().map(|stream| stream.provider_signing_key.0);
+            (1..=self.keys.undated_floor).contains(&floor.first_retained_sequence)
+                && floor.stream_id == self.config.stream_id
+                && key.is_some_and(|key| verify_signature(&key, &floor.digest().0, &floor.signature).is_ok())
+        };
+        let objects = page.entries.iter().filter_map(|entry| match entry {
+            RangeEntry::Predecessor(HeldObject::StandardRetentionAnchor(floor)) if !is_undated(floor) => None,
+            RangeEntry::Predecessor(object) => Some(*object),
+            _ => None,
+        });
+        objects.collect()
     }
 
     /// Whether only the age of its last record can explain a floor of this subscription.
@@ -144,6 +166,7 @@ impl Engine {
 }
 
 /// When the last record behind a floor was committed. `None` unless the anchor names the last predecessor by its digest.
+/// It is zero for a floor that stands for its own receipt, because the owner has accepted that floor.
 pub(super) fn date(anchor: &HeldObject, predecessors: &[HeldObject]) -> Option<u64> {
     let (is_named, at_ms) = match (anchor, predecessors.last()) {
         (HeldObject::FastRetentionAnchor(anchor), Some(HeldObject::CheckpointReceipt(it))) => {
@@ -158,7 +181,7 @@ pub(super) fn date(anchor: &HeldObject, predecessors: &[HeldObject]) -> Option<u
             let last = anchor.first_retained_sequence.checked_sub(1);
             (named == it.digest() && last == Some(it.record_id.sequence()), it.committed_at_ms)
         }
-        _ => (false, 0),
+        (_, last) => (last == Some(anchor) && matches!(anchor, HeldObject::StandardRetentionAnchor(_)), 0),
     };
     is_named.then_some(at_ms)
 }

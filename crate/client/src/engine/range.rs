@@ -9,13 +9,11 @@
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
-use alloc::vec::Vec;
 
 use remuda_position::{HeadStart, PositionKey, StreamPoint};
 use remuda_session::{ErrorKind, TransportError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::fast::FastState;
-use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::grant::Verb;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, ResumePoint};
@@ -88,7 +86,10 @@ impl Engine {
                 return self.tell(Event::Range { id, outcome });
             }
         };
-        let Some(&key) = self.routes.get(&id) else { return };
+        let Some(&key) = self.routes.get(&id) else {
+            self.settle_rollback(PositionKey(id), answer.unwrap_or_default(), now_ms);
+            return self.handle_channel(now_ms);
+        };
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         // A recorded subscription keeps its id from one session to the next.
         if subscription.catch_up.is_reading != matches!(asker, RangeAsker::Reader(_)) {
@@ -150,7 +151,8 @@ impl Engine {
                 reader.map_or((false, false), |it| (it.catch_up.may_skip, it.catch_up.wants_predecessors))
             }
             RangeAsker::Command(_) => (true, false),
-            RangeAsker::Probe(_) | RangeAsker::Recording => (false, false),
+            RangeAsker::Probe(id) => (false, self.subscriptions.contains_key(&PositionKey(id))),
+            RangeAsker::Recording => (false, false),
         };
         let request = Box::new(RangeRequest { query, grant, time_ms, may_skip, wants_predecessors });
         self.outputs.push_back(Output::ReadRange { asker, request });
@@ -227,6 +229,10 @@ impl Engine {
     }
 
     fn queue_page(&mut self, key: PositionKey, id: Bytes32, page: RangePage, now_ms: u64) -> Result<(), Failure> {
+        if page.end == RangeEnd::Diverged {
+            return Err(diverged(self.subscriptions.get(&key).is_some_and(|it| it.spec.is_fast())));
+        }
+        let predecessors = self.predecessors_of(&page);
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
@@ -234,11 +240,6 @@ impl Engine {
             catch_up.may_skip &= matches!(page.entries.first(), Some(RangeEntry::Skip(_)));
         }
         let (may_skip, wants_predecessors) = (catch_up.may_skip, catch_up.wants_predecessors);
-        let predecessors = page.entries.iter().filter_map(|entry| match entry {
-            RangeEntry::Predecessor(receipt) => Some(*receipt),
-            _ => None,
-        });
-        let predecessors: Vec<HeldObject> = predecessors.collect();
         let mut tails = None;
         if let (Some(Verifier::Standard(verifier)), true) = (&mut subscription.verifier, catch_up.wants_tails) {
             verifier.start_after(&predecessors);
@@ -283,7 +284,7 @@ impl Engine {
             });
         }
         match page.end {
-            RangeEnd::More(_) => {}
+            RangeEnd::More(_) | RangeEnd::Diverged => {}
             RangeEnd::Done => self.work.push_back(step(RangeStep::Join(page.head))),
             RangeEnd::Head(latest) => {
                 self.work.extend([RangeStep::Head(latest, tails), RangeStep::Join(page.head)].map(step))
@@ -295,7 +296,6 @@ impl Engine {
                 let predecessors = wants_predecessors.then_some(predecessors);
                 self.work.push_back(Work::TooOld(id, Box::new(TooOld { predecessors, anchor, details, failure })));
             }
-            RangeEnd::Diverged => return Err(diverged(is_fast)),
         }
         Ok(())
     }
@@ -517,7 +517,7 @@ pub(super) fn prepare(
 }
 
 /// The range after a subscription's cursor. As in a session, the transitions after its last checkpoint come again.
-fn resume(Subscription { boundary, .. }: &Subscription) -> RangeStart {
+pub(super) fn resume(Subscription { boundary, .. }: &Subscription) -> RangeStart {
     let point = boundary.checkpoint().map(StreamPoint::from).or(boundary.end()).unwrap_or(StreamPoint::START);
     // Only a scope of more lanes than a range may have exceeds the list.
     List::new(boundary.receipt_tails())

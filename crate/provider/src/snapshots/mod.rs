@@ -70,6 +70,11 @@ async fn request(
         let mut caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
         match route.split('/').collect::<Vec<_>>()[..] {
             ["range"] => return range_request(endpoint, caller, query.unwrap_or_default()).await,
+            ["expiry"] => {
+                caller.require(Verb::Replay, None)?;
+                caller.body(0).await?;
+                return blocking(exchange, |it| Ok(Json(remuda_broker::range::expiry(it)?).into_response())).await;
+            }
             ["group"] => return group_request(exchange, caller).await,
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,
@@ -98,7 +103,7 @@ async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, options:
         let has = |name: &str| options.split('&').any(|option| option == name);
         let mut page = endpoint.range(&caller.admitted.grant, &query, has(SKIP_QUERY))?.ok_or_else(Denied::no_route)?;
         if has(PREDECESSORS_QUERY) {
-            page = remuda_broker::range::add_predecessors(exchange, &query, page)?;
+            page = remuda_broker::range::add_predecessors(exchange, caller.digest, &query, page)?;
         }
         let lanes = query.scope.lanes().filter(|lanes| lanes.len() <= MAX_HEADER_LANES).unwrap_or_default();
         let claim = claim::sign(exchange, caller.digest, lanes)?;

@@ -103,6 +103,11 @@ impl Link {
         self.previous
     }
 
+    /// The digest that a reader's content must end with for the batch to continue it, if that content ends at `position`.
+    pub fn previous_at(&self, position: StreamPoint) -> Option<Bytes32> {
+        self.previous.filter(|&digest| self.follows(&Point { position, digest }))
+    }
+
     pub(super) fn names(&self, point: &Point) -> bool {
         self.previous == Some(point.digest)
     }

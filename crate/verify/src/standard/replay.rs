@@ -72,6 +72,7 @@ impl StandardState {
 
     /// After the last receipt of each lane of `scope`. A lane without one starts at its genesis.
     /// The receipts need no signature, because the next record of each lane must name its receipt by digest.
+    /// A lane's floor may stand for its receipt. The caller must have authenticated that floor.
     pub fn after_receipts(
         context: &SigningContext,
         stream_id: &Bytes32,
@@ -85,6 +86,14 @@ impl StandardState {
         for receipt in receipts {
             match receipt {
                 HeldObject::AppendReceipt(it) if scope.contains(&it.lane_id) => state.pass(it),
+                HeldObject::StandardRetentionAnchor(floor) => {
+                    if let Some((lane, tail)) =
+                        floor.lane_id.filter(|it| scope.contains(it)).zip(floor.previous_lane_receipt)
+                    {
+                        state.last_sequence = state.last_sequence.max(floor.first_retained_sequence.checked_sub(1));
+                        state.lane_tails.insert(lane, tail);
+                    }
+                }
                 _ => {}
             }
         }

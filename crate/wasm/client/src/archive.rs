@@ -6,7 +6,7 @@ use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
 use remuda_position::{
     CheckpointEnd, DeliveredRecord, ItemAssurance, PositionKey, StoredItem, StoredItemBody, StoredTransition,
 };
-use remuda_verify::coverage::{Floor, Link, Step};
+use remuda_verify::coverage::{Floor, Step};
 use remuda_web::clock::random_bytes;
 use remuda_web::driver::Command;
 use remuda_wire::archive::{HistoryPage, SnapshotFile};
@@ -23,6 +23,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::client::Client;
+use crate::coverage::position_after;
 use crate::object::{Builder, ToJs};
 use crate::options::{asked_for, digest, object, optional, text, unsigned, AskedFor};
 use crate::thrown::{bad_argument, thrown};
@@ -133,21 +134,23 @@ impl Client {
         Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None))
     }
 
-    /// Verifies and decrypts a page of a lane's history: `{ expired, batches }`.
+    /// Verifies and decrypts the page of a lane's history after a place: `{ expired, batches }`.
     ///
     /// # Errors
     /// Throws a `decode/…`, `protocol/…` or `verify/…`.
     #[wasm_bindgen(js_name = verifyHistory)]
-    pub async fn verify_history(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
+    pub async fn verify_history(&self, lane: String, bytes: Uint8Array, after: String) -> Result<JsValue, JsValue> {
         let page: HistoryPage = object(&bytes.to_vec())?;
         let (archive, lane) = (self.archive(None).await?, digest(&lane, "lane")?);
         let links = archive
             .verify_batches(lane, &page.batches)
             .map_err(|refusal| refused(archive.prove_batches(refusal, lane, &page.batches)))?;
-        let batches: Array = self.with_keyring(|keys| {
-            let linked = page.batches.iter().zip(&links);
-            linked.map(|(it, link)| batch(&it.checkpoint.receipt, link, &mut it.records.iter(), keys).build()).collect()
-        });
+        let (batches, mut passed) = (Array::new(), position_after(&after)?);
+        for (it, link) in page.batches.iter().zip(&links) {
+            let previous = link.previous_at(core::mem::replace(&mut passed, link.end().position));
+            let batch = self.with_keyring(|keys| batch(&it.checkpoint.receipt, previous, &mut it.records.iter(), keys));
+            batches.push(&batch.build());
+        }
         let expired = page.expired.map(|id| place(id.broker_epoch, id.sequence));
         Ok(Builder::new().with("expired", &expired.unwrap_or_default()).with_value("batches", &batches).build())
     }
@@ -226,11 +229,13 @@ pub fn settled(outcome: &Result<Box<Archive>, Failure>) -> Result<JsValue, JsVal
 
 /// The `followed` event.
 pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Keyring>) -> JsValue {
-    batch(&followed.receipt, &followed.link, &mut followed.records.iter().map(DeliveredRecord::delivery), keyring)
+    let mut records = followed.records.iter().map(DeliveredRecord::delivery);
+    batch(&followed.receipt, followed.link.previous(), &mut records, keyring)
         .with("type", "followed")
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
         .with("step", &Step::Batch(followed.link).export()[..])
+        .with("proof", &followed.proof.as_deref().map(ToJs::to_js))
         .build()
 }
 
@@ -251,7 +256,7 @@ pub fn place_before(StreamPoint { broker_epoch, next_sequence }: StreamPoint) ->
 
 fn batch(
     receipt: &CheckpointReceipt,
-    link: &Link,
+    previous: Option<Bytes32>,
     records: &mut dyn Iterator<Item = &RecordDelivery>,
     keyring: Option<&Keyring>,
 ) -> Builder {
@@ -265,7 +270,7 @@ fn batch(
     });
     Builder::new()
         .with("end", &checkpoint(receipt))
-        .with("previous", &link.previous())
+        .with("previous", &previous.map(|it| if it == Bytes32::ZERO { "".to_js() } else { it.to_js() }))
         .with("firstSequence", &receipt.first_sequence)
         .with("committedAtMs", &receipt.committed_at_ms)
         .with_value("records", &records.collect::<Array>())

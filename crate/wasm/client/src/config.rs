@@ -128,10 +128,11 @@ pub fn configure(client: &remuda::Client, options: &JsValue) {
     if optional(options, "members").is_some_and(|keys| flag(&keys, "onlyPublishes")) {
         client.skip_key_batches();
     }
-    let expiry = optional(options, "facts").and_then(|facts| member(&facts, "expiredBeforeMs").as_f64());
-    client.commands.send(remuda::Command::Expiry(expiry.map(whole_ms)));
-    if optional(options, "facts").is_some_and(|facts| member(&facts, "hasPredecessors").is_truthy()) {
-        client.commands.send(remuda::Command::RequirePredecessors);
+    let facts = optional(options, "facts");
+    let number = |name| facts.as_ref().and_then(|facts| member(facts, name).as_f64()).map(whole_ms);
+    client.commands.send(remuda::Command::Expiry(number("expiredBeforeMs")));
+    if facts.as_ref().is_some_and(|facts| member(facts, "hasPredecessors").is_truthy()) {
+        client.commands.send(remuda::Command::RequirePredecessors(number("undatedFloor").unwrap_or(0)));
     }
 }
 

@@ -104,6 +104,14 @@ fn point(text: &str) -> Result<Point, JsValue> {
     Ok(Point { position: position.next(), digest })
 }
 
+/// The position after a place.
+pub fn position_after(place: &str) -> Result<StreamPoint, JsValue> {
+    if place.is_empty() {
+        return Ok(StreamPoint::START);
+    }
+    object(&hex::decode(place).map_err(|_| malformed())?).map(StreamPoint::next)
+}
+
 fn point_text(point: Point) -> String {
     if point == Point::START {
         return String::new();

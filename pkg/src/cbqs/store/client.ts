@@ -1,13 +1,11 @@
 /** The part of a client that documents and copies read lanes through. */
 import { RemudaError } from "../../common/error.js";
-import { bytesToHex } from "../../common/hex.js";
 import { errorData } from "../../common/worker-error.js";
 import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
 import { type Replay, type Replayed, replay } from "./replay.js";
 import type {
   AuditItem,
-  Checkpoint,
   FollowSpec,
   Heads,
   HeadsQuery,
@@ -45,13 +43,12 @@ export interface StoreClient {
   replay(options: Replay): Promise<Replayed>;
   /** Asks the lane reader in WebAssembly. Without a replay, it only says where one must start. */
   judge(lanes: LaneCoverage[], replayed?: Pick<Replayed, "steps">): Promise<Judgement>;
-  /** Stores the signed objects that contradict a verified checkpoint, and resolves to `error` with that `evidence`. */
-  withEvidence(error: RemudaError, own: Checkpoint, others: AuditItem[]): Promise<RemudaError>;
+  /**
+   * Stores signed objects that contradict each other, and resolves to `error` with that `evidence`.
+   * With `rival`, it adds what the provider's history has at that place.
+   */
+  withEvidence(error: RemudaError, items: AuditItem[], rival?: [lane: string, place: PlaceKey]): Promise<RemudaError>;
   wait(ms: number): Promise<void>;
-}
-
-export function checkpointItem({ receipt }: Checkpoint): AuditItem {
-  return `0402${bytesToHex(receipt)}`;
 }
 
 type Reads =
@@ -87,8 +84,8 @@ export function storeClient(remuda: Remuda): StoreClient {
     unfollow: (id) => port.call("unsubscribe", [id]),
     replay: (options) => replay(remuda, options),
     judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.steps ?? []]),
-    withEvidence: (error, own, others) =>
-      port.call("keepEvidence", [errorData(error), [checkpointItem(own), ...others]]).then(
+    withEvidence: (error, items, rival) =>
+      port.call("keepEvidence", [errorData(error), items, rival]).then(
         (evidence) => new RemudaError({ ...errorData(error), evidence }),
         // The failure itself must be reported, even if the worker has just ended.
         () => error,

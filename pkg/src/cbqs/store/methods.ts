@@ -2,9 +2,10 @@
 import type { Client } from "../../../generated/client/remuda_client.js";
 import type { ErrorData } from "../../common/common-error.js";
 import { concatenate } from "../../common/concatenate.js";
-import { hexToBytes } from "../../common/hex.js";
+import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { bind } from "../../runtime/rpc.js";
+import { pageItem, u32 } from "./audit-items.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import type {
@@ -20,7 +21,7 @@ import type {
 } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
-type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "signed"> & {
+type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "claim"> & {
   checkpoint: string | null;
   transitions: string[];
   claim?: string | null;
@@ -61,16 +62,18 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
         transitions: await Promise.all(transitions.map((text) => client.verifyTransition(hexToBytes(text)))).catch(
           refuse,
         ),
-        signed: [
-          checkpoint && `0402${checkpoint}`,
-          ...transitions.map((text) => `0403${text}`),
-          claim && `81${claim}`,
-        ].filter((item): item is string => Boolean(item)),
+        claim: typeof claim === "string" && claim.length % 2 === 0 && /^[\da-f]+$/.test(claim) ? claim : undefined,
       };
     },
     /** Resolves to the audit file of `items`, and stores it as the evidence of `error`. */
-    async keepEvidence(error: ErrorData, items: AuditItem[]): Promise<Uint8Array<ArrayBuffer>> {
-      const body = hexToBytes(items.length.toString(16).padStart(8, "0") + items.join(""));
+    async keepEvidence(
+      error: ErrorData,
+      given: AuditItem[],
+      rival?: [string, PlaceKey],
+    ): Promise<Uint8Array<ArrayBuffer>> {
+      // A provider that refuses adds nothing.
+      const items = given.concat(rival ? await rivalItem(access, ...rival).catch(() => []) : []);
+      const body = hexToBytes(u32(items.length) + items.join(""));
       const evidence = concatenate([await client.auditHead(), body]);
       keep(new WorkerError({ ...error, evidence }));
       return evidence;
@@ -82,7 +85,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
         await ask("outline", JSON.stringify({ after: after.slice(0, 32), through, compact: true })),
       ),
     history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
-      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after))).catch(refuse),
+      client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after)), after).catch(refuse),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {
       const file = await request(access, `${lane}/get`, "");
       return file.length > 0 ? file : null;
@@ -113,6 +116,13 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       return file;
     },
   };
+}
+
+/** The range of one lane from a place through the next one. It has the batch at that place, or the end of its epoch. */
+async function rivalItem(access: StoreAccess, lane: string, place: PlaceKey): Promise<AuditItem> {
+  const next = (BigInt(`0x${place}`) + 1n).toString(16).padStart(32, "0");
+  const query = hexToBytes(`0102${lane}03${place}01${next}${u32(2 << 20)}`);
+  return pageItem(bytesToHex(await request(access, "range", query)));
 }
 
 function checkSize(bytes: number): void {

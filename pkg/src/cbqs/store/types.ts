@@ -21,10 +21,16 @@ export interface Checkpoint {
   receipt: Uint8Array;
 }
 
+/** A checkpoint of content that the provider's index supplied. */
+export interface Claimed extends Checkpoint {
+  /** The signed claim that the lane has no further batch through it. */
+  claim?: string | undefined;
+}
+
 /** Verified application records under one checkpoint. */
 export interface Batch {
   end: Checkpoint;
-  /** The digest of the checkpoint before it, which is zero for a stream's first batch. Null if that is unknown. */
+  /** The digest of the checkpoint that the verifier has found it to continue. Empty for a stream's first batch, and null if unknown. */
   previous: string | null;
   firstSequence: bigint;
   committedAtMs: bigint;
@@ -48,6 +54,8 @@ export interface FollowedEvent extends Batch {
   after: PlaceKey | null;
   /** The batch's evidence for the lane reader. */
   step: Uint8Array;
+  /** In a replay, a range page with the batch's lane proofs and the transitions before it. */
+  proof: Uint8Array | null;
 }
 
 /** A replay has passed a signed floor. */
@@ -147,8 +155,8 @@ export interface Heads {
   /** The earliest place that is within the query's `replay`. */
   replayFrom: PlaceKey;
   lanes: LaneHead[];
-  /** The signed parts of the answer. */
-  signed: AuditItem[];
+  /** The provider's signed claim about the index, in hexadecimal. It is not verified. */
+  claim?: string | undefined;
 }
 
 /** An item of an audit file, in hexadecimal. */
