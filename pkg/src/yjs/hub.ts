@@ -11,7 +11,7 @@ import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
 import { MANY_DOCUMENTS } from "./outline.js";
 import { Prover } from "./prover.js";
-import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT, sharedController } from "./scheduling.js";
+import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT, share, sharedController } from "./scheduling.js";
 import { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
@@ -60,6 +60,7 @@ export class Hub {
     this.lanes = new LaneCreator(remuda, () => {
       Diagnosis.of(remuda).progressMs.save = performance.now();
     });
+    share(remuda);
     remuda.addEventListener("status", () => this.#onStatus());
     remuda.addEventListener("followed", (event) => {
       for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);

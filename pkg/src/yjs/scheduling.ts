@@ -1,7 +1,11 @@
-/** A controller whose signal any number of tasks may share. Node otherwise warns of a leak at the eleventh listener. */
+/** Lets any number of tasks listen to `target`. Node otherwise warns of a leak at the eleventh listener. */
+export function share(target: EventTarget): void {
+  globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, target);
+}
+
 export function sharedController(): AbortController {
   const controller = new AbortController();
-  globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, controller.signal);
+  share(controller.signal);
   return controller;
 }
 

@@ -1,4 +1,5 @@
 /** One global scope: a page, a worker, or a thread of Node. It can be paused and ended like a process. */
+import { setMaxListeners } from "node:events";
 import type { Clock, Task } from "./clock.js";
 import { clone } from "./clone.js";
 import { cryptoGlobals } from "./crypto.js";
@@ -27,6 +28,7 @@ export class Realm {
     readonly random: Random,
   ) {
     const { scope } = this;
+    setMaxListeners(0, scope);
     for (const name of ["addEventListener", "removeEventListener", "dispatchEvent"])
       scope[name] = scope[name].bind(scope);
     Object.assign(

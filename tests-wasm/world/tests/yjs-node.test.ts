@@ -73,3 +73,13 @@ test("an open client gets a document that its user was invited to since", async 
   const denied = open(guest, "third");
   await world.eventually(() => expect(denied.error?.code).toBe("provider/lane-scope-denied"));
 });
+
+test("a process with many documents gets no warning of a leak", async (world) => {
+  const team = await startTeam(world);
+  const [bot, warnings] = [await team.join("bot"), []];
+  const note = ({ message }: Error): number => warnings.push(message);
+  process.on("warning", note);
+  const pages = Array.from({ length: 12 }, (_, at) => team.open(bot, `page ${at}`));
+  await Promise.all(pages.map((page) => page.type("text").whenDurable())).finally(() => process.off("warning", note));
+  expect(warnings).toEqual([]);
+});
