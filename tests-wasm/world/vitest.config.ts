@@ -14,6 +14,8 @@ export default defineConfig({
     include: ["tests/**/*.test.ts"],
     // Each world has its own globals, so files can share a process and its compiled code.
     isolate: false,
+    // Pages run on Node's `EventTarget`. A browser has no limit on listeners.
+    execArgv: ["--disable-warning=MaxListenersExceededWarning"],
     maxWorkers: "100%",
     // A world limits its virtual time. A limit on real time would depend on the machine.
     testTimeout: 0,

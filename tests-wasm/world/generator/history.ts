@@ -12,7 +12,7 @@ export interface History {
   steps: string[];
 }
 
-export type Feature = "fast" | "standard" | "encrypted" | "authors" | "kept" | "tokens" | "slow";
+export type Feature = "fast" | "standard" | "encrypted" | "authors" | "kept" | "tokens" | "slow" | "wiki";
 
 export function parseStep(step: string): { kind: string; args: string[]; gapMs: number } {
   const [kind, ...args] = step.split(" ");
@@ -66,7 +66,8 @@ export function generate(seed: number): History {
     const kind = random.pick(at < warmUp || usable.length === 0 || random.chance(0.5) ? everyday : usable);
     return [kind, ...STEPS[kind].args.map(draw), `+${random.between(...random.pick(GAPS_MS))}`].join(" ");
   });
-  return { seed, setup: [streamClass, ...options].join(" "), steps };
+  const wiki = streamClass === "fast" && random.chance(0.3) ? ["wiki"] : [];
+  return { seed, setup: [streamClass, ...options, ...wiki].join(" "), steps };
 }
 
 /** Removes kinds of step, then steps, then features, for as long as the history still fails. */

@@ -6,6 +6,8 @@ import type { Item, Place, Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
 const RELOAD_MS = 5_000;
+/** With this many further documents, a client proves them all by the stream's outline. */
+const OTHER_PAGES = 8;
 
 export interface VisitOptions {
   user: string;
@@ -64,6 +66,10 @@ export class Visit {
         for (const key of keysChanged) this.edits[target.has(key) ? "add" : "delete"](key);
         this.hasNews = true;
       });
+    }
+    for (let at = 0; stage.features.has("wiki") && at < OTHER_PAGES; at++) {
+      const other = new yjs.RemudaProvider(connection, `page ${at}`, new Y.Doc());
+      other.on("connection-error", (error) => this.#note(error));
     }
     const ended = new Promise<boolean>((resolve) => this.tab.realm.onEnd(() => resolve(false)));
     const started = connection.then((client) => this.#start(client)).catch((thrown) => this.#end(thrown));
