@@ -49,13 +49,7 @@ pub(crate) fn is_misdated(append: &AppendRequest, stream: &StreamRecord, now_ms:
 }
 
 fn refusal(code: &str, rule: &str, meaning: &str) -> Failure {
-    Failure {
-        code: code.into(),
-        remedy: Remedy::FixRequest,
-        rule: rule.into(),
-        meaning: meaning.into(),
-        evidence: None,
-    }
+    Failure { code: code.into(), remedy: Remedy::FixRequest, rule: rule.into(), meaning: meaning.into() }
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ use remuda_wire::{object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne
 use crate::keyring::no_key;
 use crate::recorder::Recorder;
 use crate::trail::{Frame, Trail, MAX_FILE_BYTES};
-use crate::{Failure, Keyring, SnapshotPart, Subscription, SubscriptionSpec};
+use crate::{Failure, Finding, Keyring, SnapshotPart, Subscription, SubscriptionSpec};
 
 object! {
     /// The client's grant and the stream's keys, from verified chain reads.
@@ -75,15 +75,15 @@ impl Archive {
     }
 
     /// Makes a failure whose evidence is one item.
-    pub fn prove(&self, refusal: Refusal, item: &AuditItem) -> Failure {
+    pub fn prove(&self, refusal: Refusal, item: &AuditItem) -> Finding {
         let mut recorder = self.recorder();
         recorder.item(item);
         let recording = recorder.finish(&self.grant.context, self.grant.stream_id);
-        Failure { evidence: recording.is_complete.then(|| recording.file.into()), ..refusal.into() }
+        Finding { failure: refusal.into(), evidence: recording.is_complete.then_some(recording.file) }
     }
 
     /// Makes the failure of a page that [`Self::verify_batches`] has refused. Its evidence is the first batch that fails alone.
-    pub fn prove_batches(&self, refusal: Refusal, lane: Bytes32, batches: &[LaneBatch]) -> Failure {
+    pub fn prove_batches(&self, refusal: Refusal, lane: Bytes32, batches: &[LaneBatch]) -> Finding {
         let failed = batches.iter().find(|batch| self.verify_batches(lane, core::slice::from_ref(batch)).is_err());
         let (Some(batch), Ok(spec)) = (failed, SubscriptionSpec::scoped(LaneScope::Exact(lane))) else {
             return refusal.into();
@@ -203,7 +203,7 @@ impl Archive {
     ///
     /// # Errors
     /// Those of [`SnapshotExpectation::verify`]; `encryption/no-key`; `verify/aead`.
-    pub fn open(&self, lane: Bytes32, file: SnapshotFile, keyring: Option<&Keyring>) -> Result<Vec<u8>, Failure> {
+    pub fn open(&self, lane: Bytes32, file: SnapshotFile, keyring: Option<&Keyring>) -> Result<Vec<u8>, Finding> {
         let (signer, generation) = (file.grant.holder_signing_key, file.manifest.encryption_generation);
         let authorized = self.authorizes(&lane, &file).then_some(signer);
         let expected = SnapshotExpectation {

@@ -25,7 +25,7 @@ use crate::archive::ProviderKey;
 use crate::group::Consumer;
 use crate::trail::{Frame, Trail};
 use crate::verifier::{StreamFacts, Verifier};
-use crate::{Archive, Failure, RangeFault, Subscription, SubscriptionSpec};
+use crate::{Archive, Failure, Finding, RangeFault, Subscription, SubscriptionSpec};
 
 /// Evidence yields all its items from a boundary that has nothing.
 pub(crate) const NOWHERE: Boundary = Boundary::empty(PositionKey(Bytes32::ZERO));
@@ -95,7 +95,7 @@ impl EarlierReader {
     ///
     /// # Errors
     /// The verdict on a page that is withheld in part, reordered, foreign or not linked to the front.
-    pub fn take(&mut self, page: RangePage) -> Result<Option<(Front, Vec<StoredItem>)>, Failure> {
+    pub fn take(&mut self, page: RangePage) -> Result<Option<(Front, Vec<StoredItem>)>, Finding> {
         self.has_earlier |= page.has_earlier;
         let is_empty = page.entries.is_empty();
         for entry in page.entries.into_vec() {
@@ -115,7 +115,7 @@ impl EarlierReader {
                 self.start = RangeStart::Continue(next);
                 Ok(None)
             }
-            RangeEnd::Floor(_) if self.keeps_all => Err(Failure::unexplained_gap()),
+            RangeEnd::Floor(_) if self.keeps_all => Err(Failure::unexplained_gap().into()),
             // Retention overtook the read, so it must be repeated.
             RangeEnd::Floor(_) => Err(RangeFault::Transport(TransportError::Aborted).into()),
             // The stored receipts show whether anything precedes them, and the provider repeats them after an empty range.
@@ -123,7 +123,7 @@ impl EarlierReader {
                 self.start = RangeStart::Continue(self.front.until);
                 Ok(None)
             }
-            RangeEnd::Done | RangeEnd::Head(_) | RangeEnd::Diverged => self.finish().map(Some),
+            RangeEnd::Done | RangeEnd::Head(_) | RangeEnd::Diverged => Ok(Some(self.finish()?)),
         }
     }
 

@@ -1,7 +1,7 @@
 //! A failure of any plane as an application sees it: code, remedy, rule, sentence.
 
 use alloc::string::{String, ToString};
-use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use remuda_position::StoreError;
 use remuda_session::{ApiMisuse, CloseCause, ErrorKind, ProviderError, TransportError};
@@ -18,8 +18,21 @@ pub struct Failure {
     pub rule: String,
     /// One sentence for people.
     pub meaning: String,
+}
+
+/// A failure with its evidence. Applications build [`Failure`] by its fields, so that type cannot gain one.
+#[derive(Debug)]
+pub struct Finding {
+    /// The failure.
+    pub failure: Failure,
     /// An audit file with the frames that failed verification, if they show the fault by themselves.
-    pub evidence: Option<Arc<[u8]>>,
+    pub evidence: Option<Vec<u8>>,
+}
+
+impl<T: Into<Failure>> From<T> for Finding {
+    fn from(failure: T) -> Self {
+        Self { failure: failure.into(), evidence: None }
+    }
 }
 
 /// There is no data key yet.
@@ -36,7 +49,7 @@ impl core::error::Error for Failure {}
 impl Failure {
     /// A failure that cites no rule.
     pub fn new(code: &str, remedy: Remedy, meaning: &str) -> Self {
-        Self { code: code.into(), remedy, rule: String::new(), meaning: meaning.into(), evidence: None }
+        Self { code: code.into(), remedy, rule: String::new(), meaning: meaning.into() }
     }
 
     /// An argument that cannot be used.
@@ -64,7 +77,6 @@ impl Failure {
             meaning:
                 "The provider registered no usable endpoint. For a local provider, pass `endpoint` and `allowLoopback`."
                     .into(),
-            evidence: None,
         }
     }
 
@@ -76,7 +88,6 @@ impl Failure {
             rule: "CIP-39 §12".into(),
             meaning: "The provider sent records but no checkpoint for them. They are held back until it arrives."
                 .into(),
-            evidence: None,
         }
     }
 
@@ -87,7 +98,6 @@ impl Failure {
             remedy: Remedy::Surface,
             rule: "CIP-39 §12".into(),
             meaning: "The provider acknowledged the record, but this client cannot see its checkpoint. The checkpoint was missed or pruned, or the grant lacks CONSUME or REPLAY.".into(),
-            evidence: None,
         }
     }
 
@@ -115,7 +125,6 @@ impl Failure {
             meaning:
                 "There is no connection, so the request was not sent. Try again once `status.connection` is `open`."
                     .into(),
-            evidence: None,
         }
     }
 
@@ -126,7 +135,6 @@ impl Failure {
             remedy: Remedy::Surface,
             rule: "CIP-39 §11.2".into(),
             meaning: "The lease has ended. Wait for the next delivery, and extend long leases.".into(),
-            evidence: None,
         }
     }
 
@@ -137,7 +145,6 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §11.2".into(),
             meaning: "Another decision on this lease is in flight. Await it first.".into(),
-            evidence: None,
         }
     }
 
@@ -148,7 +155,6 @@ impl Failure {
             remedy: Remedy::Surface,
             rule: String::new(),
             meaning: "The request was sent but not answered. Check whether it took effect before repeating it.".into(),
-            evidence: None,
         }
     }
 
@@ -159,7 +165,6 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: String::new(),
             meaning: "The subscription is not open. Iterate it first.".into(),
-            evidence: None,
         }
     }
 
@@ -208,7 +213,6 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: String::new(),
             meaning: "This subscription is already being hydrated. Await the first call.".into(),
-            evidence: None,
         }
     }
 
@@ -219,7 +223,6 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §15".into(),
             meaning: "`lastItem` does not end a recent batch. Apply all stored items, then publish again.".into(),
-            evidence: None,
         }
     }
 
@@ -231,7 +234,6 @@ impl Failure {
             rule: "CIP-39 §15".into(),
             meaning: "The subscription cannot anchor this snapshot's lane. Publish from a subscription of that lane."
                 .into(),
-            evidence: None,
         }
     }
 
@@ -243,7 +245,6 @@ impl Failure {
             rule: "CIP-39 §15".into(),
             meaning: "The snapshot is not newer than the stored position. Continue without it, or fetch a newer one."
                 .into(),
-            evidence: None,
         }
     }
 
@@ -254,7 +255,6 @@ impl Failure {
             remedy: Remedy::Surface,
             rule: "RESOLUTIONS §4".into(),
             meaning: "Too few chain nodes agree. Check `node` and `quorum` if this persists.".into(),
-            evidence: None,
         }
     }
 
@@ -265,7 +265,6 @@ impl Failure {
             remedy: Remedy::FixRequest,
             rule: "CIP-39 §7".into(),
             meaning: "The grant is for another key than `signer`. Get a grant for this signer's public key.".into(),
-            evidence: None,
         }
     }
 
@@ -276,7 +275,6 @@ impl Failure {
             remedy: Remedy::Surface,
             rule: "CIP-39 §7".into(),
             meaning: "The provider refused the grant and its renewals. Check `renewGrant`, then connect again.".into(),
-            evidence: None,
         }
     }
 
@@ -292,7 +290,6 @@ impl Failure {
                 "The stream is not encrypted, so its provider could read every record. Remove `dataKeys` and `keyStream`, or use an encrypted stream."
             }
             .into(),
-            evidence: None,
         }
     }
 }
@@ -302,13 +299,7 @@ impl From<Refusal> for Failure {
         let section = refusal.section();
         let rule = if section.starts_with("RES") { section.to_string() } else { alloc::format!("CIP-39 §{section}") };
         let (code, remedy) = (refusal.code(), refusal.remedy());
-        Self {
-            code: code.into(),
-            remedy,
-            rule,
-            meaning: crate::with_advice(code, refusal.meaning(), remedy),
-            evidence: None,
-        }
+        Self { code: code.into(), remedy, rule, meaning: crate::with_advice(code, refusal.meaning(), remedy) }
     }
 }
 
@@ -320,13 +311,7 @@ impl From<StoreError> for Failure {
 
 impl From<&StoreError> for Failure {
     fn from(error: &StoreError) -> Self {
-        Self {
-            code: error.code().into(),
-            remedy: error.remedy(),
-            rule: String::new(),
-            meaning: error.meaning().into(),
-            evidence: None,
-        }
+        Self { code: error.code().into(), remedy: error.remedy(), rule: String::new(), meaning: error.meaning().into() }
     }
 }
 
@@ -337,7 +322,6 @@ impl From<&ProviderError> for Failure {
             remedy: error.remedy(),
             rule: "CIP-39 §17".into(),
             meaning: alloc::format!("{} The provider sent {error}", error.kind().meaning()),
-            evidence: None,
         }
     }
 }
@@ -380,7 +364,6 @@ impl From<&CloseCause> for Failure {
                     _ => "The session was closed. Repeat the request once connected.",
                 }
                 .into(),
-                evidence: None,
             },
         }
     }

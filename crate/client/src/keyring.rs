@@ -188,7 +188,6 @@ fn generation_conflict() -> Failure {
         meaning:
             "Two different data keys were given for one generation. Check `dataKeys`, or have the owner rotate the key."
                 .into(),
-        evidence: None,
     }
 }
 
@@ -198,7 +197,6 @@ pub(crate) fn no_key() -> Failure {
         remedy: Remedy::Surface,
         rule: "CIP-39 §9.1".into(),
         meaning: "This member lacks the data key. Wait for the `key` event, or ask the owner to add the member.".into(),
-        evidence: None,
     }
 }
 
@@ -208,7 +206,6 @@ fn too_large() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
         meaning: "The encrypted payload exceeds 1 MiB. Split it.".into(),
-        evidence: None,
     }
 }
 

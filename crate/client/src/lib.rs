@@ -54,7 +54,7 @@ pub use command::{Append, CommandId, CommandOutcome};
 pub use earlier::EarlierReader;
 pub use engine::{Engine, EngineConfig, Output, SnapshotDraft, SnapshotPart, TailKey, TimeReading};
 pub use event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
-pub use failure::Failure;
+pub use failure::{Failure, Finding};
 pub use group::{undecryptable, Decision, GroupId, GroupNews};
 pub use keyring::{Keyring, OpenedPayload};
 pub use load::load_position;

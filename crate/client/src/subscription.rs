@@ -17,7 +17,7 @@ use remuda_wire::{bound, Bytes32, Signed};
 
 use crate::catch_up::{CatchUp, Target};
 use crate::engine::Doubt;
-use crate::failure::Failure;
+use crate::failure::{Failure, Finding};
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
 use crate::start::Start;
@@ -198,6 +198,8 @@ pub struct Subscription {
     pub(crate) predecessors: Option<Vec<remuda_wire::audit::HeldObject>>,
     /// The last failure and when it was, until there is progress again.
     pub(crate) failure: Option<(Failure, u64)>,
+    /// The last frame that failed verification.
+    pub(crate) finding: Option<Finding>,
     pub(crate) verified_records: u64,
     pub(crate) verified_batches: u64,
     /// What the provider says is durable, never our position.
@@ -248,6 +250,7 @@ impl Subscription {
             trail: Trail::default(),
             predecessors: None,
             failure: None,
+            finding: None,
             verified_records: 0,
             verified_batches: 0,
             watermark: None,

@@ -19,7 +19,7 @@ use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signed};
 
 use crate::group::GroupUpdate;
 use crate::recorder::{page_of, Recorder};
-use crate::Failure;
+use crate::{Failure, Finding};
 
 /// A larger file is not kept. It travels with every status of its subscription.
 pub(crate) const MAX_FILE_BYTES: usize = 4 << 20;
@@ -147,9 +147,8 @@ impl Trail {
         context: &SigningContext,
         request: OpenSubscriptionRequest,
         reads: Reads<'_>,
-    ) -> Failure {
-        let file = self.file(&failure.code, context, request, reads);
-        Failure { evidence: file.map(Into::into), ..failure }
+    ) -> Finding {
+        Finding { evidence: self.file(&failure.code, context, request, reads), failure }
     }
 
     fn file(

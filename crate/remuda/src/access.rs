@@ -58,7 +58,7 @@ impl Access {
         let holder = SigningKey::from_bytes(&random()?);
         // Data keys come with each answer, so the member key is never used to open an envelope.
         let member = hpke::public_key(&SecretBytes::new(random()?));
-        let keys = json!({ "holderKey": hex::encode(holder.verifying_key()), "memberKey": member.to_string() });
+        let keys = json!({ "holderKey": hex::encode(holder.verifying_key()), "memberKey": member.to_string(), "envelopes": false });
         let source =
             Rc::new(Source { url, token: self.token, keys, authors: RefCell::default(), client: RefCell::default() });
         let answer = source.fetch(&[]).await?;

@@ -275,6 +275,12 @@ impl Client {
         self.members.as_ref().ok_or_else(missing)?.publish(batch, after).await
     }
 
+    /// Takes the audit file of the [`Notice::KeyFailure`] that the observer is being told.
+    #[doc(hidden)]
+    pub fn take_key_evidence(&self) -> Option<Vec<u8>> {
+        self.members.as_ref()?.evidence.take()
+    }
+
     /// Makes this client read no key batch, so that it only publishes. Call it before the network loop runs.
     pub fn skip_key_batches(&self) {
         if let Some(members) = &self.members {

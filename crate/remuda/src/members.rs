@@ -43,6 +43,8 @@ pub struct Members {
     inputs: RefCell<Option<Inputs>>,
     uploads: Uploads,
     pub only_publishes: Cell<bool>,
+    /// The evidence of the failure that the observer is being told.
+    pub evidence: Cell<Option<Vec<u8>>>,
     is_following: Cell<bool>,
     /// Something has changed since the rows were read last.
     has_changed: Cell<bool>,
@@ -65,6 +67,7 @@ impl Members {
             inputs: RefCell::new(Some(inputs)),
             uploads: Uploads::default(),
             only_publishes: Cell::new(false),
+            evidence: Cell::new(None),
             is_following: Cell::new(false),
             has_changed: Cell::new(false),
         }
@@ -138,7 +141,9 @@ impl Members {
                 self.commands.send(Command::AcceptGap(*key));
             }
             Event::Failure { key, failure } => {
+                self.evidence.set(engine.evidence(*key, failure).map(<[u8]>::to_vec));
                 inner.notify(Notice::KeyFailure(*key, failure));
+                self.evidence.set(None);
                 if failure.code.starts_with("store/") {
                     self.subscribe_later();
                 }

@@ -156,6 +156,5 @@ fn membership_unknown() -> Failure {
         meaning:
             "This generation's members are not known yet. Try again once connected, or publish the next generation."
                 .into(),
-        evidence: None,
     }
 }

@@ -577,7 +577,6 @@ impl From<StartError> for Failure {
                 remedy: Remedy::Surface,
                 rule: String::new(),
                 meaning: "`crypto.getRandomValues` is unavailable. Use a current browser.".into(),
-                evidence: None,
             },
         }
     }

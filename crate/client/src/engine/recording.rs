@@ -59,11 +59,22 @@ impl Engine {
         }
     }
 
-    /// Attaches the evidence for a failure of the subscription's last frame.
-    pub(super) fn prove(&self, key: &PositionKey, failure: Failure) -> Failure {
-        let Some(subscription) = self.subscriptions.get(key) else { return failure };
+    /// The audit file that shows a failure of a subscription, until that one fails verification again.
+    pub fn evidence(&self, key: Option<PositionKey>, failure: &Failure) -> Option<&[u8]> {
+        // An internal subscription fails without a key, and a group passes its failure on to its dead letters.
+        let own = key.and_then(|key| self.subscriptions.get(&key));
+        let mut findings = own.into_iter().chain(self.subscriptions.values()).filter_map(|it| it.finding.as_ref());
+        findings.find(|it| it.failure.code == failure.code)?.evidence.as_deref()
+    }
+
+    /// Keeps the evidence for a failure of the subscription's last frame, and returns that failure.
+    pub(super) fn prove(&mut self, key: &PositionKey, failure: Failure) -> Failure {
+        let Some(subscription) = self.subscriptions.get_mut(key) else { return failure };
         let request = subscription.request(self.config.stream_id, Bytes32::ZERO);
-        subscription.trail.prove(failure, &self.config.context, request, &|view| self.keys.read_at(view).cloned())
+        let (context, keys) = (&self.config.context, &self.keys);
+        let finding = subscription.trail.prove(failure.clone(), context, request, &|view| keys.read_at(view).cloned());
+        subscription.finding = Some(finding);
+        failure
     }
 
     /// The recording of this subscription.

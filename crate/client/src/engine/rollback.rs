@@ -13,7 +13,7 @@ use crate::range_read::{RangeAsker, ROLLED_BACK};
 use crate::recorder::Recorder;
 use crate::subscription::SubscriptionState;
 use crate::trail::MAX_FILE_BYTES;
-use crate::Failure;
+use crate::{Failure, Finding};
 
 impl Engine {
     /// Returns the failure that has ended a subscription, unless it waits for its evidence.
@@ -41,7 +41,7 @@ impl Engine {
     /// Takes the answer to that read. The subscription fails without evidence if the provider has signed nothing.
     pub(super) fn settle_rollback(&mut self, key: PositionKey, answer: &[u8], now_ms: u64) {
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
-        let Some(mut failure) = it.rollback.take() else { return };
+        let Some(failure) = it.rollback.take() else { return };
         let is_signed =
             RangePage::from_bytes(answer).is_ok_and(|it| it.end == RangeEnd::Diverged && !it.entries.is_empty());
         if let (true, Ok(page), Some(read)) = (is_signed, Bytes::new(answer.to_vec()), self.keys.latest()) {
@@ -51,7 +51,8 @@ impl Engine {
                 recorder.predecessor(receipt);
             }
             recorder.item(&AuditItem::Page(page));
-            failure.evidence = Some(recorder.finish(&self.config.context, self.config.stream_id).file.into());
+            let evidence = Some(recorder.finish(&self.config.context, self.config.stream_id).file);
+            it.finding = Some(Finding { failure: failure.clone(), evidence });
         }
         self.subscription_failed(key, failure, now_ms);
     }

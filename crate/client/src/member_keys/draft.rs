@@ -106,7 +106,6 @@ fn empty_rotation() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §9.4".into(),
         meaning: "`recipients` is empty. To remove the last member, close the stream.".into(),
-        evidence: None,
     }
 }
 
@@ -116,6 +115,5 @@ fn membership_too_large() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §18".into(),
         meaning: "`recipients` has more than 65,536 keys. Use several streams.".into(),
-        evidence: None,
     }
 }

@@ -543,6 +543,5 @@ fn member_key_refused() -> Failure {
         remedy: Remedy::Surface,
         rule: "CIP-39 §9.1".into(),
         meaning: "The member key could not open an envelope. Pass the result of `memberKey()`.".into(),
-        evidence: None,
     }
 }

@@ -161,7 +161,7 @@ impl Entry {
     }
 
     pub(super) fn fail(&mut self, failure: &Failure) {
-        let Failure { code, remedy, rule, meaning, .. } = failure;
+        let Failure { code, remedy, rule, meaning } = failure;
         self.state = OutboxState::Failed(AppendFailure::new(code, *remedy, rule, meaning));
     }
 }
@@ -206,7 +206,6 @@ pub(super) fn withdrawn() -> Failure {
         remedy: Remedy::FixRequest,
         rule: String::new(),
         meaning: "The append was dismissed before it was sent. Append it again if needed.".into(),
-        evidence: None,
     }
 }
 
@@ -216,7 +215,6 @@ pub(super) fn expired() -> Failure {
         remedy: Remedy::FixRequest,
         rule: "CIP-39 §10".into(),
         meaning: "The record expired before it was sent. Append it with a later `expiresAtMs`.".into(),
-        evidence: None,
     }
 }
 
@@ -228,7 +226,6 @@ pub(super) fn reordered() -> Failure {
         meaning:
             "The provider stored the record out of its lane's order. Check the lane, and tell the provider's operator."
                 .into(),
-        evidence: None,
     }
 }
 
@@ -239,6 +236,5 @@ pub(super) fn displaced() -> Failure {
         rule: "CIP-39 §12".into(),
         meaning: "The provider's checkpoint has another record at the acknowledged place. Append again, and audit the provider."
             .into(),
-        evidence: None,
     }
 }

@@ -209,10 +209,7 @@ fn evidence_is_believed_over_answers_and_shows_what_was_not_kept() {
     let durable = OutboxState::Durable(DurableAppend { record_id: RecordId::Fast(id(4)), evidence: Bytes32([3; 32]) });
     outbox.place(10, durable.clone());
     outbox.passed(id(3), 6, |_, _| true, 1_000);
-    outbox.refused(
-        10,
-        &Failure { code: "late".into(), remedy: Remedy::Surface, rule: "".into(), meaning: "".into(), evidence: None },
-    );
+    outbox.refused(10, &Failure { code: "late".into(), remedy: Remedy::Surface, rule: "".into(), meaning: "".into() });
     let codes: Vec<_> = (outbox.entries.iter())
         .map(|(_, entry)| match &entry.state {
             OutboxState::Failed(failure) => failure.code.to_string(),

@@ -17,7 +17,7 @@ macro_rules! verdicts {
         impl From<$ty> for Failure {
             fn from(refused: $ty) -> Self {
                 let (code, rule) = (refused.code().into(), refused.section().into());
-                Self { code, remedy: refused.remedy(), rule, meaning: refused.meaning().into(), evidence: None }
+                Self { code, remedy: refused.remedy(), rule, meaning: refused.meaning().into() }
             }
         }
     )+};
@@ -32,7 +32,6 @@ impl From<StreamRefused> for Failure {
             remedy,
             rule: refused.section().into(),
             meaning: with_advice(code, refused.meaning(), remedy),
-            evidence: None,
         }
     }
 }
@@ -49,13 +48,7 @@ impl From<&GrpcStatus> for Failure {
         for part in status.details.reason.iter().chain([&status.message]).filter(|part| !part.is_empty()) {
             cause = format!("{cause}: {part:.500}");
         }
-        Self {
-            code: "backend/status".into(),
-            remedy,
-            rule: "gRPC".into(),
-            meaning: format!("{cause}. {fix}"),
-            evidence: None,
-        }
+        Self { code: "backend/status".into(), remedy, rule: "gRPC".into(), meaning: format!("{cause}. {fix}") }
     }
 }
 
@@ -117,7 +110,6 @@ impl From<&StreamEnd> for Failure {
                     "The stream did not start within three keepalive intervals. Check that no proxy buffers it."
                 }
                 .into(),
-                evidence: None,
             },
         }
     }
@@ -134,14 +126,12 @@ impl From<&CallFailure> for Failure {
                 rule: "gRPC".into(),
                 meaning: "A unary response had more than one message (UNIMPLEMENTED). Check the backend and its proxy."
                     .into(),
-                evidence: None,
             },
             CallFailure::Unreachable => Self {
                 code: "backend/unreachable".into(),
                 remedy: Remedy::Retry,
                 rule: "".into(),
                 meaning: "The backend cannot be reached. Check the network and the backend's CORS settings.".into(),
-                evidence: None,
             },
         }
     }

@@ -1,7 +1,7 @@
 //! Every lie is caught with its code; what was honest before it is kept; F does not move by it.
 
 use clap::ValueEnum;
-use remuda_client::{Connection, Event, Failure, SubscriptionSpec, SubscriptionState};
+use remuda_client::{Connection, Engine, Event, Failure, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_position::outbox::OutboxState;
 use remuda_position::Boundary;
@@ -16,8 +16,8 @@ use super::provider::settings;
 use super::world::{simulate, World};
 
 /// An audit of the failure's evidence finds the same fault, and no other.
-pub(super) fn assert_evidence(failure: &Failure) {
-    let report = audit(failure.evidence.as_ref().unwrap_or_else(|| panic!("{failure} has no evidence")));
+pub(super) fn assert_evidence(engine: &Engine, failure: &Failure) {
+    let report = audit(engine.evidence(None, failure).unwrap_or_else(|| panic!("{failure} has no evidence")));
     assert_eq!(report.findings.iter().map(|it| it.refusal.code()).collect::<Vec<_>>(), [&failure.code]);
 }
 
@@ -46,7 +46,7 @@ fn caught_over(transports: Transports, lie: Lie) {
         assert!(!failures.is_empty() && failures.iter().all(|code| code == lie.verdict()), "{failures:?}");
         let (failure, _) = world.clients[client].engine.subscriptions()[&key].failure().expect("it is still there");
         assert_eq!((failure.code.as_str(), failure.rule.is_empty()), (lie.verdict(), false));
-        assert_evidence(failure);
+        assert_evidence(&world.clients[client].engine, failure);
         assert_eq!(world.clients[client].engine.subscriptions()[&key].waiting(), 0, "what waited is let go");
         // The honest batches were kept and told, nothing after them.
         let told = |world: &World| {

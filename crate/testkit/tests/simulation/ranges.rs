@@ -123,7 +123,7 @@ impl World {
             };
             request.query.max_bytes = 6_000;
             let page = RangePage::from_bytes(&self.provider.read_range(&request)?).expect("a canonical page");
-            if let Some((next, records)) = reader.take(page)? {
+            if let Some((next, records)) = reader.take(page).map_err(|finding| finding.failure)? {
                 let has_earlier = next.has_earlier;
                 now(history::extend(&self.store, key, &scope, (&front, next), records))?;
                 return Ok(has_earlier);
@@ -415,8 +415,9 @@ fn lies_in_pages_are_caught_in_both_directions() {
                 world.until_failed(client, key).await,
                 world.load_earlier(client, live, &spec, 12).expect_err("a lie"),
             ];
-            if failures[0].evidence.is_some() {
-                super::lies::assert_evidence(&failures[0]);
+            let engine = &world.clients[client].engine;
+            if engine.evidence(None, &failures[0]).is_some() {
+                super::lies::assert_evidence(engine, &failures[0]);
             }
             for failure in failures {
                 let is_chain = ["verify/global-chain", "verify/lane-chain"].contains(&failure.code.as_str());
@@ -448,7 +449,7 @@ fn a_range_that_stops_short_of_the_stored_history_is_refused() {
         request.query.until =
             Some(remuda_position::StreamPoint { next_sequence: front.until.next_sequence - 6, ..front.until });
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
-        assert!(reader.take(page).is_err_and(|failure| failure.code.starts_with("verify/")));
+        assert!(reader.take(page).is_err_and(|it| it.failure.code.starts_with("verify/")));
     });
 }
 
@@ -599,7 +600,7 @@ fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
             let mut changed = page.entries.to_vec();
             changed.splice(entries, replacement.map(RangeEntry::Skip));
             let changed = RangePage { entries: remuda_wire::List::new(changed).expect("short"), ..page.clone() };
-            let failure = reader().take(changed).expect_err(code);
+            let failure = reader().take(changed).expect_err(code).failure;
             assert!(failure.code == code || failure.code == "protocol/epoch-without-transition", "{code}: {failure}");
         }
         let whole = RangeRequest { may_skip: false, ..request };

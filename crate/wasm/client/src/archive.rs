@@ -2,7 +2,7 @@
 //! They run in the tab that holds the connection, and throw `client/no-session` before its first chain read.
 
 use js_sys::{Array, Uint8Array};
-use remuda_client::{Archive, Failure, FollowedBatch, Keyring, SnapshotDraft};
+use remuda_client::{Archive, Failure, Finding, FollowedBatch, Keyring, SnapshotDraft};
 use remuda_position::{
     CheckpointEnd, DeliveredRecord, ItemAssurance, PositionKey, StoredItem, StoredItemBody, StoredTransition,
 };
@@ -26,7 +26,7 @@ use crate::client::Client;
 use crate::coverage::position_after;
 use crate::object::{Builder, ToJs};
 use crate::options::{asked_for, digest, object, optional, text, unsigned, AskedFor};
-use crate::thrown::{bad_argument, thrown};
+use crate::thrown::{bad_argument, thrown, thrown_finding};
 use crate::{snapshots, to_js};
 
 #[wasm_bindgen]
@@ -290,6 +290,6 @@ fn place(broker_epoch: u64, sequence: u64) -> String {
     hex::encode([broker_epoch.to_be_bytes(), sequence.to_be_bytes()].concat())
 }
 
-fn refused(failure: impl Into<Failure>) -> JsValue {
-    thrown(&failure.into())
+fn refused(finding: impl Into<Finding>) -> JsValue {
+    thrown_finding(&finding.into())
 }

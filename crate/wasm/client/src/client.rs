@@ -22,7 +22,7 @@ use crate::config::{config, configure, key_batch};
 use crate::object::{Builder, ToJs};
 use crate::observer::Observer;
 use crate::options::{asked_for, data_key, digest, function, optional_text, text, AskedFor};
-use crate::thrown::{bad_argument, store_error, thrown};
+use crate::thrown::{bad_argument, store_error, thrown, thrown_finding};
 use crate::{archive, group, options, page, snapshots, to_js};
 
 /// A read of a few items loads this much for each. If they are larger, it returns fewer.
@@ -115,7 +115,7 @@ impl Client {
     pub async fn load_earlier(&self, spec: JsValue, count: u32) -> Result<bool, JsValue> {
         let AskedFor::Subscription(lanes) = asked_for(&spec)? else { return Err(bad_argument("a tail has no proofs")) };
         let key = self.position_key(&lanes, options::start(&spec)?);
-        self.0.load_earlier(key, &lanes, count).await.map_err(|failure| thrown(&failure))
+        self.0.load_earlier_with_evidence(key, &lanes, count).await.map_err(|finding| thrown_finding(&finding))
     }
 
     /// Subscribes and returns the key of its position, or begins a tail and returns its key. The owner opens it once connected.

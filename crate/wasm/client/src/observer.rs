@@ -29,7 +29,9 @@ impl Observer {
         match notice {
             Notice::Stream(engine, event) => self.observe(client, engine, event),
             Notice::Key(event) => self.tell(&to_js::member_key(event)),
-            Notice::KeyFailure(key, failure) => self.tell(&to_js::failure(key, failure)),
+            Notice::KeyFailure(key, failure) => {
+                self.tell(&to_js::failure(key, failure, client.take_key_evidence().as_deref()))
+            }
         }
     }
 
@@ -47,6 +49,9 @@ impl Observer {
             | Event::DeadLetters { key, last_item }
             | Event::Transition { key, last_item, .. }
             | Event::Gap { key, last_item } => self.tell_committed(*key, *last_item),
+            Event::Failure { key, failure } => {
+                self.tell(&to_js::failure(*key, failure, engine.evidence(*key, failure)))
+            }
             Event::Floor { key, floor } => self.tell(&archive::floor(*key, *floor)),
             Event::Followed { key, batch } => self.tell(&archive::followed(*key, batch, client.keyring().as_deref())),
             Event::Painted { key, record } => {

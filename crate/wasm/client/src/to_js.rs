@@ -28,7 +28,7 @@ use wasm_bindgen::JsValue;
 
 use crate::group::{config_members, dead_letter_members, state_members};
 use crate::object::{number, time_ms, Builder, ToJs};
-use crate::thrown::{failure_object, thrown};
+use crate::thrown::{failure_object, thrown, with_evidence};
 
 const fn assurance_name(assurance: ItemAssurance) -> &'static str {
     match assurance {
@@ -237,7 +237,7 @@ fn lanes(spec: &SubscriptionSpec) -> JsValue {
     }
 }
 
-fn subscription(key: PositionKey, subscription: &Subscription) -> JsValue {
+fn subscription(engine: &Engine, key: PositionKey, subscription: &Subscription) -> JsValue {
     let state = match subscription.state() {
         SubscriptionState::Opening => "opening",
         SubscriptionState::Live if subscription.is_stalled() => "stalled",
@@ -268,7 +268,9 @@ fn subscription(key: PositionKey, subscription: &Subscription) -> JsValue {
         .with("floor", &subscription.floor().map(JustifiedRefusal::floor))
         .with_value(
             "failure",
-            &subscription.failure().map_or(JsValue::NULL, |(failure, at_ms)| failure_object(failure, at_ms)),
+            &subscription.failure().map_or(JsValue::NULL, |(failure, at_ms)| {
+                with_evidence(failure_object(failure, at_ms), engine.evidence(Some(key), failure))
+            }),
         )
         .build()
 }
@@ -311,7 +313,7 @@ pub fn status(engine: &Engine, storage: &str) -> JsValue {
         .subscriptions()
         .iter()
         .filter(|(_, one)| !one.is_internal())
-        .map(|(key, one)| subscription(*key, one))
+        .map(|(key, one)| subscription(engine, *key, one))
         .collect();
     Builder::new()
         .with("connection", connection)
@@ -336,6 +338,7 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Drafted { .. }
         | Event::Painted { .. }
         | Event::Followed { .. }
+        | Event::Failure { .. }
         | Event::Floor { .. }
         | Event::Archive { .. }
         | Event::Range { .. }
@@ -407,17 +410,16 @@ pub fn event(event: &Event) -> Option<JsValue> {
             &update.state,
         )
         .with_value("failure", &failure_object(&Failure::unverified_append(), date_ms(now_ms()))),
-        Event::Failure { key, failure } => return Some(self::failure(*key, failure)),
     };
     Some(object.build())
 }
 
 /// A failure, of a subscription or of everything.
-pub fn failure(key: Option<PositionKey>, failure: &Failure) -> JsValue {
+pub fn failure(key: Option<PositionKey>, failure: &Failure, evidence: Option<&[u8]>) -> JsValue {
     Builder::new()
         .with("type", "failure")
         .with("key", &key.map(|key| key.0))
-        .with_value("failure", &failure_object(failure, date_ms(now_ms())))
+        .with_value("failure", &with_evidence(failure_object(failure, date_ms(now_ms())), evidence))
         .build()
 }
 

@@ -1,7 +1,7 @@
 //! Errors as JavaScript throws them: an `Error` with `code`, `remedy`, `rule` and `meaning`.
 
 use js_sys::{Error, Reflect};
-use remuda_client::Failure;
+use remuda_client::{Failure, Finding};
 use remuda_position::StoreError;
 use wasm_bindgen::JsValue;
 
@@ -20,7 +20,12 @@ pub fn thrown(failure: &Failure) -> JsValue {
         // Setting a member of an error of our own cannot fail.
         drop(Reflect::set(&error, &name.to_js(), &value.to_js()));
     }
-    with_evidence(error.into(), failure)
+    error.into()
+}
+
+/// The `Error` object of a failure that may have evidence.
+pub fn thrown_finding(finding: &Finding) -> JsValue {
+    with_evidence(thrown(&finding.failure), finding.evidence.as_deref())
 }
 
 /// The `Error` of a store failure.
@@ -35,20 +40,20 @@ pub fn bad_argument(meaning: &str) -> JsValue {
 
 /// A failure as an event or a status carries it.
 pub fn failure_object(failure: &Failure, at_ms: u64) -> JsValue {
-    let object = Builder::new()
+    Builder::new()
         .with("code", &failure.code)
         .with("remedy", failure.remedy.name())
         .with("rule", &failure.rule)
         .with("meaning", &failure.meaning)
         .with_value("atMs", &time_ms(at_ms))
-        .build();
-    with_evidence(object, failure)
+        .build()
 }
 
-fn with_evidence(object: JsValue, failure: &Failure) -> JsValue {
-    if let Some(file) = &failure.evidence {
+/// Adds an audit file to an error or a failure.
+pub fn with_evidence(object: JsValue, evidence: Option<&[u8]>) -> JsValue {
+    if let Some(file) = evidence {
         // Setting a member of an object of our own cannot fail.
-        drop(Reflect::set(&object, &"evidence".to_js(), &file[..].to_js()));
+        drop(Reflect::set(&object, &"evidence".to_js(), &file.to_js()));
     }
     object
 }

@@ -46,7 +46,7 @@ impl JsProcessor {
             .or_else(|| thrown.as_string())
             .unwrap_or_else(|| "The processor threw a value without a message. Throw an `Error`.".to_owned());
         let code = "processor/failed".to_owned();
-        let failure = Failure { code, remedy: Remedy::Retry, rule: "STR-074".to_owned(), meaning, evidence: None };
+        let failure = Failure { code, remedy: Remedy::Retry, rule: "STR-074".to_owned(), meaning };
         tell(&self.on_event, &failure_event(&failure));
     }
 }

@@ -51,6 +51,6 @@ pub async fn open(options: &JsValue) -> Result<Store, JsValue> {
     opened.map(Rc::new).ok_or_else(|| {
         let meaning = "The key that encrypts these topics is gone. Call `signOut(user)` to start afresh.".to_owned();
         let (code, rule) = ("client/key-not-kept".to_owned(), "STR-064".to_owned());
-        thrown(&Failure { code, remedy: Remedy::FixRequest, rule, meaning, evidence: None })
+        thrown(&Failure { code, remedy: Remedy::FixRequest, rule, meaning })
     })
 }

@@ -20,7 +20,6 @@ pub fn of_watchtower(refusal: WatchtowerRefusal) -> Failure {
         remedy: refusal.remedy(),
         rule: format!("CIP-7: {}", refusal.section()),
         meaning: with_advice(refusal.code(), refusal.meaning(), refusal.remedy()),
-        evidence: None,
     }
 }
 
@@ -31,7 +30,6 @@ pub fn of_bps(refusal: BpsRefusal) -> Failure {
         remedy: refusal.remedy(),
         rule: format!("SWIP-74: {}", refusal.section()),
         meaning: with_advice(refusal.code(), refusal.meaning(), refusal.remedy()),
-        evidence: None,
     }
 }
 
@@ -58,7 +56,7 @@ pub fn of_close(reason: CloseReason) -> Failure {
         }
     };
     let rule = "SWIP-74: bridge".into();
-    Failure { code: reason.code().into(), remedy: reason.remedy(), rule, meaning: meaning.into(), evidence: None }
+    Failure { code: reason.code().into(), remedy: reason.remedy(), rule, meaning: meaning.into() }
 }
 
 /// Why an update is not taken.
@@ -74,5 +72,5 @@ pub fn of_publishing(refused: PublishRefused) -> Failure {
             ("publish/indices-exhausted", Remedy::Halt, "The publisher has used every index. Use a new topic.")
         }
     };
-    Failure { code: code.into(), remedy, rule: String::new(), meaning: meaning.into(), evidence: None }
+    Failure { code: code.into(), remedy, rule: String::new(), meaning: meaning.into() }
 }

@@ -235,6 +235,5 @@ fn not_signed() -> Failure {
         remedy: remuda_wire::Remedy::FixRequest,
         rule: "SWIP-74: bridge".into(),
         meaning: "The publisher's key did not sign. Check `key`.".into(),
-        evidence: None,
     }
 }
