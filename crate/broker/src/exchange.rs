@@ -22,8 +22,9 @@ use crate::log::{Log, LogOf};
 use crate::opened::Opened;
 use crate::presence::Relay;
 use crate::refusal::{Code, Refusal};
-use crate::session::{Session, SessionState, Sessions, Transport};
+use crate::session::{Pending, Session, SessionState, Sessions, Transport};
 use crate::signer::random32;
+use crate::slots::Slots;
 use crate::upgrade;
 
 mod append;
@@ -48,6 +49,13 @@ pub use monitor::Counters;
 
 use self::append::AppendWindow;
 use self::monitor::Monitor;
+
+/// The subscriptions of all sessions of one member. Each change of the stream wakes them all.
+const MEMBER_SUBSCRIPTIONS: usize = 16_384;
+/// The HTTP requests of one member that use the store at once. Commits need the same threads.
+const MEMBER_REQUESTS: usize = 32;
+/// The large snapshots of one member that arrive at once. Each is in memory until it is stored.
+const MEMBER_UPLOADS: usize = 4;
 
 /// The timeouts and periods of a stream that its chain record does not set.
 #[derive(Clone, Copy, Debug)]
@@ -91,6 +99,12 @@ pub struct Exchange {
     append_window: Mutex<AppendWindow>,
     /// Challenges and sessions.
     sessions: Sessions,
+    /// Each subscription holds one of these.
+    pub subscriptions: Slots,
+    /// An HTTP request waits for one of these before it uses the store.
+    pub requests: Slots,
+    /// A large snapshot waits for one of these before the rest of it is read.
+    pub uploads: Slots,
     /// Receipts of the stream: all of a standard one, of a fast one those of lane events.
     pub log: Arc<Log>,
     /// The key stream, when there is one.
@@ -146,6 +160,9 @@ impl Exchange {
             monitor: Monitor::default(),
             append_window: Mutex::default(),
             sessions: Sessions::new(env.signal.clone()),
+            subscriptions: Slots::new(MEMBER_SUBSCRIPTIONS),
+            requests: Slots::new(MEMBER_REQUESTS),
+            uploads: Slots::new(MEMBER_UPLOADS),
             key_stream: key_log.map(|log| Arc::new(KeyStream::new(log, main.stream_id))),
             groups,
             log: main,
@@ -159,11 +176,15 @@ impl Exchange {
         })
     }
 
-    /// Challenges the holder of a grant.
+    /// Challenges the holder of a grant. The caller keeps the challenge for [`Self::complete`].
     ///
     /// # Errors
     /// When there is no randomness.
-    pub(crate) fn challenge(&self, open: OpenSession, transport: Transport) -> anyhow::Result<ServerMessage> {
+    pub(crate) fn challenge(
+        &self,
+        open: OpenSession,
+        transport: Transport,
+    ) -> anyhow::Result<(ServerMessage, Option<Pending>)> {
         let request_id = open.request_id;
         let mut session_id = random32()?;
         if self.options.pipelining {
@@ -173,8 +194,8 @@ impl Exchange {
             }
         }
         Ok(match self.open_session(open, (session_id, random32()?)) {
-            Ok(challenge) => ServerMessage::SessionChallenge(challenge),
-            Err(refusal) => self.refuse(refusal, request_id),
+            Ok((challenge, pending)) => (ServerMessage::SessionChallenge(challenge), Some(pending)),
+            Err(refusal) => (self.refuse(refusal, request_id), None),
         })
     }
 
@@ -182,15 +203,16 @@ impl Exchange {
     pub(crate) fn complete(
         &self,
         complete: &CompleteSession,
+        pending: Option<Pending>,
         transport: Transport,
     ) -> (ServerMessage, Option<Arc<Session>>) {
-        match self.complete_session(complete, transport) {
+        match self.complete_session(complete, pending, transport) {
             Ok((opened, session)) => (ServerMessage::SessionOpened(opened), Some(session)),
             Err(refusal) => (self.refuse(refusal, complete.request_id), None),
         }
     }
 
-    fn open_session(&self, open: OpenSession, ids: (Bytes32, Bytes32)) -> Result<SessionChallenge, Refusal> {
+    fn open_session(&self, open: OpenSession, ids: (Bytes32, Bytes32)) -> Result<(SessionChallenge, Pending), Refusal> {
         let chain = &self.env.chain;
         let now = self.env.now_ms();
         chain.check()?;
@@ -200,8 +222,8 @@ impl Exchange {
         let stream = records.of(&open.stream_id).ok_or_else(no_stream)?;
         let admitted = admit(open.grant, chain.context(), stream, now)?;
         let grant_id = admitted.id;
-        let expires_at_ms = self.sessions.challenge(admitted, ids, now);
-        Ok(SessionChallenge {
+        let pending = Pending::new(admitted, ids, now);
+        let challenge = SessionChallenge {
             request_id: open.request_id,
             context: chain.context().clone(),
             served_at,
@@ -210,20 +232,23 @@ impl Exchange {
             provider_epoch: ProviderEpoch,
             session_id: ids.0,
             challenge: ids.1,
-            expires_at_ms,
-        })
+            expires_at_ms: pending.expires_at_ms,
+        };
+        Ok((challenge, pending))
     }
 
     fn complete_session(
         &self,
         complete: &CompleteSession,
+        pending: Option<Pending>,
         transport: Transport,
     ) -> Result<(SessionOpened, Arc<Session>), Refusal> {
         let chain = &self.env.chain;
         chain.check()?;
         let (served_at, times) =
             (chain.view(), (self.env.now_ms(), self.env.clock.steady_ms(), self.options.session_ms));
-        let session = self.sessions.complete(&complete.proof, chain.context(), transport, times, self.validity())?;
+        let session =
+            self.sessions.complete(&complete.proof, pending, chain.context(), transport, times, self.validity())?;
         let stream_id = session.admitted.grant.stream_id;
         let opened = SessionOpened {
             request_id: complete.request_id,

@@ -39,6 +39,7 @@ mod status;
 mod transfer;
 
 pub use lease::{Attempt, Consumer};
+pub(crate) use lessees::Worker;
 pub use rows::GroupId;
 pub use settle::Settlement;
 pub use status::{Depth, GroupStatus};
@@ -46,7 +47,7 @@ pub use transfer::{ExportedGroup, Job};
 
 use hints::Hints;
 use lessees::Lessees;
-use rows::{CycleRow, GroupRow};
+use rows::{CycleRow, GroupRow, Leased};
 
 const GROUPS: Table<GroupId, GroupRow> = Table::new("groups");
 pub(crate) const UPDATES: Table<(GroupId, u64), ServerMessage> = Table::new("group-updates");
@@ -243,7 +244,14 @@ impl Groups {
         Ok(())
     }
 
-    fn release_lease_in(transaction: &Transaction<'_>, row: &mut GroupRow, holder: &Bytes32) -> anyhow::Result<()> {
+    fn release_lease_in(
+        &self,
+        transaction: &Transaction<'_>,
+        row: &mut GroupRow,
+        lease: &Leased,
+    ) -> anyhow::Result<()> {
+        let (group, holder) = (GroupId { lane_id: row.config.lane_id, group_id: row.config.group_id }, &lease.holder);
+        self.lessees.remove_lease(group, &lease.lease_id);
         let held = Self::held_in(transaction, holder)?;
         match held.saturating_sub(1) {
             0 => HOLDERS.delete(transaction, *holder),

@@ -22,8 +22,6 @@ use crate::table::{Cell, Table};
 pub(crate) const LANES: Table<Bytes32, LaneRow> = Table::new("lanes");
 /// The number of rows in `LANES`.
 pub(crate) const COUNT: Cell<u64> = Cell::new("lane-count");
-/// The largest `max_lanes` that a stream can have.
-const MOST_LANES: u64 = 16_384;
 /// The window of `max_lane_creates_per_min`.
 const MINUTE_MS: u64 = 60_000;
 
@@ -156,11 +154,9 @@ impl LaneBook {
     }
 
     fn check_room(&self, caller: &AdmittedGrant, max_lanes: u64) -> anyhow::Result<Result<(), Refusal>> {
-        // Removed members' lanes can exceed the largest limit, and the owner must still be able to copy such a stream.
-        let limit = if caller.is_owner() && max_lanes == MOST_LANES { 2 * MOST_LANES } else { max_lanes };
         // The default lane is counted and has no row.
         let used = count(&*self.store)?.saturating_add(1);
-        let message = match Quota::LANES.check(&*self.store, (limit, used), caller.member(), 0, 1)? {
+        let message = match Quota::LANES.check(&*self.store, (max_lanes, used), caller.member(), 0, 1)? {
             Some(Exceeded::Limit) => "the stream has as many lanes as it may",
             Some(Exceeded::Share) => "this member's share of the stream's lanes is used up",
             None => return Ok(Ok(())),

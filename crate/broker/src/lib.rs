@@ -43,6 +43,7 @@ mod retries;
 pub mod session;
 pub mod signal;
 pub mod signer;
+pub mod slots;
 pub mod subscription;
 pub mod table;
 pub mod unpublished;

@@ -19,6 +19,8 @@ const RELEASED: Table<u8, u64> = Table::new("released-usage");
 const SHARE: u64 = 4;
 /// A small limit must still leave room for a few groups and a day of retry entries.
 const BOOKKEEPING_SLACK: u64 = 4 << 20;
+/// The largest `max_lanes` that a stream can have.
+const MOST_LANES: u64 = 16_384;
 
 remuda_wire::object! {
     /// The person or device that usage is charged to.
@@ -136,11 +138,18 @@ impl Quota {
         let held = self.held(source, member)?.saturating_add(pending);
         let without = |uncounted: u64| exceeded(limit, used.saturating_sub(uncounted), member, held, amount);
         // The data of removed members stays, so at most one more limit of it goes uncounted.
-        let outcome = without(RELEASED.get(source, self.0)?.unwrap_or(0).min(limit));
+        let mut released = RELEASED.get(source, self.0)?.unwrap_or(0);
+        if self == Self::LANES && limit == MOST_LANES {
+            // The lanes of a copy are the owner's, also those of removed members, and this limit cannot be raised.
+            // The default lane is nobody's too, but counts.
+            released += used.saturating_sub(1).saturating_sub(self.held_above(source, 0)?);
+        }
+        let outcome = without(released.min(limit));
         if outcome.is_none() || !self.can_overrun() || held > largest_share(limit) {
             return Ok(outcome);
         }
-        Ok(without(self.overrun(source, limit)?).and(outcome))
+        // What members hold beyond the largest share delays only their own writes.
+        Ok(without(self.held_above(source, largest_share(limit))?).and(outcome))
     }
 
     /// These grow after a write was admitted: when a record expires, or a job runs.
@@ -148,10 +157,10 @@ impl Quota {
         [Budget::Archive.quota(), Budget::Bookkeeping.quota()].contains(&self)
     }
 
-    /// What members hold beyond the largest share. It delays only their own writes.
-    fn overrun(self, source: &dyn Read, limit: u64) -> Result<u64> {
+    /// The sum of what each member holds above `level`.
+    fn held_above(self, source: &dyn Read, level: u64) -> Result<u64> {
         let rows = USAGE.range(source, (self.0, Member::FIRST)..=(self.0, Member::LAST));
-        rows.map(|row| Ok(row?.1.saturating_sub(largest_share(limit)))).sum()
+        rows.map(|row| Ok(row?.1.saturating_sub(level))).sum()
     }
 }
 
@@ -342,6 +351,24 @@ mod tests {
             store.write(|transaction| budget.charge(transaction, MALLORY, 3 * LIMIT)).unwrap();
             assert_eq!([fill(&store, budget.quota(), MALLORY), fill(&store, budget.quota(), ALICE)], [0, 160]);
         }
+    }
+
+    #[test]
+    fn a_copy_of_more_lanes_than_the_highest_limit_takes_new_ones() {
+        let (store, lanes) = (Store::in_memory(), Quota::LANES);
+        let add = |member, amount| {
+            let work = |transaction: &Transaction<'_>| {
+                let used = lanes.held(transaction, Member::NOBODY)? + 1;
+                let outcome = lanes.check(transaction, (MOST_LANES, used), member, 0, amount)?;
+                lanes.charge(transaction, member, if outcome.is_none() { amount } else { 0 })?;
+                anyhow::Ok(outcome)
+            };
+            store.write(work).unwrap()
+        };
+        assert_eq!([add(Member::NOBODY, 10_000), add(Member::NOBODY, 10_000)], [None, None]);
+        // One limit of the owner's lanes goes uncounted, which leaves room for 12,767.
+        assert_eq!([add(MALLORY, 10_213), add(MALLORY, 1)], [None, Some(Exceeded::Share)]);
+        assert_eq!([add(ALICE, 2_554), add(TRUDY, 1)], [None, Some(Exceeded::Limit)]);
     }
 
     #[test]

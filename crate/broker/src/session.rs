@@ -20,16 +20,27 @@ use crate::table::size;
 pub const CHALLENGE_MS: u64 = 30_000;
 /// Open sessions of one stream.
 const MAX_SESSIONS: u64 = 4_096;
-/// Unanswered challenges of one stream.
+/// Unanswered long-poll challenges of one stream.
 const MAX_CHALLENGES: usize = 4_096;
 
 /// A challenge that nobody answered yet.
 #[derive(Clone, Debug)]
-struct Pending {
-    session_id: Bytes32,
+pub struct Pending {
+    pub(crate) session_id: Bytes32,
     admitted: AdmittedGrant,
     challenge: Bytes32,
-    expires_at_ms: u64,
+    pub(crate) expires_at_ms: u64,
+}
+
+impl Pending {
+    pub(crate) const fn new(admitted: AdmittedGrant, (session_id, challenge): (Bytes32, Bytes32), now_ms: u64) -> Self {
+        Self { session_id, admitted, challenge, expires_at_ms: now_ms.saturating_add(CHALLENGE_MS) }
+    }
+
+    /// A challenge also ends if the clock is set back far.
+    pub(crate) fn is_live(&self, now_ms: u64) -> bool {
+        (now_ms..=now_ms.saturating_add(CHALLENGE_MS + MAX_CLOCK_SKEW_MS)).contains(&self.expires_at_ms)
+    }
 }
 
 /// What carries a session.
@@ -115,7 +126,7 @@ impl Session {
     }
 }
 
-/// Every challenge and session.
+/// Every session, and the challenges of long polls.
 #[derive(Debug)]
 pub struct Sessions {
     tables: Mutex<Tables>,
@@ -179,35 +190,37 @@ impl Sessions {
 
     fn tables(&self, now_ms: u64) -> MutexGuard<'_, Tables> {
         let mut tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
-        tables.pending.retain(|pending| {
-            (now_ms..=now_ms.saturating_add(CHALLENGE_MS + MAX_CLOCK_SKEW_MS)).contains(&pending.expires_at_ms)
-        });
+        tables.pending.retain(|pending| pending.is_live(now_ms));
         tables.open.retain(|_, session| now_ms <= session.expires_at_ms);
         tables
     }
 
-    /// Remembers a challenge under a fresh session id, and returns its expiry.
+    /// Remembers the challenge of a long poll.
     ///
     /// Anybody who has seen a grant can ask for its challenge. A full table therefore refuses nobody, and forgets the
     /// oldest challenge of the member who has most.
-    pub fn challenge(&self, admitted: AdmittedGrant, (session_id, challenge): (Bytes32, Bytes32), now_ms: u64) -> u64 {
+    pub fn keep_challenge(&self, pending: Pending, now_ms: u64) {
         let mut tables = self.tables(now_ms);
         if tables.pending.len() >= MAX_CHALLENGES {
             let largest = most_frequent(tables.pending.iter().map(|it| it.admitted.member())).map(|(member, _)| member);
             tables.take_challenge(|it| Some(it.admitted.member()) == largest);
         }
-        let expires_at_ms = now_ms.saturating_add(CHALLENGE_MS);
-        tables.pending.push_back(Pending { session_id, admitted, challenge, expires_at_ms });
-        expires_at_ms
+        tables.pending.push_back(pending);
     }
 
-    /// Opens the session whose challenge this answers. A challenge can be answered once.
+    /// Removes a long-poll challenge, so that it can be answered only once.
+    pub fn take_challenge(&self, session_id: &Bytes32, now_ms: u64) -> Option<Pending> {
+        self.tables(now_ms).take_challenge(|it| it.session_id == *session_id)
+    }
+
+    /// Opens the session whose challenge this answers.
     ///
     /// # Errors
     /// 3938; 3910 for an unknown, expired or wrongly answered challenge; 3914 beyond the member's share.
     pub fn complete(
         &self,
         proof: &SessionProof,
+        pending: Option<Pending>,
         context: &SigningContext,
         transport: Transport,
         (now_ms, steady_ms, life_ms): (u64, u64, u64),
@@ -216,8 +229,7 @@ impl Sessions {
         check_context(&proof.context, context)?;
         let refused =
             || Refusal::new(Code::InvalidProofOfPossession, "no such challenge, or not the holder's answer to it");
-        let mut tables = self.tables(now_ms);
-        let pending = tables.take_challenge(|it| it.session_id == proof.session_id).ok_or_else(refused)?;
+        let pending = pending.filter(|it| it.is_live(now_ms)).ok_or_else(refused)?;
         let answers = proof.challenge == pending.challenge
             && proof.grant_id == pending.admitted.id
             && proof.stream_id == pending.admitted.grant.stream_id
@@ -225,6 +237,7 @@ impl Sessions {
         if !answers {
             return Err(refused());
         }
+        let mut tables = self.tables(now_ms);
         tables.make_room(pending.admitted.member(), is_valid, &self.signal)?;
         let expires_at_ms =
             now_ms.saturating_add(life_ms).min(pending.admitted.grant.expires_at_ms.saturating_add(MAX_CLOCK_SKEW_MS));

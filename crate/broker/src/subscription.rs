@@ -3,6 +3,7 @@
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::request::Credit;
 use remuda_wire::Bytes32;
+use tokio::sync::OwnedSemaphorePermit;
 
 use crate::broker::Broker;
 use crate::groups::GroupId;
@@ -33,6 +34,8 @@ pub struct Subscription {
     id: Bytes32,
     window: Window,
     source: Source,
+    /// Counts it among its member's subscriptions.
+    _slot: OwnedSemaphorePermit,
 }
 
 /// What sending a frame will change.
@@ -64,8 +67,8 @@ pub enum Life {
 
 impl Subscription {
     /// A subscription without credit.
-    pub fn new(id: Bytes32, source: Source) -> Self {
-        Self { id, window: Window::default(), source }
+    pub fn new(id: Bytes32, source: Source, slot: OwnedSemaphorePermit) -> Self {
+        Self { id, window: Window::default(), source, _slot: slot }
     }
 
     /// Its id.

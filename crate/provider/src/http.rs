@@ -9,12 +9,13 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{Query, State};
-use axum::http::{header, HeaderValue, Method, StatusCode};
+use axum::http::{header, HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::Router;
 use remuda_wire::claim::CLAIM_HEADER;
 use remuda_wire::frame::ClientFrame;
+use remuda_wire::preimage::keccak256;
 use remuda_wire::{Bytes32, Canonical};
 use serde::Deserialize;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
@@ -42,6 +43,13 @@ pub fn bytes32(text: &str) -> anyhow::Result<Bytes32> {
     let mut bytes = Bytes32::ZERO;
     hex::decode_to_slice(text, &mut bytes.0).map_err(|_| anyhow::anyhow!("expected 64 hexadecimal digits"))?;
     Ok(bytes)
+}
+
+/// Whether the request's bearer token is one of `tokens`. `None` if it has none.
+pub(crate) fn bears_token(headers: &HeaderMap, tokens: &[String]) -> Option<bool> {
+    let given = headers.get(header::AUTHORIZATION)?.as_bytes().strip_prefix(b"Bearer ")?;
+    // Comparing digests reveals nothing about the token through timing.
+    Some(tokens.iter().any(|token| keccak256(given) == keccak256(token.as_bytes())))
 }
 
 /// Any page of this machine, without credentials; preflights are kept for a day.

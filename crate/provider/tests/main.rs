@@ -6,6 +6,7 @@ mod cost;
 mod faults;
 mod files;
 mod idle;
+mod limits;
 mod peer;
 mod presence;
 mod retention;

@@ -121,3 +121,18 @@ async fn states_and_peers_are_bounded() {
         assert_eq!(admitted.count(), expected);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_stream_lists_at_most_4096_peers() {
+    let world = World::new();
+    let id = world.create(1, Standard).await;
+    let exchange = world.exchange(id);
+    for (seed, expected) in (10..27).zip([256; 16].into_iter().chain([0])) {
+        let admitted = world.admit(id, seed, &[Consume]);
+        let listed = (0..257).filter(|lane| {
+            let update = json!({ "lane": format!("{lane:064}"), "session": "0".repeat(16), "clock": 1, "generation": 0, "state": "here" });
+            exchange.presence.set(&exchange.env, &admitted, from_value(update).unwrap(), None).is_ok()
+        });
+        assert_eq!(listed.count(), expected);
+    }
+}

@@ -1,19 +1,23 @@
 //! The shares of sessions, challenges, groups and bookkeeping. The world's `shares.test.ts` has the other limits.
 
-use ed25519_dalek::SigningKey;
-use remuda_broker::exchange::Exchange;
+use std::time::Duration;
+
+use ed25519_dalek::{Signer, SigningKey};
+use remuda_broker::exchange::{Connection, Exchange};
 use remuda_broker::groups::Settlement;
 use remuda_broker::signer::{random32, sign};
 use remuda_registry::instruction::{Action, RotationKeyUpdate, UpdateStream};
 use remuda_wire::chain::DeliveryClass::{Fast, Standard};
-use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrameBatch, ServerMessage};
+use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerFrameBatch, ServerMessage};
 use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::group::GroupConfig;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::request::{CreateGroupRequest, FastSource, RequestBody, SubscriptionSource};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionProof};
-use remuda_wire::{Bytes32, ProviderEpoch, Signature};
+use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature};
+use sha2::{Digest, Sha256};
+use tokio::time::timeout;
 
 use crate::cost::{create_group, lease, leases};
 use crate::peer::Peer;
@@ -46,14 +50,17 @@ async fn challenge(exchange: &Exchange, grant: &StreamGrant) -> SessionChallenge
     challenge
 }
 
-/// Whether a long-poll session opens.
-async fn complete(exchange: &Exchange, challenge: SessionChallenge, seed: u8) -> bool {
+fn answer(challenge: SessionChallenge, seed: u8) -> ClientMessage {
     let SessionChallenge { context, stream_id, grant_id, session_id, challenge, request_id, .. } = challenge;
     let (provider_epoch, signature) = (ProviderEpoch, Signature::ZERO);
     let mut proof = SessionProof { context, stream_id, provider_epoch, grant_id, session_id, challenge, signature };
     proof.signature = sign(&SigningKey::from_bytes(&[seed; 32]), &proof);
-    let answer = poll(exchange, ClientMessage::CompleteSession(CompleteSession { request_id, proof })).await;
-    matches!(answer, ServerMessage::SessionOpened(_))
+    ClientMessage::CompleteSession(CompleteSession { request_id, proof })
+}
+
+/// Whether a long-poll session opens.
+async fn complete(exchange: &Exchange, challenge: SessionChallenge, seed: u8) -> bool {
+    matches!(poll(exchange, answer(challenge, seed)).await, ServerMessage::SessionOpened(_))
 }
 
 /// Opens sessions until one is refused or `most` are open, and returns their number.
@@ -71,7 +78,7 @@ async fn flooding_members_lose_sessions_to_the_others_and_a_revocation_frees_all
     let stream_id = world.create(1, Fast).await;
     let (exchange, grant) = (world.exchange(stream_id), |seed| world.admit(stream_id, seed, &[Verb::Consume]).grant);
     let mut oldest = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
-    tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    tokio::time::sleep(Duration::from_millis(1)).await;
     assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, usize::MAX).await, SHARE - 1);
     // Beyond 656 sessions, the second member takes the first one's.
     assert_eq!(open_sessions(&exchange, &grant(4), 4, 660).await, 660);
@@ -101,11 +108,18 @@ async fn unanswered_challenges_keep_nobody_out() {
     let id = world.create(1, Fast).await;
     let (exchange, grant) = (world.exchange(id), |seed| world.admit(id, seed, &[Verb::Consume]).grant);
     let (alices, mallorys) = (challenge(&exchange, &grant(ALICE)).await, grant(MALLORY));
+    let mut socket = Connection::new(&exchange);
+    let frames = socket.receive(vec![ClientFrame(opening(&mallorys))]).await.unwrap();
+    let ServerMessage::SessionChallenge(on_socket) = ServerFrame::from_bytes(&frames[0]).unwrap().0 else {
+        panic!("refused")
+    };
     let first = challenge(&exchange, &mallorys).await;
     for _ in 0..4_096 {
         challenge(&exchange, &mallorys).await;
     }
     assert!(complete(&exchange, alices, ALICE).await);
+    let mut frames = socket.receive(vec![ClientFrame(answer(on_socket, MALLORY))]).await.unwrap();
+    assert!(matches!(ServerFrame::from_bytes(&frames.remove(0)).unwrap().0, ServerMessage::SessionOpened(_)));
     assert!(!complete(&exchange, first, MALLORY).await);
     // A snapshot shows its writer's grant, so another member may have asked for those challenges.
     assert_eq!(open_sessions(&exchange, &mallorys, MALLORY, 1).await, 1);
@@ -127,6 +141,55 @@ async fn a_connection_and_a_session_fill_only_their_own_limits() {
         }
         let more = peer.opening(random32().unwrap(), source(), None);
         assert!(refusal(peer.try_ask(more).await).contains("too many subscriptions"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_sessions_of_a_member_share_a_limit_on_subscriptions() {
+    let world = World::new();
+    let exchange = world.exchange(world.create(1, Fast).await);
+    let source = || SubscriptionSource::Fast(FastSource { scope: LaneScope::Exact(Bytes32::ZERO), after: None });
+    let member = world.admit(exchange.env.stream_id(), MALLORY, &[]).member();
+    let _others = exchange.subscriptions.of(member).try_acquire_many_owned(16_384 - 1).unwrap();
+    let mut first = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    let mut second = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    first.subscribe(source()).await;
+    let more = second.opening(random32().unwrap(), source(), None);
+    assert!(refusal(second.try_ask(more).await).contains("too many subscriptions of this member"));
+    Peer::connect(&world, &exchange, LaneScope::Any).await.subscribe(source()).await;
+    drop(first);
+    second.subscribe(source()).await;
+}
+
+/// The status of a signed request under `/snapshots`.
+async fn post(world: &World, id: Bytes32, seed: u8, route: &str, body: &[u8]) -> u16 {
+    let (grant, path) =
+        (world.admit(id, seed, &[Verb::Append, Verb::Replay]).grant.to_bytes(), format!("/snapshots/{id}/{route}"));
+    let signed = [&world.clock.now_ms().to_be_bytes()[..], &Sha256::digest(body)[..]].concat();
+    let digest = Sha256::digest([format!("remuda/snapshots/v1\nPOST {path}\n").as_bytes(), &signed].concat());
+    let signature = SigningKey::from_bytes(&[seed; 32]).sign(&digest).to_bytes();
+    let length = u32::try_from(grant.len()).unwrap().to_be_bytes();
+    world.call("POST", &path, [&length[..], &grant, &signed, &signature, body].concat()).await.0
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_requests_of_a_member_wait_only_for_each_other() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    let (exchange, put) = (world.exchange(id), format!("{}/put", Bytes32::ZERO));
+    // The large body is no snapshot, which the provider finds only after it has read all of it.
+    for (slots, limit, route, body, status) in
+        [(&exchange.requests, 32, "files", vec![], 200), (&exchange.uploads, 4, put.as_str(), vec![0; 1 << 20], 400)]
+    {
+        let slots = slots.of(world.admit(id, MALLORY, &[]).member());
+        let _running = slots.try_acquire_many(limit - 1).unwrap();
+        assert_eq!(post(&world, id, MALLORY, route, &body).await, status);
+        let last = slots.try_acquire().unwrap();
+        let mut waiting = std::pin::pin!(post(&world, id, MALLORY, route, &body));
+        assert!(timeout(Duration::from_secs(1), &mut waiting).await.is_err());
+        assert_eq!(post(&world, id, ALICE, route, &body).await, status);
+        drop(last);
+        assert_eq!(waiting.await, status);
     }
 }
 
@@ -171,7 +234,7 @@ async fn a_worker_pays_for_its_extensions_until_they_are_pruned() {
     assert!(exchange.env.write(flood).unwrap().starts_with("this member's share"));
     alice.append(group.lane_id).await;
 
-    tokio::time::sleep(std::time::Duration::from_secs(15)).await;
+    tokio::time::sleep(Duration::from_secs(15)).await;
     assert!(exchange.usage().unwrap().bookkeeping_bytes < 10_000);
     Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await.append(group.lane_id).await;
 }

@@ -119,6 +119,7 @@ test("the host limits streams, stored bytes and request rates, and needs a token
     Promise.all(Array.from({ length: 70 }, async () => (await health("192.0.2.1")).headers.get("retry-after")));
   await expect.poll(burst).toContain("1");
   expect((await health("192.0.2.2")).status).toBe(200);
+  await Promise.all(Array.from({ length: 100 }, () => stream.read()));
   expect((await programs.run([PROVIDER, "host", "--data", "x"], { REMUDA_OPERATOR_TOKEN: "" })).stderr).toContain(
     "Set REMUDA_OPERATOR_TOKEN",
   );

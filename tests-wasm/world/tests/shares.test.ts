@@ -70,6 +70,32 @@ test("a removal returns the member's jobs at once, and leaves the other leases",
   expect(world.now - startMs).toBeLessThan(60_000);
 });
 
+test("a worker who settles nothing leaves a share of the leases while another member works", async (world) => {
+  const { team, admin } = await startQueue(world, { maxInFlight: 10, visibilityTimeoutMs: 60_000 });
+  await Promise.all(Array.from({ length: 27 }, () => put(admin, "job", QUEUE.lane)));
+  const leased = async (): Promise<number> => {
+    await world.sleep(5_000);
+    return (await admin.readGroup(QUEUE)).leased;
+  };
+  const letters = admin.deadLetters(QUEUE).next();
+  const hoard = async (): Promise<void> => {
+    for await (const _ of (await team.join("mallory")).group(QUEUE));
+  };
+  for (const ended of [letters, hoard(), hoard()]) void refusal(ended);
+  expect(await leased()).toBe(10);
+
+  const alice = await team.join("alice");
+  const jobs = alice.group(QUEUE);
+  // Her first job waits until the leases that Mallory took alone have expired.
+  await (await jobs.next()).value.ack();
+  expect(await leased()).toBe(8);
+  const startMs = world.now;
+  for (let count = 0; count < 10; count++) await (await jobs.next()).value.ack();
+  expect(world.now - startMs).toBeLessThan(30_000);
+  await alice.close();
+  expect(await leased()).toBe(10);
+});
+
 for (const kind of ["fast", "standard"] as const) {
   test(`lanes of a ${kind} stream have shares, which outlast a restart and end with a removal`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { maxLanes: 26 } });
@@ -194,6 +220,21 @@ test("a member's devices share 256 peers of a stream", async (world) => {
   presence(await team.join("bob"), { ...CHAT, state: "bob" });
   const watching = presence(await team.join("alice"), CHAT);
   await world.eventually(() => expect(watching.peers.length).toBe(1));
+});
+
+test("a member's new devices rewrite the owner's state at most 256 times an hour, and still get their keys", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const { generateHolderKey, generateMemberKey } = team.node.imports.remuda;
+  const holderKey = (await generateHolderKey()).publicKey;
+  const isStored = async (user: string): Promise<boolean> => {
+    const before = team.owner.state.rows.get(team.admin.streamId);
+    const memberKey = (await generateMemberKey()).publicKey;
+    expect((await team.admin.access({ user, role: "viewer", holderKey, memberKey })).dataKeys).toHaveLength(1);
+    return team.owner.state.rows.get(team.admin.streamId) !== before;
+  };
+  await Promise.all(Array.from({ length: 255 }, () => isStored("victor")));
+  expect([await isStored("victor"), await isStored("victor"), await isStored("vera")]).toEqual([true, false, true]);
+  expect((await team.admin.members()).map(({ memberKeys }) => memberKeys.length)).toEqual([16, 1]);
 });
 
 test("a viewer's new devices add at most 256 certificates an hour to the owner's state", async (world) => {

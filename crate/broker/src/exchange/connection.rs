@@ -11,7 +11,7 @@ use crate::deliver::fill;
 use crate::grant::{check_standing, AdmittedGrant};
 use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
-use crate::session::{Session, SessionState, Transport, CHALLENGE_MS};
+use crate::session::{Pending, Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::pipelining::{self, Position};
 use remuda_wire::request::{AuthenticatedRequest, RequestBody};
@@ -31,8 +31,8 @@ pub type Ended = (u16, &'static str);
 pub struct Connection<'a> {
     exchange: &'a Exchange,
     sessions: Vec<Arc<Session>>,
-    /// The session id and the expiry of each unanswered challenge.
-    challenges: Vec<(Bytes32, u64)>,
+    /// Unanswered challenges. They are in no shared table, so no other connection can displace them.
+    challenges: Vec<Pending>,
     /// Whose turn is next.
     turn: usize,
     /// A connection without a session ends then.
@@ -87,8 +87,9 @@ impl<'a> Connection<'a> {
                 ClientMessage::Request(request) => staged.push(self.request(request).await?),
                 ClientMessage::OpenSession(open) => sent.extend(single(&self.challenge(open)?)),
                 ClientMessage::CompleteSession(complete) => {
-                    self.challenges.retain(|(session_id, _)| *session_id != complete.proof.session_id);
-                    let (message, session) = self.exchange.complete(&complete, Transport::WebSocket);
+                    let index = self.challenges.iter().position(|it| it.session_id == complete.proof.session_id);
+                    let pending = index.map(|index| self.challenges.swap_remove(index));
+                    let (message, session) = self.exchange.complete(&complete, pending, Transport::WebSocket);
                     self.sessions.extend(session);
                     sent.extend(single(&message));
                 }
@@ -102,15 +103,13 @@ impl<'a> Connection<'a> {
 
     fn challenge(&mut self, open: OpenSession) -> anyhow::Result<ServerMessage> {
         let now_ms = self.exchange.env.now_ms();
-        self.challenges.retain(|(_, expires_at_ms)| *expires_at_ms >= now_ms);
+        self.challenges.retain(|pending| pending.is_live(now_ms));
         if self.sessions.len() + self.challenges.len() >= MAX_SESSIONS {
             let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
             return Ok(self.exchange.refuse(refusal, open.request_id));
         }
-        let message = self.exchange.challenge(open, Transport::WebSocket)?;
-        if let ServerMessage::SessionChallenge(challenge) = &message {
-            self.challenges.push((challenge.session_id, challenge.expires_at_ms));
-        }
+        let (message, pending) = self.exchange.challenge(open, Transport::WebSocket)?;
+        self.challenges.extend(pending);
         Ok(message)
     }
 

@@ -20,8 +20,17 @@ impl Exchange {
     /// When the store fails; no state has moved then.
     pub async fn answer(&self, frame: ClientFrame) -> anyhow::Result<Vec<u8>> {
         let message = match frame.0 {
-            ClientMessage::OpenSession(open) => self.challenge(open, Transport::LongPoll)?,
-            ClientMessage::CompleteSession(complete) => self.complete(&complete, Transport::LongPoll).0,
+            ClientMessage::OpenSession(open) => {
+                let (message, pending) = self.challenge(open, Transport::LongPoll)?;
+                if let Some(pending) = pending {
+                    self.sessions.keep_challenge(pending, self.env.now_ms());
+                }
+                message
+            }
+            ClientMessage::CompleteSession(complete) => {
+                let pending = self.sessions.take_challenge(&complete.proof.session_id, self.env.now_ms());
+                self.complete(&complete, pending, Transport::LongPoll).0
+            }
             ClientMessage::Request(request) => return self.answer_request(request).await,
         };
         Ok(Outbox::batch(&message).into_bytes())

@@ -50,7 +50,10 @@ impl Exchange {
         if state.subscriptions.len() >= MAX_SUBSCRIPTIONS {
             return Ok(Err(Refusal::new(Code::SubscriptionLimitExceeded, "too many subscriptions in this session")));
         }
-        state.subscriptions.push(Subscription::new(body.subscription_id, source));
+        let Ok(slot) = self.subscriptions.of(session.admitted.member()).try_acquire_owned() else {
+            return Ok(Err(Refusal::new(Code::SubscriptionLimitExceeded, "too many subscriptions of this member")));
+        };
+        state.subscriptions.push(Subscription::new(body.subscription_id, source, slot));
         Ok(Ok(SubscriptionState { stream_id: body.stream_id, subscription_id: body.subscription_id }))
     }
 

@@ -134,7 +134,7 @@ impl Groups {
         }
         for live in Order::LIVE.cycles(transaction, *group, 0..=u64::MAX) {
             if let Phase::Leased(lease) = &live?.1.phase {
-                Self::release_lease_in(transaction, &mut row, &lease.holder)?;
+                self.release_lease_in(transaction, &mut row, lease)?;
             }
         }
         Quota::GROUPS.refund(transaction, CREATORS.get(transaction, *group)?.unwrap_or(Member::NOBODY), 1)?;

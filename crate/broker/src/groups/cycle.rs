@@ -193,7 +193,7 @@ impl Groups {
             return Ok(());
         }
         if let Some(lease) = lease {
-            Self::release_lease_in(transaction, row, &lease.holder)?;
+            self.release_lease_in(transaction, row, &lease)?;
         }
         self.change_in(transaction, group, row, (queue, cycle), state).map(drop)
     }

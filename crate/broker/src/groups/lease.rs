@@ -14,6 +14,7 @@ use super::index::Order;
 use super::rows::{CycleRow, GroupId, GroupRow, Leased, Phase};
 use super::{Groups, GROUPS};
 use crate::outbox::{Outbox, Window};
+use crate::quota::Member;
 
 /// More than a lease and its receipt add to a delivery.
 const LEASE_BYTES: usize = 1_024;
@@ -25,6 +26,8 @@ pub struct Consumer<'a> {
     pub subscription_id: &'a Bytes32,
     /// `holder_signing_key_id`.
     pub holder: &'a Bytes32,
+    /// The member whose share the lease counts in.
+    pub member: Member,
     /// The grant's `max_in_flight`.
     pub max_in_flight: u32,
     /// Its credit.
@@ -85,7 +88,9 @@ impl Groups {
             self.note_drained(group, self.log.state(transaction)?.next_sequence);
             return Ok(Attempt::Nothing);
         };
-        if Self::held_in(transaction, consumer.holder)? >= consumer.max_in_flight {
+        if Self::held_in(transaction, consumer.holder)? >= consumer.max_in_flight
+            || !self.lessees.is_within_share(group, &row, consumer.member)
+        {
             return Ok(Attempt::Nothing);
         }
         let leased = self.issue_in(transaction, group, &mut row, (queue, cycle), consumer, outbox)?;
@@ -138,6 +143,7 @@ impl Groups {
             return Ok(None);
         }
         let (_, receipt) = self.hold_in(transaction, group, row, &mut cycle, &lease)?;
+        self.lessees.add_lease(*group, row, consumer.member, lease.reference.lease_id);
         delivery.lease = Some(lease);
         delivery.delivery_state_receipt = Some(receipt);
         self.refresh_in(transaction, group, row)?;

@@ -18,7 +18,6 @@ impl Groups {
     pub(crate) fn collect(&self, cutoff: Cutoff) -> Result<bool> {
         let store = &*self.log.env.store;
         self.log.forget_accepted()?;
-        self.forget_idle_lessees()?;
         self.each_group(|transaction, step, group, row| self.expire_dead_letters_in(transaction, step, group, row))?;
         let mut has_changed =
             self.each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;

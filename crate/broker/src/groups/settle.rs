@@ -136,7 +136,7 @@ impl Groups {
                 cycle.phase = dead(dead_until);
             }
         }
-        Self::release_lease_in(transaction, row, &lease.holder)?;
+        self.release_lease_in(transaction, row, lease)?;
         // Where the update will be.
         let (lease_id, action, index) = (lease.lease_id, settlement.action().tag(), row.updates);
         cycle.settled = Some(Settled { lease_id, action, index });

@@ -13,7 +13,7 @@ use remuda_wire::Bytes32;
 
 use super::Owed;
 use crate::grant::AdmittedGrant;
-use crate::groups::{Attempt, Consumer, GroupId, Groups};
+use crate::groups::{Attempt, Consumer, GroupId, Groups, Worker};
 use crate::outbox::{Outbox, Window};
 use crate::quota::Member;
 use crate::refusal::{Code, Refusal};
@@ -41,6 +41,8 @@ pub struct Group {
     /// How many updates there were when it was opened: what opening it owes (§13.2).
     follow_ons: u64,
     reads: Reads,
+    /// Set at the first credit, which a reader of dead letters never gives.
+    worker: Option<Worker>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -56,13 +58,22 @@ impl Group {
         let (grant, member) = (&caller.grant, caller.member());
         let reads = Reads::Leases { is_allowed: grant.verbs.contains(Verb::Acknowledge) };
         let holder = signing_key_id(&grant.holder_signing_key);
-        Self { groups, group, holder, member, max_in_flight: grant.max_in_flight, follow_ons, reads }
+        Self { groups, group, holder, member, max_in_flight: grant.max_in_flight, follow_ons, reads, worker: None }
     }
 
     /// The dead letters of records above a sequence.
     pub const fn dead_letters(groups: Arc<Groups>, group: GroupId, follow_ons: u64, above: Option<u64>) -> Self {
         let reads = Reads::DeadLetters { next_update: 0, above };
-        Self { groups, group, holder: Bytes32::ZERO, member: Member::NOBODY, max_in_flight: 0, follow_ons, reads }
+        Self {
+            groups,
+            group,
+            holder: Bytes32::ZERO,
+            member: Member::NOBODY,
+            max_in_flight: 0,
+            follow_ons,
+            reads,
+            worker: None,
+        }
     }
 
     /// The group.
@@ -102,16 +113,19 @@ impl Group {
                     return Ok(Some(Owed { message, then: super::Then::End }));
                 }
                 Reads::Leases { .. } => {
+                    if window.records > 0 && self.worker.is_none() {
+                        self.worker = Some(Worker::new(Arc::clone(&self.groups), self.group, self.member));
+                    }
                     let consumer = Consumer {
                         subscription_id: id,
                         holder: &self.holder,
+                        member: self.member,
                         max_in_flight: self.max_in_flight,
                         window,
                     };
                     match self.groups.lease(&self.group, cursor, &consumer, outbox)? {
                         Attempt::Moved => {}
                         Attempt::Leased(delivery) => {
-                            self.groups.note_lessee(self.holder, self.member);
                             let bytes = u64::try_from(delivery.payload.len())?;
                             return owed(ServerMessage::Delivery(*delivery), Then::Leased { bytes });
                         }

@@ -12,12 +12,14 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::address::Origins;
+use crate::http::bears_token;
 use crate::problem::Problem;
 
 pub(super) struct Guard {
     pub(super) origins: Origins,
     requests_per_second: u32,
     trusts_proxy: bool,
+    operator_tokens: Vec<String>,
     /// The start of the current one-second window, and the requests of each client in it.
     window: Mutex<(Instant, HashMap<IpAddr, u32>)>,
     /// The requests that were refused for their rate.
@@ -25,11 +27,17 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    pub(super) fn new(origins: Origins, requests_per_second: u32, trusts_proxy: bool) -> Self {
+    pub(super) fn new(
+        origins: Origins,
+        requests_per_second: u32,
+        trusts_proxy: bool,
+        operator_tokens: Vec<String>,
+    ) -> Self {
         Self {
             origins,
             requests_per_second,
             trusts_proxy,
+            operator_tokens,
             rate_limited: AtomicU64::new(0),
             window: Mutex::new((Instant::now(), HashMap::new())),
         }
@@ -69,7 +77,9 @@ pub(super) async fn admit(
     next: Next,
 ) -> Response {
     let origin = request.headers().get(header::ORIGIN).cloned();
-    if !guard.is_within_rate(guard.forwarded_for(&request).unwrap_or(peer.ip())) {
+    // The owner's server asks on behalf of all members, so one of them could use up its rate.
+    let is_operator = bears_token(request.headers(), &guard.operator_tokens) == Some(true);
+    if !is_operator && !guard.is_within_rate(guard.forwarded_for(&request).unwrap_or(peer.ip())) {
         let message = format!("The limit is {} requests per second. Retry in a second.", guard.requests_per_second);
         let readable = origin.map(|origin| [(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin)]);
         let retry = [(header::RETRY_AFTER, "1"), (header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after")];

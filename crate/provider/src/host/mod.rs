@@ -112,7 +112,12 @@ async fn serve(program: &str, host: HostSettings) -> Result<()> {
     );
     let secrets = host.services.secrets()?;
     let listener = bind(host.listen)?;
-    let guard = Arc::new(Guard::new(Origins::new(&host.origins), host.requests_per_second, host.trust_proxy));
+    let guard = Arc::new(Guard::new(
+        Origins::new(&host.origins),
+        host.requests_per_second,
+        host.trust_proxy,
+        operator_tokens.clone(),
+    ));
     let (listening, clock) = (listener.local_addr()?, Clock::ahead_by(host.clock_ahead_ms));
     let start = Start { host: &host, operator_tokens, secrets, listening, guard: Arc::clone(&guard), clock };
     let (registry, routes, node) = match host.database.join(host.listen.ip(), host.idle_ms)? {

@@ -18,7 +18,6 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_registry::instruction::Instruction;
-use remuda_wire::preimage::keccak256;
 use remuda_wire::{Address, Bytes32, Canonical};
 use serde_json::{json, Value};
 use tower::{service_fn, Layer, ServiceExt};
@@ -88,10 +87,9 @@ impl Registry {
             return Ok(());
         }
         let refuse = |message| Err(Problem::new(StatusCode::UNAUTHORIZED, "operator-token", message));
-        match headers.get(header::AUTHORIZATION).and_then(|value| value.as_bytes().strip_prefix(b"Bearer ")) {
-            // Comparing digests reveals nothing about the token through timing.
-            Some(given) if tokens.iter().any(|token| keccak256(given) == keccak256(token.as_bytes())) => Ok(()),
-            Some(_) => refuse("The operator token is wrong. Use the provider's REMUDA_OPERATOR_TOKEN."),
+        match crate::http::bears_token(headers, tokens) {
+            Some(true) => Ok(()),
+            Some(false) => refuse("The operator token is wrong. Use the provider's REMUDA_OPERATOR_TOKEN."),
             None => refuse("The operator token is missing. Use the provider's REMUDA_OPERATOR_TOKEN."),
         }
     }

@@ -29,6 +29,7 @@ use remuda_broker::claim;
 use remuda_broker::documents::{bundle, files as snapshots, heads, history, outline, parse_lane, parse_place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
+use remuda_broker::quota::Member;
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
@@ -73,7 +74,8 @@ async fn request(
             ["expiry"] => {
                 caller.require(Verb::Replay, None)?;
                 caller.body(0).await?;
-                return blocking(exchange, |it| Ok(Json(remuda_broker::range::expiry(it)?).into_response())).await;
+                let read = |it: &Exchange| Ok(Json(remuda_broker::range::expiry(it)?).into_response());
+                return blocking(exchange, caller.admitted.member(), read).await;
             }
             ["group"] => return group_request(exchange, caller).await,
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
@@ -82,7 +84,10 @@ async fn request(
             ["presence-link"] => return Ok(().into_response()),
             ["files", ref path @ ..] => {
                 let request = files::Request::read(&mut caller, path).await?;
-                return blocking(exchange, move |exchange| request.answer(&exchange.env, &caller)).await;
+                return blocking(exchange, caller.admitted.member(), move |exchange| {
+                    request.answer(&exchange.env, &caller)
+                })
+                .await;
             }
             _ => {}
         }
@@ -99,7 +104,7 @@ async fn request(
 
 async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, options: String) -> Result<Response, Denied> {
     let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
-    blocking(Arc::clone(endpoint.exchange()), move |exchange| {
+    blocking(Arc::clone(endpoint.exchange()), caller.admitted.member(), move |exchange| {
         let has = |name: &str| options.split('&').any(|option| option == name);
         let mut page = endpoint.range(&caller.admitted.grant, &query, has(SKIP_QUERY))?.ok_or_else(Denied::no_route)?;
         if has(PREDECESSORS_QUERY) {
@@ -120,7 +125,10 @@ async fn group_request(exchange: Arc<Exchange>, mut caller: Caller) -> Result<Re
     if !grant.group_scope.contains(&group.group_id) {
         return Err(Denied::new(StatusCode::FORBIDDEN, "the group is outside the grant"));
     }
-    blocking(exchange, move |exchange| Ok(Json(exchange.groups.status(group)?).into_response())).await
+    blocking(exchange, caller.admitted.member(), move |exchange| {
+        Ok(Json(exchange.groups.status(group)?).into_response())
+    })
+    .await
 }
 
 async fn transfer_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
@@ -130,7 +138,7 @@ async fn transfer_request(exchange: Arc<Exchange>, mut caller: Caller, action: S
     }
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let holder = signing_key_id(&caller.admitted.grant.holder_signing_key);
-    blocking(exchange, move |Exchange { groups, .. }| match action.as_str() {
+    blocking(exchange, caller.admitted.member(), move |Exchange { groups, .. }| match action.as_str() {
         "list" => Ok(Json(groups.export()?).into_response()),
         "jobs" => Ok(Json(groups.export_jobs(&body)?).into_response()),
         "import" => Ok(groups.import(&body, &holder)?.into_response()),
@@ -143,7 +151,7 @@ async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: Str
     caller.require(if action == "outline" { Verb::Replay } else { Verb::Consume }, None)?;
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let Caller { admitted, digest, .. } = caller;
-    blocking(exchange, move |exchange| {
+    blocking(exchange, admitted.member(), move |exchange| {
         let sign = |lanes: &[_]| claim::sign(exchange, digest, lanes);
         let (broker, is_compact) = (&exchange.broker, compression::is_wanted(&body));
         let answer = match action.as_str() {
@@ -169,9 +177,14 @@ async fn lane_request(
 ) -> Result<Response, Denied> {
     let (lane, is_put) = (parse_lane(lane)?, action == "put");
     caller.require(if is_put { Verb::Append } else { Verb::Replay }, Some(&lane))?;
+    let _upload = if is_put && caller.exceeds(MAX_QUERY_BYTES).await? {
+        Some(exchange.uploads.of(caller.admitted.member()).acquire_owned().await.map_err(anyhow::Error::from)?)
+    } else {
+        None
+    };
     let body = caller.body(MAX_QUERY_BYTES + if is_put { MAX_SNAPSHOT_BYTES } else { 0 }).await?;
     let admitted = caller.admitted;
-    blocking(exchange, move |Exchange { env, broker, .. }| match action.as_str() {
+    blocking(exchange, admitted.member(), move |Exchange { env, broker, .. }| match action.as_str() {
         "get" => Ok(snapshots::get(env, lane, parse_number(&body)?)?.into_response()),
         "versions" => Ok(Json(snapshots::versions(env, lane)?).into_response()),
         "put" => Ok(snapshots::put(env, &admitted, lane, &body)?.into_response()),
@@ -181,11 +194,21 @@ async fn lane_request(
     .await
 }
 
+/// Runs `work` in one of the member's slots. The work keeps the slot even if its request is dropped.
 async fn blocking(
     exchange: Arc<Exchange>,
+    member: Member,
     work: impl FnOnce(&Exchange) -> Result<Response, Denied> + Send + 'static,
 ) -> Result<Response, Denied> {
-    exchange.env.clock.clone().write(move || Ok(work(&exchange))).await?
+    let slot = exchange.requests.of(member).acquire_owned().await.map_err(anyhow::Error::from)?;
+    let run = {
+        let exchange = Arc::clone(&exchange);
+        move || {
+            let _slot = slot;
+            Ok(work(&exchange))
+        }
+    };
+    exchange.env.clock.write(run).await?
 }
 
 fn parse_number(text: &[u8]) -> Result<Option<u64>, Denied> {

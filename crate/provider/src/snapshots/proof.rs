@@ -73,9 +73,14 @@ impl Caller {
         Ok(lane.map_or(Ok(()), |lane| require_lane(&self.admitted.grant, lane))?)
     }
 
+    /// Whether the rest of the body is longer than `limit`. It reads no more than it needs to tell.
+    pub(super) async fn exceeds(&mut self, limit: usize) -> Result<bool, Denied> {
+        Ok(self.incoming.fill(limit + 1).await?.is_some())
+    }
+
     /// Reads the signed rest of the body.
     pub(super) async fn body(&mut self, limit: usize) -> Result<Vec<u8>, Denied> {
-        if self.incoming.fill(limit + 1).await?.is_some() {
+        if self.exceeds(limit).await? {
             return Err(Denied::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the body exceeds {limit} bytes")));
         }
         if sha256(&self.incoming.bytes) != self.body_hash {
