@@ -150,3 +150,32 @@ test("over long-poll, a request does not wait for a held poll", async (world) =>
   expect(taken.map(({ record }) => record.attempt)).toEqual([1, 1, 1, 1]);
   expect([worker.status.transport, await depth()]).toEqual(["long-poll", { waiting: 2, leased: 2, dead: 0 }]);
 });
+
+test("dead letters end with the refusal of their group, and accuse nobody", async (world) => {
+  const { team, operator } = await startQueue(world, 1);
+  await (await operator.group(GROUP).next()).value.reject("dead");
+  // The answer to the first subscription, which is the group's, becomes error 3908: the grant lacks a verb.
+  // The group's receipts then follow the answer to the second.
+  world.network.wrap(team.provider.url, (server) => ({
+    socket(request, client, from) {
+      let opened = 0;
+      const receipts: Uint8Array[] = [];
+      const send = (bytes: Uint8Array): void => {
+        const frame = Buffer.from(bytes);
+        const isOpened = frame[1] === 3 && frame.readUInt16BE(34) === 11;
+        if (isOpened) opened += 1;
+        if (opened !== 1) for (const next of [bytes, ...receipts.splice(0)]) client.send(next);
+        else if (!isOpened) receipts.push(bytes);
+        else
+          client.send(
+            Buffer.concat([Buffer.of(1, 7, 1), frame.subarray(2, 34), Buffer.of(0, 15, 68), Buffer.alloc(8)]),
+          );
+      };
+      return server.socket(request, { ...client, send }, from);
+    },
+  }));
+  const reader = await team.join("reader");
+  // The client renews its grant before it reports a refusal. The letter arrives meanwhile.
+  team.delay = world.timer(3_000);
+  expect(await refusal(reader.deadLetters(GROUP).next())).toMatch(/^provider\/verb-denied/);
+});

@@ -136,10 +136,10 @@ impl Engine {
                 let Some(subscription) = self.subscriptions.get(&key) else { return Ok(()) };
                 let Some(Verifier::DeadLetters(reader)) = &subscription.verifier else { return Ok(()) };
                 let receipt = reader.judge.handle_delivery(&delivery, &self.keys)?;
-                let Some(group) = self.group_of(&subscription.spec).and_then(|group| self.subscriptions.get(&group))
-                else {
-                    return Ok(());
-                };
+                let group = self.group_of(&subscription.spec).and_then(|group| self.subscriptions.get(&group));
+                // A refusal of the group can wait for a new grant, and its receipts are dropped meanwhile.
+                // Both subscriptions then fail or open again.
+                let Some(group) = group.filter(|it| it.state == SubscriptionState::Live) else { return Ok(()) };
                 let death = group.consumer.deaths().of_record(receipt.record_id.sequence()).map_err(Refusal::from)?;
                 let verifier = self.subscriptions.get_mut(&key).and_then(|it| it.verifier.as_mut());
                 if let (Some(Verifier::DeadLetters(reader)), Some(death)) = (verifier, death) {
