@@ -43,6 +43,12 @@ const RULES = [
     allowed: /^(cbqs\/(remuda|requests|subscription)|streaming\/mls\/client)\.ts/,
   },
   {
+    rule: "no feature halts a client, or changes its grant",
+    pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
+    example: "await this.remuda.halt(error);",
+    allowed: /^(access\/(connect|renewal)|admin\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
+  },
+  {
     rule: "nothing replaces a method of a live object",
     pattern:
       /\b(\w+)\.(\w+)\.bind\(\1\)[\s\S]*\b\1\.\2 = |\b(remuda|port|worker|client|service)\.(?!on)\w+ = (async )?(\([^()]*\)|\w+) =>/,

@@ -73,6 +73,8 @@ export const hasStatus = (error: unknown, ...statuses: number[]): boolean =>
   error instanceof ServiceError && statuses.includes(error.status);
 
 const TIMEOUT_MS = 30_000;
+/** `connect` waits 30 s for the token, which follows this request. A page that starts without it cannot send its edits. */
+const SESSION_TIMEOUT_MS = 20_000;
 const BLOB_CACHE = "remuda-wiki-blobs";
 
 export class Service {
@@ -106,7 +108,7 @@ export class Service {
   // Team wiki only.
 
   async session(receipt: string | null): Promise<Session> {
-    return (await this.#request("POST", "session", { receipt })).json();
+    return (await this.#request("POST", "session", { receipt }, {}, SESSION_TIMEOUT_MS)).json();
   }
 
   async beginSignIn(keys: Keys): Promise<{ url: string; state: string }> {
@@ -193,6 +195,7 @@ export class Service {
     path: string,
     body?: unknown,
     headers: Record<string, string> = {},
+    timeoutMs = TIMEOUT_MS,
   ): Promise<Response> {
     const response = await fetch(`${this.node}/app/${path}`, {
       method,
@@ -202,7 +205,7 @@ export class Service {
         ...headers,
       },
       body: body === undefined ? null : JSON.stringify(body),
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: AbortSignal.timeout(timeoutMs),
     }).catch((cause: unknown) => {
       throw new ServiceError(0, `${this.node} does not answer. Check your connection and try again.`, { cause });
     });

@@ -28,8 +28,8 @@ export function partitionsOf(store: UserStore): Table {
 export class AccessCache {
   /** The pages that have held changes (`held-rows.ts`), by their ids. */
   readonly pages: Table;
-  /** The marks of `sign-ins.ts`. */
-  readonly signs: Table;
+  /** The same in all tabs. */
+  readonly id: string;
   readonly #answers: Table;
 
   constructor(
@@ -37,8 +37,8 @@ export class AccessCache {
     url: URL,
   ) {
     this.#answers = store.table(`access:${url.href}:`);
+    this.id = store.id + url.href;
     this.pages = store.table(`held:${url.href}\n`);
-    this.signs = store.table(`signs:${url.href}\n`);
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {

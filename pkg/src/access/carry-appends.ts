@@ -2,17 +2,18 @@
 
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { OutboxEntry } from "../cbqs/types.js";
+import type { OutboxEntry, Status } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
+import { FIRST_HELD_ENTRY } from "./held-rows.js";
 import type { Moves } from "./place-map.js";
 import { placeOf } from "./stored-items.js";
 import type { Sent, SentMethods } from "./types.js";
 
 export const DEFAULT_LANE = "0".repeat(64);
-/** How far back, and for how long, a lane is searched for an append whose outcome is unknown. */
-const SEARCH = { pages: 40, records: 250, timeoutMs: 15_000 };
+/** How far back a lane is searched for an append whose outcome is unknown, and the pause after a failed search. */
+const SEARCH = { pages: 40, records: 250, pauseMs: 3_000 };
 const WITHDRAWAL = { attempts: 500, pauseMs: 20 };
 /** Failures that the old stream has caused, not the append. */
 const OF_STREAM = ["provider/stream-*", "provider/authorization-*", "provider/encryption-*"];
@@ -31,34 +32,29 @@ export interface Carrying {
   laneOf: LaneOf;
   /** Whether this device has used a stream between the two. An interrupted run may have sent queued appends there. */
   hasStreamBetween: boolean;
-  report(thrown: unknown): void;
+  /** Opens a client of the successor in memory, so that a search leaves the application's subscriptions alone. */
+  openReader(): Promise<Remuda>;
 }
 
-/** Keeps their order and message ids. Returns how many appends stay behind. */
+/** Keeps their order and message ids. Returns how many appends stay behind. It waits until the provider answers. */
 export async function carryAppends(
   old: Remuda,
   remuda: Remuda,
-  { laneOf, hasStreamBetween, report }: Carrying,
+  { laneOf, hasStreamBetween, openReader }: Carrying,
 ): Promise<number> {
   // An interrupted run may have queued some already.
   const queued = new Set<string>();
-  for await (const { messageId } of remuda.outbox()) queued.add(messageId);
+  for await (const { entry, messageId } of remuda.outbox()) if (entry < FIRST_HELD_ENTRY) queued.add(messageId);
   const entries = await unsentAppends(old);
   const doubtful = entries.filter(
     ({ state, messageId }) => (state !== "queued" || hasStreamBetween) && !queued.has(messageId),
   );
-  const signal = AbortSignal.timeout(SEARCH.timeoutMs);
-  const reportLookup = (thrown: unknown): undefined => {
-    const details = "the provider did not answer, so the unconfirmed appends of the earlier stream are sent again";
-    report(thrown === signal.reason ? RemudaError.client("client/outcome-forgotten", details) : thrown);
-  };
   const copied = new Set<string>();
   for (const oldLane of new Set(doubtful.map(({ lane }) => lane))) {
     const [lane, ids] = [laneOf(oldLane), doubtful.flatMap((it) => (it.lane === oldLane ? it.messageId : []))];
-    // An append that cannot be looked up is sent again, because a repeat is better than a loss.
-    const found = lane ? await findCopies(remuda, lane, new Set(ids), signal).catch(reportLookup) : [];
-    if (found?.length) await sentMethods(remuda)?.rememberSent(found);
-    for (const { message } of found ?? []) copied.add(oldLane + message.slice(64));
+    const found = lane ? await lookUp(remuda, openReader, lane, ids) : [];
+    if (found.length > 0) await sentMethods(remuda)?.rememberSent(found);
+    for (const { message } of found) copied.add(oldLane + message.slice(64));
   }
   const carried = new Set<bigint>();
   for (const { entry, lane: oldLane, payload, messageId, expiresAtMs } of entries) {
@@ -73,16 +69,47 @@ export async function carryAppends(
   return entries.length - carried.size;
 }
 
+/** Repeats a search until it has a result. Throws if `remuda` ends first, or after a failure that cannot pass. */
+async function lookUp(
+  remuda: Remuda,
+  openReader: Carrying["openReader"],
+  lane: string,
+  ids: string[],
+): Promise<Sent[]> {
+  for (; ; await remuda.wait(SEARCH.pauseMs)) {
+    // An unconfirmed client opens no session, so its grant is not used before then.
+    await untilStatus(remuda, ({ connection }) => connection === "open");
+    const reader = await openReader();
+    let isDone = false;
+    try {
+      const ended = untilStatus(remuda, () => isDone).then((): Sent[] => []);
+      return await Promise.race([findCopies(reader, lane, new Set(ids)), ended]);
+    } catch (thrown) {
+      if (remuda.ended || RemudaError.from(thrown).remedy !== "retry") throw thrown;
+    } finally {
+      isDone = true;
+      await reader.close();
+    }
+  }
+}
+
+/** Throws once the client has closed or halted. */
+async function untilStatus(remuda: Remuda, holds: (status: Status) => boolean): Promise<void> {
+  while (!holds(remuda.status)) {
+    if (remuda.ended) throw remuda.ended;
+    await new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
+  }
+}
+
 /** The old provider may have stored an append whose answer was lost. Its copy is then a verified record of the lane. */
-async function findCopies(remuda: Remuda, lane: string, ids: Set<string>, signal: AbortSignal): Promise<Sent[]> {
-  const subscription = remuda.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
-  const isNew = !(await subscription.boundary());
+async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promise<Sent[]> {
+  const subscription = reader.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
   const found: Sent[] = [];
   try {
-    await subscription.caughtUp({ signal });
+    await subscription.caughtUp();
     let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
     for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
-      const page = await subscription.loadEarlier(SEARCH.records, { before, signal });
+      const page = await subscription.loadEarlier(SEARCH.records, { before });
       for (const item of page) {
         if (!("record" in item) || !ids.delete(item.messageId)) continue;
         const [brokerEpoch, evidence] =
@@ -94,11 +121,9 @@ async function findCopies(remuda: Remuda, lane: string, ids: Set<string>, signal
       before = page[0].item;
     }
   } catch (thrown) {
-    // The lane does not exist, or this user may not read it.
+    // The lane does not exist, or this user may not read it. A repeat is then better than a loss.
     if (!hasCode(RemudaError.from(thrown), ["provider/lane-*", "provider/verb-*", "client/no-range-reads"]))
       throw thrown;
-  } finally {
-    if (isNew) await subscription.remove();
   }
   return found;
 }

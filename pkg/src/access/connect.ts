@@ -1,7 +1,7 @@
 /** `connect(url)`: turns the answer of an access endpoint into the options of a client. */
 
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Hold } from "../cbqs/session.js";
+import { newHold } from "../cbqs/session.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
@@ -9,6 +9,7 @@ import { notLoaded, RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
 import type { KeyOptions } from "../common/profile.js";
+import { page } from "../documents/database.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey, holderKey } from "../keys/holder-key.js";
 import { isDurable, UserStore } from "../keys/user-store.js";
@@ -16,6 +17,7 @@ import type { Endpoint } from "./authors.js";
 import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
 import { credentialOf, digest } from "./credential.js";
 import { requestAccess } from "./endpoint.js";
+import type { HeldChanges } from "./held-changes.js";
 import { dataKeysOf, Renewal, requireNoRollback, storeAnswer } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
 
@@ -38,6 +40,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const url = secureUrl(given, "url");
   if (url.pathname === "/") url.pathname = "/access";
   const { database = "remuda", user: keyName = "default", storage, profile } = options;
+  const start = options.pageStart ?? { atMs: Date.now() };
   const storeOf = (user: string): UserStore => new UserStore({ database, user, storage }, profile);
   const cacheOf = (user: string): AccessCache => new AccessCache(storeOf(user), url);
   const [holder, memberKey, cached] = await Promise.all(
@@ -51,14 +54,29 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         ]
       : [generateHolderKey(), api.generateMemberKey(), null],
   );
+  // A document repeats a failed attempt by itself, perhaps after another user has signed in.
+  const isRetry = Boolean(start.confirmed);
+  start.confirmed ??= cached?.cookies ?? [];
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
   const userOf = (answer: AccessAnswer): string => options.user ?? answer.user ?? keyName;
   const urlId = await digest(url.href);
   const partition = `\n${urlId}`;
-  const open = async (answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> => {
+  const loadFollow = () => import("./follow.js").catch(notLoaded);
+  const optionsOf = (answer: AccessAnswer): ConnectOptions => ({
+    ...streamOptions(url, answer, options),
+    signer: holder.privateKey,
+    keyName,
+  });
+  let held: HeldChanges | undefined;
+  const open = async (
+    answer: AccessAnswer,
+    more: Partial<ConnectOptions>,
+    isHeld: boolean,
+    endpoint?: Endpoint,
+  ): Promise<Remuda> => {
     const authors = answer.authors && (await import("./authors.js").catch(notLoaded));
-    const holding = more.hold && (await import("./follow.js").catch(notLoaded));
-    const base = { ...streamOptions(url, answer, options), signer: holder.privateKey, keyName, ...more };
+    const hold = isHeld ? newHold(true) : undefined;
+    const base = { ...optionsOf(answer), hold, ...more };
     const partitions = partitionsOf(storeOf(userOf(answer)));
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
     const openShared = async (): Promise<Remuda> =>
@@ -72,18 +90,25 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     const isApart = await partitions.get(partition);
     const remuda = await (isApart ? openApart() : isDurable(options) && endpoint ? openShared() : api.connect(base));
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
-    if (more.hold) {
+    if (hold) {
       const settling = { remuda, answer, cache: cacheOf(userOf(answer)), openOffline, report: reporter(remuda) };
-      const held = await holding?.HeldChanges.open(settling, more.hold, !hidesUser(answer)).catch(async (thrown) => {
-        await remuda.close();
-        throw RemudaError.from(thrown);
-      });
+      // A function may have given no token.
+      const isKnown = options.token ? options.user || profile || !answer.user : !hidesUser(answer);
+      // It loads only now, because the preview of a stored document waits for the client.
+      held = await loadFollow()
+        .then(({ HeldChanges }) => HeldChanges.open(settling, hold, isKnown ? undefined : start))
+        .catch(async (thrown) => {
+          await remuda.close();
+          throw RemudaError.from(thrown);
+        });
       if (endpoint) endpoint.renewal.held = held;
     }
     return remuda;
   };
   const readChain = (): Promise<never> => Promise.reject(new Error("This client was opened with `offline`."));
-  const openOffline = (answer: AccessAnswer): Promise<Remuda> => open(answer, { readChain, isBackground: true });
+  // These may open after `connect` has resolved, so its signal does not apply.
+  const background = { isBackground: true, signal: new AbortController().signal };
+  const openOffline = (answer: AccessAnswer): Promise<Remuda> => open(answer, { ...background, readChain }, false);
   // Only a cookie hides from the page who is signed in. Node has none.
   const usesCookie = !options.token && !options.user && !profile && options.credentials !== "omit";
   // An endpoint that names no user, such as that of `remuda dev`, has only one.
@@ -92,10 +117,20 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   /** Moves what earlier streams and closed pages have left. */
   const follow = async (remuda: Remuda, answer: AccessAnswer, cache: AccessCache | null): Promise<Remuda> => {
     const report = reporter(remuda);
+    const openReader = (): Promise<Remuda> =>
+      api.connect({
+        ...optionsOf(answer),
+        ...background,
+        // In Node, the worker belongs to the storage folder.
+        ...(profile && { worker: undefined }),
+        storage: "memory",
+        grant: remuda.session.grant,
+        renewGrant: async () => remuda.session.grant,
+      } as ConnectOptions);
     try {
       const left = [cache?.get("previous"), cache?.get("disputed"), cache?.pages.names().then(([page]) => page)];
       if ((await Promise.all(left.map((it) => it?.catch(report)))).some(Boolean) || answer.redirection)
-        await (await import("./follow.js")).follow({ remuda, answer, cache, openOffline, report });
+        await (await loadFollow()).follow({ remuda, answer, cache, held, openOffline, openReader, report });
       return remuda;
     } catch (thrown) {
       await remuda.close();
@@ -106,10 +141,17 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   if (options.offline) {
     const { token } = options;
     if (cached && (await ownership(cached, typeof token === "function" ? null : token, options)) !== "foreign")
-      return follow(await open(cached, { readChain, hold: hidesUser(cached) ? newHold() : undefined }), cached, null);
+      return follow(await open(cached, { readChain }, hidesUser(cached)), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
-  const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached));
+  const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached)).catch(
+    (thrown) => {
+      start.isAnonymous ??= thrown?.code === "client/access-denied";
+      throw thrown;
+    },
+  );
+  if (isRetry && isConfirmed && hidesUser(answer) && !start.isAnonymous && page.earlyEditors.size > 0)
+    await (await loadFollow()).requireAuthor(start, answer, options);
   // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
     requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs);
@@ -122,19 +164,19 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     answer,
     {
       renewGrant: renewed("grant"),
-      askUser: (changes, otherwise) => (options.onDisputed ? options.onDisputed(changes) : otherwise),
+      askUser: (changes) => options.onDisputed?.(changes),
       ...(answer.keyGrant &&
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
         }),
       ...(!isConfirmed && {
-        hold: newHold(),
         signer: async (message: Uint8Array) => {
           await confirmed;
           return new Uint8Array(await crypto.subtle.sign("Ed25519", holder.privateKey, new Uint8Array(message)));
         },
       }),
     },
+    !isConfirmed,
     { renewal, request },
   );
   // The caller cannot listen yet, so failures are emitted again once it can.
@@ -146,8 +188,8 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     renewal.attach(remuda);
     if (cache && answer !== cached) {
       if (cached && cached.user !== answer.user)
-        await import("./follow.js")
-          .then(({ setAside }) => setAside(cached, cacheOf(cached.user ?? keyName), openOffline), notLoaded)
+        await loadFollow()
+          .then(({ setAside }) => setAside(cached, cacheOf(cached.user ?? keyName), openOffline))
           .catch(report);
       await setLastUser(storeOf(keyName), userOf(answer))
         .then(() => remember(cache, answer))
@@ -168,10 +210,6 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
   return remuda;
-}
-
-function newHold(): Hold {
-  return { page: crypto.randomUUID(), isActive: true, rows: new Set(), shown: new Set(), writes: new Set() };
 }
 
 /** Whose a cached answer is. With `user`, the application has said that any token is that user's. */

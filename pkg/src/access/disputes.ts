@@ -2,7 +2,9 @@
 
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
+import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
+import { page as thisPage } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
 import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
@@ -17,8 +19,8 @@ import {
   pageLock,
   recordOf,
 } from "./held-rows.js";
-import { noteSign } from "./sign-ins.js";
-import type { AccessAnswer, FormerAnswer } from "./types.js";
+import { isSameSignIn, startCredentials } from "./sign-in.js";
+import type { AccessAnswer, AccessOptions, FormerAnswer, PageStart } from "./types.js";
 
 /** The format of release 0.4.0: the answer under which the changes were made, and the appends. The edits stay among their documents' rows. */
 interface Dispute extends AccessAnswer {
@@ -37,7 +39,7 @@ type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
  */
 export async function setAside(cached: AccessAnswer, cache: AccessCache, openOffline: OpenOffline): Promise<void> {
   const { unconfirmed, ...confirmed } = cached;
-  if ((await cache.pages.names()).length > 0) await noteSign(cache, "sign-in");
+  await forgetCookies(cache);
   if (!unconfirmed) return;
   const [unconfirmedAtMs, lastEntry] = unconfirmed;
   const source = await openOffline(confirmed);
@@ -67,6 +69,19 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
   }
 }
 
+/** Another user is signed in. If the last user's cookies return after this, they say nothing about the time between. */
+export async function forgetCookies({ pages }: AccessCache): Promise<void> {
+  for (const page of await pages.names()) {
+    const held = await pages.get<HeldPage>(page);
+    if (held) await pages.put(page, { ...held, credentials: { ...held.credentials, confirmed: [] } });
+  }
+}
+
+/** Whether the user of a fresh answer is known to have made a page's changes. */
+export async function isAuthor(held: HeldPage, answer: AccessAnswer): Promise<boolean> {
+  return held.user === answer.user && (held.isKnown || isSameSignIn(held.credentials, answer));
+}
+
 export interface Settling {
   remuda: Remuda;
   answer: AccessAnswer;
@@ -85,20 +100,30 @@ export interface Left extends Pick<HeldPage, "sinceMs" | "isKnown"> {
 }
 
 /**
- * Sends the changes that closed pages are known to have made as the confirmed user, and asks the user about the others.
- * Returns the pages whose changes were not sent.
+ * Gives the user the changes that closed pages are known to have made as that user, and asks about the others.
+ * The appends for the current stream stay until {@link sendLeft}. Returns the pages whose changes were not given.
  */
 export async function settle(settling: Settling): Promise<string[]> {
-  const { remuda, cache, report } = settling;
-  const { askUser, disputedLanes, store } = remuda.session;
+  const { remuda, answer, cache, report } = settling;
+  const { askUser, disputedLanes } = remuda.session;
   const all = await findLeft(settling);
   const { unknown, documents, changes } = await findUnknown(settling, all);
   const isOwn = changes && (await askUser?.(changes));
   const isDecided = typeof isOwn === "boolean";
-  await store.profile.navigator.locks.request(`remuda/settle/${remuda.identity}`, async () => {
+  const hasOpenPage = (await cache.pages.names()).some((name) => all.every(({ page }) => page !== name));
+  await exclusively(settling, async () => {
     for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
-      await withClient(settling, left, (client, rows) => release(client, rows, left, left.isKnown || isOwn === true));
-      if (left.page) await cache.pages.delete(left.page);
+      const { page } = left;
+      const isSent = left.isKnown || (isOwn === true && unknown.includes(left));
+      if (page && isSent && left.answer.streamId === answer.streamId) {
+        const held = await cache.pages.get<HeldPage>(page);
+        if (held) await cache.pages.put(page, { ...held, user: answer.user, isKnown: true });
+        await withClient(settling, left, (_, rows) => rows.settleEdits(true));
+        continue;
+      }
+      await withClient(settling, left, (client, rows) => release(client, rows, left, isSent));
+      // An open page may still show the deleted edits. The row tells it that they are not the user's.
+      if (page && (isSent || !hasOpenPage)) await cache.pages.delete(page);
     }
     if (isDecided || unknown.every(({ page }) => page)) await cache.delete("disputed");
   });
@@ -107,6 +132,46 @@ export async function settle(settling: Settling): Promise<string[]> {
     report(disputedError());
   }
   return isOwn === true ? [] : unknown.flatMap(({ page }) => page ?? []);
+}
+
+/** Queues the appends that {@link settle} has given to the user. Those of earlier streams must be in the outbox first. */
+export function sendLeft(settling: Settling): Promise<void> {
+  const { remuda, answer, cache } = settling;
+  return exclusively(settling, async () => {
+    for (const [page, { isKnown, user, streamId }] of await closedPages(remuda, cache)) {
+      if (!isKnown || user !== answer.user || streamId !== answer.streamId) continue;
+      await release(remuda, new HeldRows(remuda, page), {}, true);
+      await cache.pages.delete(page);
+    }
+  });
+}
+
+async function exclusively({ remuda, cache }: Settling, task: () => Promise<void>): Promise<void> {
+  await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, task);
+}
+
+/** Oldest first. */
+async function closedPages(remuda: Remuda, { pages }: AccessCache): Promise<[page: string, HeldPage][]> {
+  const { locks } = remuda.session.store.profile.navigator;
+  const all: [string, HeldPage][] = [];
+  for (const page of await pages.names()) {
+    const isClosed = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, Boolean);
+    const held = isClosed ? await pages.get<HeldPage>(page) : undefined;
+    if (held) all.push([page, held]);
+  }
+  return all.sort(([, one], [, other]) => one.sinceMs - other.sinceMs);
+}
+
+/** Throws unless the user of `answer` has made the edits that a page took while its attempts to connect failed. */
+export async function requireAuthor(start: PageStart, answer: AccessAnswer, options: AccessOptions): Promise<void> {
+  if (await isSameSignIn(await startCredentials(start), answer)) return;
+  requireClaim(await options.onDisputed?.({ sinceMs: start.atMs, appends: 0, documents: thisPage.earlyEditors.size }));
+}
+
+/** Throws unless the user has answered that an open page's changes are theirs. */
+export function requireClaim(isOwn: unknown): void {
+  if (isOwn === false) throw RemudaError.client("client/user-changed", "the user has disowned this page's changes");
+  if (isOwn !== true) throw disputedError();
 }
 
 interface Unknown {
@@ -144,12 +209,9 @@ async function findLeft({ remuda, answer, cache }: Settling): Promise<Left[]> {
     all.push({ answer: it, appends: it.appends, sinceMs: it.unconfirmedAtMs, isKnown: false });
   const answers = [answer];
   for (let it: FormerAnswer | null | undefined = await cache.get("previous"); it; it = it.before) answers.push(it);
-  const { locks } = remuda.session.store.profile.navigator;
-  for (const page of await cache.pages.names()) {
-    const isClosed = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, Boolean);
-    const held = isClosed ? await cache.pages.get<HeldPage>(page) : undefined;
-    const own = answers.find(({ streamId }) => streamId === held?.streamId);
-    if (held && own) all.push({ ...held, answer: own, page, isKnown: held.isKnown && held.user === answer.user });
+  for (const [page, held] of await closedPages(remuda, cache)) {
+    const own = answers.find(({ streamId }) => streamId === held.streamId);
+    if (own) all.push({ sinceMs: held.sinceMs, answer: own, page, isKnown: await isAuthor(held, answer) });
   }
   return all.sort((one, other) => one.sinceMs - other.sinceMs);
 }
@@ -169,7 +231,7 @@ async function withClient(
   }
 }
 
-async function release(client: Remuda, rows: HeldRows, { appends = [] }: Left, isOwn: boolean): Promise<void> {
+async function release(client: Remuda, rows: HeldRows, { appends = [] }: Partial<Left>, isOwn: boolean): Promise<void> {
   await rows.settleEdits(isOwn);
   const held = await rows.appends();
   if (isOwn) {

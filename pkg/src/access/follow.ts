@@ -1,42 +1,46 @@
 /** What `connect(url)` does after its endpoint has changed streams, or has not confirmed a user. It is loaded only then. */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import { newHold } from "../cbqs/session.js";
+import { abortable } from "../common/abort.js";
 import { isName } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { AccessCache } from "./cache.js";
-import { appendedLanes, carryAppends, carrySent, DEFAULT_LANE, unsentAppends } from "./carry-appends.js";
+import { appendedLanes, type Carrying, carryAppends, carrySent, DEFAULT_LANE, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
 import type { Former } from "./carry-subscription.js";
-import { settle } from "./disputes.js";
+import { type Settling, sendLeft, settle } from "./disputes.js";
+import { HeldChanges } from "./held-changes.js";
 import { derivedNonce, inheritLanes, laneId } from "./lineage.js";
 import { origins } from "./origin.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
-import { noteSign } from "./sign-ins.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
-export { setAside } from "./disputes.js";
-export { HeldChanges } from "./held-changes.js";
+export { requireAuthor, setAside } from "./disputes.js";
+export { HeldChanges };
 
 /** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
 const LONGEST_GRANT_MS = 86_400_000;
+/** How long a start waits for the appends of earlier streams. They then move in the background, and new ones are held behind them. */
+const CARRY_WAIT_MS = 5_000;
 
-export interface Following {
-  remuda: Remuda;
-  answer: AccessAnswer;
+export interface Following extends Omit<Settling, "cache">, Pick<Carrying, "openReader"> {
   /** Null for a client that must not move stored data. */
   cache: AccessCache | null;
-  openOffline(answer: AccessAnswer): Promise<Remuda>;
-  report(thrown: unknown): void;
+  /** Present if the endpoint had not confirmed the user at the start. */
+  held: HeldChanges | undefined;
 }
+
+/** An earlier stream. Without `moves`, the owner has not signed that the current one succeeds it. */
+type Earlier = [old: FormerAnswer, moves: Moves | null];
 
 /** Nothing moves without the owner's signature. Data that cannot be moved stays, and the next start tries again. */
 export async function follow(following: Following): Promise<void> {
   const { remuda, answer, cache } = following;
   // The caller can listen only after this function has returned.
-  const failures: unknown[] = [];
-  const report = (thrown: unknown): void => void failures.push(thrown);
+  let failures: unknown[] | undefined = [];
+  const report = (thrown: unknown): void => void (failures ? failures.push(thrown) : following.report(thrown));
   const sources: { old: AccessAnswer; documents: StoredDocuments }[] = [];
   remuda.session.originOf = origins(answer.streamId, answer.redirection);
   // This covers documents whose new lane only their name can give.
@@ -46,25 +50,21 @@ export async function follow(following: Following): Promise<void> {
       await documents.carry(lane, derived).catch(following.report);
     }
   });
-  if (cache && !remuda.session.hold) {
-    await noteSign(cache, "page").catch(report);
-    await settle({ ...following, cache, report }).catch(report);
-  }
-  const formers: Former[] = [];
+  const settling = cache && { ...following, cache, report };
+  if (settling && !following.held) await settle(settling).catch(report);
+  const [olds, formers]: [Earlier[], Former[]] = [[], []];
   let base = await storedBase(remuda);
-  const carryAll = async (previous: FormerAnswer | null): Promise<void> => {
-    const olds: [FormerAnswer, Moves | null][] = [];
+  const carryDocuments = async (previous: FormerAnswer | null): Promise<void> => {
+    const verified: Earlier[] = [];
     for (const old of oldestFirst(previous).filter(({ streamId }) => streamId !== answer.streamId)) {
       const moves = await verifiedMoves(remuda, old, answer);
-      olds.push([old, moves]);
+      verified.push([old, moves]);
       if (moves) formers.unshift(await formerOf(following, old, moves));
     }
     // Another tab may have chosen it meanwhile.
     if (formers.length > 0) base = (await storedBase(remuda)) ?? (await chooseBase(remuda, formers));
-    for (const [old, moves] of olds) await carryFrom(old, moves, old !== olds.at(-1)?.[0]).catch(report);
-  };
-  const carryFrom = async (old: FormerAnswer, moves: Moves | null, hasStreamBetween: boolean): Promise<void> => {
-    if (moves) {
+    olds.push(...verified);
+    for (const [old] of olds.filter(([, moves]) => moves)) {
       const documents = new StoredDocuments(remuda, old);
       sources.push({ old, documents });
       for (const lane of await documents.lanes()) {
@@ -72,21 +72,42 @@ export async function follow(following: Following): Promise<void> {
         if (nonce) await documents.carry(lane, nonce).catch(report);
       }
     }
-    if (old.isDrained) return;
-    await drain({ ...following, report }, old, moves, hasStreamBetween);
-    old.isDrained = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
   };
   if (cache)
     await remuda.session.store.profile.navigator.locks
-      .request(`remuda/follow/${remuda.identity}`, async () => {
-        const previous: FormerAnswer | null = await cache.get("previous");
-        const stored = JSON.stringify(previous);
-        await carryAll(previous);
-        if (previous && JSON.stringify(previous) !== stored) await cache.put("previous", previous);
-      })
+      .request(`remuda/follow/${remuda.identity}`, async () => carryDocuments(await cache.get("previous")))
       .catch(report);
   if (base) new Renumbering(remuda, base, cache && formers);
+  if (settling) await queueInOrder(settling, olds);
   for (const failure of failures) following.report(failure);
+  failures = undefined;
+}
+
+/** Queues the appends of earlier streams, then those of closed pages. The client's own wait behind them. */
+async function queueInOrder(following: Following & Settling, olds: Earlier[]): Promise<void> {
+  const { remuda, report } = following;
+  const carrying = drainAll(following, olds).catch(report);
+  const signal = AbortSignal.timeout(CARRY_WAIT_MS);
+  await Promise.allSettled([abortable({ signal }, () => carrying)]);
+  const held = following.held ?? (signal.aborted ? await HeldChanges.open(following, newHold(false)) : undefined);
+  if (held) void carrying.then(() => held.carried());
+  else if (!remuda.ended) await sendLeft(following).catch(report);
+}
+
+async function drainAll(following: Following & Settling, olds: Earlier[]): Promise<void> {
+  const { remuda, cache, report } = following;
+  if (olds.every(([old]) => old.isDrained)) return;
+  await remuda.session.store.profile.navigator.locks.request(`remuda/carry/${cache.id}`, async () => {
+    for (const [old, moves] of olds)
+      if (!old.isDrained && !remuda.ended) await drain(following, old, moves, old !== olds.at(-1)?.[0]).catch(report);
+  });
+}
+
+/** Stores progress. It reads the answers again, because another tab may have added one. */
+async function note(cache: AccessCache, { streamId }: FormerAnswer, progress: Partial<FormerAnswer>): Promise<void> {
+  const previous = await cache.get("previous");
+  for (const old of oldestFirst(previous)) if (old.streamId === streamId) Object.assign(old, progress);
+  if (previous) await cache.put("previous", previous);
 }
 
 async function formerOf({ remuda, answer, openOffline }: Following, old: AccessAnswer, moves: Moves): Promise<Former> {
@@ -104,7 +125,7 @@ async function formerOf({ remuda, answer, openOffline }: Following, old: AccessA
 
 /** Throws `client/stream-changed` while the old stream has unsent appends. */
 async function drain(
-  { remuda, answer, openOffline, report }: Following,
+  { remuda, answer, cache, openOffline, openReader }: Following & Settling,
   old: FormerAnswer,
   moves: Moves | null,
   hasStreamBetween: boolean,
@@ -114,12 +135,13 @@ async function drain(
     const laneOf = await appendedLanes(source, (lane) => successorLane(old, answer, lane));
     if (moves && !old.isSentCarried) {
       await carrySent(source, remuda, laneOf, moves);
-      old.isSentCarried = true;
+      await note(cache, old, { isSentCarried: true });
     }
     const left = moves
-      ? await carryAppends(source, remuda, { laneOf, hasStreamBetween, report })
+      ? await carryAppends(source, remuda, { laneOf, hasStreamBetween, openReader })
       : (await unsentAppends(source)).length;
     if (left > 0) throw RemudaError.client("client/stream-changed", `${left} appends were not moved`);
+    if (Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS) await note(cache, old, { isDrained: true });
   } finally {
     await source.close();
   }

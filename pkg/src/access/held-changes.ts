@@ -1,11 +1,11 @@
 /**
  * A client that started from a cached answer, before the endpoint has confirmed who is signed in. All tabs send from one
- * outbox, so its appends wait outside it. This is loaded only for such a start.
+ * outbox, so its appends wait outside it. They also wait there while older appends move from an earlier stream.
  */
 
 import type { ClientEvent, Enqueued } from "../cbqs/events.js";
 import type { LayerPort } from "../cbqs/port.js";
-import type { Remuda, RemudaEvents } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
 import type { AppendRecord, OutboxEntry, Status } from "../cbqs/types.js";
 import { toU64 } from "../common/arguments.js";
@@ -14,10 +14,20 @@ import { disputedError } from "../documents/error.js";
 import type { Row } from "../documents/row-store.js";
 import { hold as holdLock, type Locks, untilAborted } from "../runtime/locks.js";
 import type { Layer, Link } from "../runtime/supervisor.js";
-import { findUnknown, type Left, type Settling, settle } from "./disputes.js";
+import {
+  findUnknown,
+  forgetCookies,
+  isAuthor,
+  type Left,
+  requireClaim,
+  type Settling,
+  sendLeft,
+  settle,
+} from "./disputes.js";
 import { appendRow, FIRST_HELD_ENTRY, type HeldPage, HeldRows, heldRecord, pageLock, timeOf } from "./held-rows.js";
 import type { Confirmation } from "./renewal.js";
-import { isNamedByCookie, noteSign, readMarks, type Sign, signBetween } from "./sign-ins.js";
+import { startCredentials } from "./sign-in.js";
+import type { AccessAnswer, PageStart } from "./types.js";
 
 /** The other calls that change something. Another tab of the cached user would make them under its own session. */
 const WRITES = /^(send|create|close|delete|update|put|redrive|decide|publish)/;
@@ -37,8 +47,11 @@ export class HeldChanges implements Layer, Confirmation {
   readonly #released = new Map<bigint, bigint>();
   #turn: Promise<unknown> = Promise.resolve();
   #status: Status;
-  /** Present once this page has seen a sign-in itself. */
-  #noted: Promise<void> | undefined;
+  /** Whether all older appends are in the outbox. */
+  #isNext = false;
+  #isConfirmed: boolean;
+  #isCarried = false;
+  #releasing: Promise<unknown> | undefined;
 
   private constructor(
     private readonly settling: Settling,
@@ -46,24 +59,19 @@ export class HeldChanges implements Layer, Confirmation {
     private readonly page: HeldPage,
   ) {
     this.#remuda = settling.remuda;
+    this.#isConfirmed = !hold.isActive;
     this.#status = this.#remuda.status;
     this.#rows = new HeldRows(this.#remuda, hold.page);
     const port: LayerPort = this.#remuda.port;
     this.#link = port.use(this);
     this.#remuda.addEventListener("status", ({ detail }) => detail.connection === "closed" && this.#ended.abort());
-    // Each failed request to the endpoint is a chance to see that the user has signed out, or that another has signed in.
-    const watchCookie = ({ detail }: RemudaEvents["failure"]): void => {
-      if (detail.failure.code === "client/access-denied" || isNamedByCookie(page.user) !== page.marks.isNamed)
-        this.#noted ??= noteSign(settling.cache, "sign-in").catch(settling.report);
-    };
-    if (!page.isKnown) this.#remuda.addEventListener("failure", watchCookie, { signal: this.#ended.signal });
   }
 
-  static async open(settling: Settling, hold: Hold, isKnown: boolean): Promise<HeldChanges> {
+  /** `start` is absent if the user is known without the credentials. */
+  static async open(settling: Settling, hold: Hold, start?: PageStart): Promise<HeldChanges> {
     const { remuda, cache, answer } = settling;
-    await noteSign(cache, "page");
-    const marks = await readMarks(cache, answer.user);
-    const page = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), isKnown, marks };
+    const credentials = start ? await startCredentials(start) : { readable: [], confirmed: [] };
+    const page = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), isKnown: !start, credentials };
     const held = new HeldChanges(settling, hold, page);
     const locks = remuda.session.store.profile.navigator.locks as unknown as Locks;
     await holdLock(locks, pageLock(hold.page), {}, untilAborted(held.#ended.signal));
@@ -73,51 +81,53 @@ export class HeldChanges implements Layer, Confirmation {
   }
 
   /** Throws `client/changes-disputed` if this page has or shows changes that stay set aside, and `client/user-changed` if they are disowned. */
-  async confirm(): Promise<void> {
-    const { hold, settling } = this;
+  async confirm(answer: AccessAnswer): Promise<void> {
+    const { hold } = this;
     if (this.#ended.signal.aborted) return;
     if (hold.isActive) {
+      // The answer may name a successor stream. The changes stay with this one.
+      const { credential, cookies } = answer;
+      const settling = { ...this.settling, answer: { ...this.settling.answer, credential, cookies } };
       const unsent = await settle(settling);
       if (unsent.some((page) => hold.shown.has(page))) throw disputedError();
-      const isOwn = await this.#isOwn();
-      if (isOwn === false) throw RemudaError.client("client/user-changed", "the user has disowned this page's changes");
-      if (isOwn !== true) throw disputedError();
+      requireClaim(await this.#isOwn(settling));
       await settling.cache.pages.put(hold.page, { version: 1, ...this.page, isKnown: true });
       hold.isActive = false;
       this.#remuda.dispatchEvent(new Event("confirmed"));
     }
     await Promise.allSettled(hold.writes);
     await this.#rows.settleEdits(true);
-    // A full outbox empties only once this client may sign, so the appends follow in the background.
-    this.#release().catch((thrown: unknown) => this.#ended.signal.aborted || this.#remuda.report(thrown));
+    this.#isConfirmed = true;
+    this.#startRelease();
   }
 
-  /** Whether the confirmed user has made the changes that this page holds or shows. After a sign of a sign-in, only the user can say. */
-  async #isOwn(): Promise<unknown> {
-    const { hold, settling, page } = this;
+  /** The appends of earlier streams are in the outbox, so this page's may follow. */
+  carried(): void {
+    this.#isCarried = true;
+    this.#startRelease();
+  }
+
+  /** Whether the confirmed user has made the changes that this page holds or shows. If the credentials do not say, the user must. */
+  async #isOwn(settling: Settling): Promise<unknown> {
+    const { hold } = this;
     const { cache, answer } = settling;
-    if (page.isKnown) return true;
-    await Promise.allSettled([...hold.writes, this.#turn, this.#noted]);
-    const now = await readMarks(cache, page.user);
-    const doubted: (Left & { sign: Sign })[] = [];
-    for (const id of new Set([hold.page, ...hold.shown])) {
-      const held = await cache.pages.get<HeldPage>(id);
-      const sign = id === hold.page && this.#noted ? "sign-in" : held && signBetween(held.marks, now);
-      if (held && sign) doubted.push({ ...held, answer, page: id, sign });
+    await Promise.allSettled([...hold.writes, this.#turn]);
+    const doubted: Left[] = [];
+    for (const page of new Set([hold.page, ...hold.shown])) {
+      const held = await cache.pages.get<HeldPage>(page);
+      if (held && !(await isAuthor(held, answer))) doubted.push({ ...held, isKnown: false, answer, page });
     }
-    const { unknown, changes } = await findUnknown(settling, doubted);
-    // The page whose edits this one shows may have deleted them since.
-    const isTakenBack = hold.shown.size > 0 && now["sign-in"] !== page.marks["sign-in"];
-    if (!changes && !isTakenBack) return true;
-    const isCertain = isTakenBack || doubted.some((it) => it.sign === "sign-in" && unknown.includes(it));
-    const question = changes ?? { sinceMs: page.sinceMs, appends: 0, documents: 1 };
-    return this.#remuda.session.askUser?.(question, isCertain ? undefined : true);
+    const { changes } = await findUnknown(settling, doubted);
+    // Another page may have deleted the edits that this one still shows.
+    const shown = doubted.find(({ page = "" }) => page !== hold.page && hold.shown.has(page));
+    const question = changes ?? (shown && { sinceMs: shown.sinceMs, appends: 0, documents: 1 });
+    return question ? this.#remuda.session.askUser?.(question) : true;
   }
 
   /** The changes are probably another user's. */
   async takeBack(): Promise<void> {
     if (!this.hold.isActive) return;
-    await noteSign(this.settling.cache, "sign-in");
+    await forgetCookies(this.settling.cache);
     await Promise.allSettled([...this.hold.writes, this.#turn]);
     await this.#rows.writeAppends([], this.#appends.splice(0));
     await this.#rows.settleEdits(false);
@@ -156,7 +166,7 @@ export class HeldChanges implements Layer, Confirmation {
 
   /** Appends keep their order, so later ones also wait until the earlier ones are in the outbox. */
   get #isHolding(): boolean {
-    return this.hold.isActive || this.#appends.length > 0;
+    return !this.#isNext || this.#appends.length > 0;
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -226,7 +236,19 @@ export class HeldChanges implements Layer, Confirmation {
     this.#changed();
   }
 
+  /** A full outbox empties only once this client may sign, so the appends follow in the background. */
+  #startRelease(): void {
+    // A halted client leaves them for the next start.
+    if (!this.#isConfirmed || !this.#isCarried || this.#remuda.ended) return;
+    this.#releasing ??= this.#release().catch((thrown: unknown) => {
+      this.#releasing = undefined;
+      if (!this.#ended.signal.aborted) this.#remuda.report(thrown);
+    });
+  }
+
   async #release(): Promise<void> {
+    await sendLeft(this.settling).catch(this.settling.report);
+    this.#isNext = true;
     while (this.#appends.length > 0)
       if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
     await this.settling.cache.pages.delete(this.hold.page);

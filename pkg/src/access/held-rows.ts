@@ -9,7 +9,7 @@ import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { jsonObject } from "../common/http.js";
 import { rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
-import type { Marks } from "./sign-ins.js";
+import type { StartCredentials } from "./sign-in.js";
 
 /** The row of one page. */
 export interface HeldPage {
@@ -17,10 +17,9 @@ export interface HeldPage {
   /** The user of the cached answer. */
   user: string | undefined;
   sinceMs: number;
-  /** Whether a token, the application or the endpoint has said that the changes are that user's. */
+  /** Whether the application or a confirmation has established that the changes are that user's. */
   isKnown: boolean;
-  /** The marks at the page's start. */
-  marks: Marks;
+  credentials: StartCredentials;
 }
 
 /** An append as JSON. */

@@ -1,5 +1,5 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
-import { watchOutages } from "../cbqs/outages.js";
+import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -8,6 +8,7 @@ import type { AccessCache } from "./cache.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
+const CHECK_TIMEOUT_MS = 15_000;
 /** The hexadecimal digits of a grant that hold its generation, and its holder key. */
 const GENERATION = [146, 162];
 const HOLDER = [226, 292];
@@ -49,7 +50,7 @@ function isFinal({ code, cause }: RemudaError): boolean {
 
 /** What a client does with its held changes once the endpoint has named a user. */
 export interface Confirmation {
-  confirm(): Promise<void>;
+  confirm(answer: AccessAnswer): Promise<void>;
   takeBack(): Promise<void>;
 }
 
@@ -61,7 +62,7 @@ export class Renewal {
 
   constructor(
     public answer: AccessAnswer,
-    private readonly request: () => Promise<AccessAnswer>,
+    private readonly request: (timeoutMs?: number) => Promise<AccessAnswer>,
     private readonly cache: AccessCache | null,
   ) {}
 
@@ -81,10 +82,11 @@ export class Renewal {
       session.grant = hexToBytes(this.answer.grant);
       session.facts = this.answer.facts;
     };
-    watchOutages(remuda, async (signal) => {
-      // The outage is reported already, and the endpoint usually fails with it.
-      const error = this.#pending ? null : await this.#ask(remuda).then(() => null, RemudaError.from);
-      if (error && isFinal(error) && !signal.aborted) await this.#halt(remuda, error);
+    watchConnection(remuda, async (signal) => {
+      if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
+      // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
+      const error = await this.#ask(remuda, CHECK_TIMEOUT_MS).then(() => null, RemudaError.from);
+      if (error && !signal.aborted) await (isFinal(error) ? this.#halt(remuda, error) : haltIfDeleted(remuda));
     });
   }
 
@@ -110,7 +112,7 @@ export class Renewal {
         const known = this.answer;
         const answer = await this.#ask(remuda);
         await this.#adopt(remuda, requireNoRollback(known, answer));
-        await this.held?.confirm();
+        await this.held?.confirm(answer);
         return this.answer;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
@@ -125,14 +127,14 @@ export class Renewal {
   }
 
   /** Returns an answer for this client's user and stream. */
-  async #ask(remuda: Remuda): Promise<AccessAnswer> {
-    const answer = await this.request();
+  async #ask(remuda: Remuda, timeoutMs?: number): Promise<AccessAnswer> {
+    const answer = await this.request(timeoutMs);
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
     if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
     if (answer.streamId === this.answer.streamId) return answer;
     // The next client carries the changes to the new stream.
-    await this.held?.confirm();
+    await this.held?.confirm(answer);
     throw RemudaError.client("client/stream-changed");
   }
 

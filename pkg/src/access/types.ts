@@ -23,8 +23,7 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    */
   unconfirmed?: "offline" | "show" | "hide";
   /**
-   * Called if changes were set aside, because a page with a cookie made them before the endpoint had confirmed its user.
-   * That page has closed since, or somebody may have signed in meanwhile.
+   * Called if changes were set aside: a page made them before the endpoint had confirmed its user, and its token or cookies do not identify that user.
    * Ask the user. True restores and sends them, false deletes them, and any other result leaves them for the next start.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
@@ -37,6 +36,28 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
   offline?: boolean | "previous";
   /** @internal Gets the token of the first access request. */
   onToken?(token: string | null | undefined): void;
+  /** @internal Shared by the attempts of one `connect`. */
+  pageStart?: PageStart;
+}
+
+/** @internal The credentials at the first attempt to connect. */
+export interface PageStart {
+  atMs: number;
+  token?: string | null | undefined;
+  /** `document.cookie` */
+  cookie?: string;
+  /** The cookies of the cached answer. The first attempt sets it. */
+  confirmed?: CookieDigest[];
+  /** Nobody was signed in, so the page's edits belong to the user who signs in. */
+  isAnonymous?: boolean;
+}
+
+/** @internal One cookie of an access request. */
+export interface CookieDigest {
+  /** SHA-256 of `name=value`. */
+  digest: string;
+  /** Whether another sign-in of this user may set the same value. */
+  mayRecur: boolean;
 }
 
 /** The JSON that an access endpoint answers. Bytes are hexadecimal, and URLs may be relative to the endpoint. */
@@ -64,6 +85,8 @@ export interface AccessAnswer {
   authors?: AuthorsAnswer;
   /** Absent on a real chain, and in the answers of releases before 0.4.0. */
   facts?: OwnerFacts;
+  /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
+  cookies?: CookieDigest[] | undefined;
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
   /**

@@ -3,6 +3,7 @@ import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject, readBounded } from "../common/http.js";
 import { type Admission, checkAuthorIds } from "./access.js";
+import { cookieDigests } from "./cookies.js";
 import { adminError } from "./error.js";
 import { publicKeyHex } from "./keys.js";
 import { originMatcher } from "./origins.js";
@@ -130,7 +131,7 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     signal: request.signal,
   });
   served.set(answer.streamId, new WeakRef(admin));
-  return [200, answer];
+  return [200, { ...answer, cookies: await cookieDigests(request, admission) }];
 }
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */

@@ -29,6 +29,11 @@ export interface Admission extends Permissions {
   role?: "viewer" | "editor" | "admin";
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
+  /**
+   * Identifies this sign-in, and differs after the next. A page that started offline sends its changes if it is unchanged.
+   * The default is all of the request's cookies.
+   */
+  sessionId?: string | undefined;
 }
 
 /** The fields of a client's request besides its keys. */

@@ -128,6 +128,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly #groupEnds = new Map<string, Set<(error: RemudaError | null) => void>>();
   /** Aborted when the client closes or halts: for what waits for an event. */
   #ended = new AbortController();
+  /** The cause that the page gave to `halt`. Later workers get it too. */
+  #haltedBy: RemudaError | undefined;
   /** The appends of this page that have not ended. */
   readonly #tickets = new Map<bigint, AppendTicket>();
 
@@ -161,6 +163,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         await this.session.refresh?.();
       },
       restarted: async () => {
+        if (this.#haltedBy) return this.halt(this.#haltedBy);
         if (this.#ended.signal.aborted) this.#ended = new AbortController();
         await this.#holdings.renew();
         this.#groups.announce(true);
@@ -390,7 +393,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * `client/closed`, `client/stream-deleted`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
-    if (this.#status.halted?.code === "client/stream-deleted") throw this.ended;
+    if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
     const nowMs = Date.now() + this.#status.clockOffsetMs;
     const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), nowMs, options.signal);
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
@@ -422,7 +425,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /** @internal Ends networking. Stored data stays readable. */
   halt(thrown: unknown): Promise<void> {
-    return this.worker.call("halt", [RemudaError.from(thrown).toFailure()]);
+    this.#haltedBy = RemudaError.from(thrown);
+    return this.worker.call("halt", [this.#haltedBy.toFailure()]);
   }
 
   /** @internal The page is put to rest: it lets go of connection, database and lock. */

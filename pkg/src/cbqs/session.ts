@@ -20,6 +20,10 @@ export interface Hold {
   readonly writes: Set<Promise<unknown>>;
 }
 
+export function newHold(isActive: boolean): Hold {
+  return { page: crypto.randomUUID(), isActive, rows: new Set(), shown: new Set(), writes: new Set() };
+}
+
 /** Changes that were set aside, because nobody knows who made them. */
 export interface Changes {
   sinceMs: number;
@@ -43,8 +47,8 @@ export class Session {
   readonly hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
-  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. It returns `otherwise` if the application cannot ask. */
-  readonly askUser: ((changes: Changes, otherwise?: boolean) => unknown) | undefined;
+  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. */
+  readonly askUser: ((changes: Changes) => unknown) | undefined;
   /** Signs and checks payloads, on a stream with authors. */
   authors: object | undefined;
   /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
@@ -116,7 +120,7 @@ export class Session {
   }
 
   /** This user's rows of one kind about a stream. */
-  table(kind: "lane" | "author" | "items" | "evidence", streamId: string = this.streamId): Table {
+  table(kind: "lane" | "author" | "items" | "evidence" | "provider", streamId: string = this.streamId): Table {
     return this.#records.table(`${kind}:${streamId}:`);
   }
 

@@ -5,6 +5,7 @@ import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
 import { readBrokerState } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
+import { rememberProvider } from "./outages.js";
 import { Session } from "./session.js";
 import type { AppendRecord, ConnectOptions, SubscriptionSpec, TextRecord } from "./types.js";
 
@@ -79,7 +80,14 @@ export class Setup {
         use<unknown>((store) => store[method](name, value)),
       laneNames: lanes.names,
       storeLaneName: (name: string) => lanes.put(name, { version: 1 }),
-      ...(readChain && { readChain: (query: ChainQuery) => readBrokerState(readChain, query) }),
+      ...(readChain && {
+        readChain: async (query: ChainQuery) => {
+          const state = await readBrokerState(readChain, query);
+          if (options.nodes.length === 0 && !query.block)
+            await rememberProvider(this.session, options.endpoints, state);
+          return state;
+        },
+      }),
       ...(typeof signer === "function" && { sign: signer }),
       ...(renewGrant && { renewGrant: renewal(options, renewGrant) }),
       ...(keyStream?.renewGrant &&

@@ -480,7 +480,7 @@ export interface ConnectOptions {
   /** @internal The package has opened this client for itself, so its user is not the page's. */
   isBackground?: boolean;
   /** @internal See `Session`. */
-  askUser?(changes: Changes, otherwise?: boolean): unknown;
+  askUser?(changes: Changes): unknown;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** @internal The worker starts once the result has resolved. */

@@ -16,7 +16,7 @@ import { page } from "../documents/database.js";
 import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
 import { setPageUser } from "../access/page-user.js";
 import { isDurable } from "../keys/user-store.js";
-import { haltIfDeleted, watchOutages } from "../cbqs/outages.js";
+import { haltIfDeleted, watchConnection } from "../cbqs/outages.js";
 import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
@@ -122,7 +122,9 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     let onToken: (token: unknown) => void;
     // It also files the edits of a page that is still connecting under this token.
     const token = new Promise((resolve) => (onToken = resolve));
-    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, delay: () => connection.delay } as AccessOptions)), { created, token, options });
+    const pageStart = { atMs: Date.now(), cookie: globalThis.document?.cookie };
+    void token.then((sent) => Object.assign(pageStart, { token: sent }));
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, delay: () => connection.delay } as AccessOptions)), { created, token, options });
     return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };
@@ -147,7 +149,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   const { database, keyName, user, store } = remuda.session;
   if (!isNode && !options.isBackground) setPageUser(database, [keyName, user], store);
   // Only a client of an access endpoint has `keyName`. It asks there, because the stream may have a successor.
-  if (!options.keyName) watchOutages(remuda, () => haltIfDeleted(remuda));
+  if (!options.keyName) watchConnection(remuda, () => haltIfDeleted(remuda));
   options.onCreated?.(remuda);
   try {
     if (options.delay) await options.delay();

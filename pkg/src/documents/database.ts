@@ -9,8 +9,12 @@ export const UNCLAIMED = "?";
 export const DOCUMENTS = "remuda-documents";
 
 export const documents = new Database(DOCUMENTS, "rows");
-/** Once a page has asked for `storage: "memory"`, an unclaimed edit may be that client's, and must not reach the disk. */
-export const page = { usesMemory: false };
+export const page: {
+  /** Once a page has asked for `storage: "memory"`, an unclaimed edit may be that client's, and must not reach the disk. */
+  usesMemory: boolean;
+  /** The documents that have edits, but no client yet. */
+  earlyEditors: Set<object>;
+} = { usesMemory: false, earlyEditors: new Set() };
 
 /** Whether the edits for a client, or for the promise of one, may be stored in this browser. */
 export function mayUseDisk(client: object & { session?: { store: UserStore } }): boolean {

@@ -1,4 +1,4 @@
-import { isSameUser, UNCLAIMED } from "../documents/database.js";
+import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
 import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
@@ -66,6 +66,7 @@ export class SafetyNet {
   add(edit: Row): void {
     const row = { ...edit, id: `${this.#lock} ${edit.id}` };
     if (this.#rows.push(row) === 1) {
+      page.earlyEditors.add(this);
       const held = hold(navigator.locks, this.#lock, {}, untilAborted(this.#released.signal));
       this.#writes.push(held.catch((thrown: unknown) => this.document.report(thrown)));
     }
@@ -90,6 +91,7 @@ export class SafetyNet {
 
   /** Lets another provider claim the edits. */
   release(): void {
+    page.earlyEditors.delete(this);
     this.#released.abort();
   }
 

@@ -28,6 +28,7 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
   const [provider, server, node] = [world.provider(flags), world.process("server"), world.process("node")];
   const { accessHandler, createStream, generateOwnerKeys } = server.imports.admin;
   const owner = { node: provider.url, keys: generateOwnerKeys(), state: new MemoryState(), name: "team" };
+  const sessions: string[] = [];
   const team = {
     url: APP,
     provider,
@@ -50,8 +51,10 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
     errors: [] as unknown[],
     join: (user: string, options: AccessOptions = {}): Promise<Remuda> =>
       node.imports.remuda.connect(APP, { token: user, ...options }),
+    /** Signs `user` in, and returns the cookie of the new session. The cookie `user=NAME` is accepted too. */
+    signIn: (user: string): string => `session=${sessions.push(user) - 1}`,
     /** A browser in which `user` has signed in by cookie. */
-    device: (user: string): Device => Object.assign(world.device(user), { cookie: `user=${user}` }),
+    device: (user: string): Device => Object.assign(world.device(user), { cookie: team.signIn(user) }),
     /** Opens a document of a client from `join`. */
     open: (remuda: Remuda | Promise<Remuda>, room?: Room, options?: ProviderOptions): Page =>
       openDocument(node.imports, remuda, room, options),
@@ -60,7 +63,8 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
     stream: () => team.admin,
     authorize({ headers }) {
       const token = headers.get("authorization")?.slice(7);
-      const user = token ? team.userOf(token) : /user=(\w+)/.exec(headers.get("cookie"))?.[1];
+      const [, named, session] = /user=(\w+)|session=(\d+)/.exec(headers.get("cookie")) ?? [];
+      const user = token ? team.userOf(token) : (named ?? sessions[Number(session)]);
       if (user in team.decisions) return team.decisions[user];
       return user ? { user, ...team.rights[user] } : null;
     },

@@ -304,3 +304,39 @@ test("a page continues after its last item, and pages back from there", async (w
   const earlier = () => chat.loadEarlier(9).then((all) => all.map((it) => new TextDecoder().decode(it.payload)));
   expect((await earlier()).join("")).toBe("abcde");
 });
+
+for (const [streamClass, isReloaded] of [
+  ["fast", false],
+  ["standard", true],
+]) {
+  test(`an unanswered append of a ${streamClass} stream waits for its lookup, and later ones wait behind it`, async (world) => {
+    const team = await start(world, { class: streamClass, encrypted: true });
+    const device = team.device("alice");
+    let tab = device.open();
+    let client = await tab.imports.remuda.connect("/access");
+    const append = (payload: string) => client.append({ lane: "chat", payload });
+    await put(client, "first");
+    device.link.stall(3_000, ["down"]);
+    const once = await append("once");
+    await world.sleep(1_000);
+    expect(once.state).toBe("sent");
+    device.link.cut();
+    await append("unsent");
+    await tab.close();
+    await team.recover();
+
+    device.link.restore();
+    device.link.cut(team.provider.url);
+    for (const payload of isReloaded ? ["second", "third"] : ["second"]) {
+      tab = await tab.reload();
+      client = await tab.imports.remuda.connect("/access");
+      await append(payload);
+      await world.sleep(30_000);
+    }
+    device.link.restore();
+    await put(client, "last");
+    const reader = new Reader({ lanes: ["chat"], from: "start" });
+    const later = isReloaded ? ["second", "third"] : ["second"];
+    expect(await reader.read(await team.join("bob"), "last")).toEqual(["first", "once", "unsent", ...later, "last"]);
+  });
+}

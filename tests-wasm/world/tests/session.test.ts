@@ -16,7 +16,7 @@ async function start(world, kind = { encrypted: true, authors: true }) {
   const [team, device] = [await startTeam(world, kind), world.device()];
   /** A new tab, after `user` has signed in by cookie. */
   const newTab = (user = undefined) => {
-    if (user) device.cookie = `user=${user}`;
+    if (user) device.cookie = team.signIn(user);
     return device.open();
   };
   /** Starts to connect in a new tab, and opens a document. */
@@ -160,7 +160,7 @@ for (const isOwn of [true, undefined]) {
     const { team, open, type, visit, halts, shows } = await start(world);
     await visit("alice", "Alice.");
     team.portal = 503;
-    await (await type(open(), " First.", "whenStored")).tab.close();
+    await (await type(open("alice"), " First.", "whenStored")).tab.close();
     const second = await type(open(null, { onDisputed: () => isOwn }), " Second.", "whenStored");
     expect(second.text).toBe("Alice. First. Second.");
     team.portal = 0;
@@ -170,75 +170,145 @@ for (const isOwn of [true, undefined]) {
   });
 }
 
-/** What an open page can notice of Alice's return to a device on which Bob has typed into her cached copy. */
-const RETURNS = {
-  "a readable cookie": async ({ device }, _, world) => {
-    device.cookie = "user=alice";
-    // A request with Bob's cookie may be on its way.
-    await world.sleep(1_000);
-  },
-  "a refusal between the two sessions": async ({ team, device }, page) => {
-    [team.portal, device.cookie] = [0, ""];
-    while ((await nextFailure(page.remuda)) !== "client/access-denied");
-    device.cookie = "user=alice";
-  },
-  "a page of Bob's that was confirmed": async ({ team, device, visit }, page, world) => {
-    await page.tab.leave();
-    await world.sleep(1_000);
-    team.portal = 0;
-    await visit("bob", " Confirmed.");
-    device.cookie = "user=alice";
-    page.tab.back();
-  },
-  "Alice's new page": async ({ newTab }) => {
-    await newTab("alice").imports.remuda.connect("/access");
-  },
+const base64 = (user) => Buffer.from(JSON.stringify({ user })).toString("base64");
+
+/** The cookies after a sign-in, and whether they can show that nobody else has signed in. */
+const COOKIES = {
+  "an HttpOnly session": { signIn: (team, user) => team.signIn(user), isTelling: true },
+  "a readable name": { signIn: (_, user) => `user=${user}`, isReadable: true, isTelling: true },
+  "an HttpOnly name": { signIn: (_, user) => `user=${user}` },
 };
 
-for (const [sign, comeBack] of Object.entries(RETURNS))
-  for (const isOwn of sign === "Alice's new page" ? [false, true] : [undefined, false]) {
-    test(`after ${sign}, an open page's changes follow the user's answer: ${isOwn}`, async (world) => {
-      const scene = await start(world);
-      const { team, device, open, type, visit, halts, syncedText } = scene;
-      device.isCookieReadable = sign === "a readable cookie";
-      await visit("alice", "Alice.");
+for (const [kind, { signIn, isReadable = false, isTelling = false }] of Object.entries(COOKIES))
+  for (const [typist, isClosed] of [
+    ["bob", false],
+    ["alice", false],
+    ["alice", true],
+  ]) {
+    const isSent = typist === "alice" && isTelling;
+    const whose = `${typist}'s ${isClosed ? "closed" : "open"} page`;
+    test(`with ${kind}, the changes of ${whose} are ${isSent ? "" : "not "}sent as Alice`, async (world) => {
+      const { team, device, open, type, visit, halts, syncedText } = await start(world, {});
+      [device.isCookieReadable, device.cookie] = [isReadable, signIn(team, "alice")];
+      await visit(null, "Alice.");
       team.portal = 503;
-      const asked = [];
-      const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
-      const page = await type(open("bob", isOwn === undefined ? {} : { onDisputed }), " Unknown.", "whenStored");
-      void outcome((await page.remuda.append({ lane: "chat", payload: "unknown" })).durable);
-      await comeBack(scene, page, world);
+      if (typist === "bob") device.cookie = signIn(team, "bob");
+      const page = await type(open(), " Offline.", "whenStored");
+      void outcome((await page.remuda.append({ lane: "chat", payload: "offline" })).durable);
+      if (isClosed) await page.tab.close();
+      if (typist === "bob") device.cookie = signIn(team, "alice");
+      // A request with Bob's cookie may be on its way.
+      await world.sleep(1_000);
       team.portal = 0;
-      await (isOwn
-        ? page.whenDurable()
-        : halts(page, isOwn === false ? "client/user-changed" : "client/changes-disputed"));
-      expect(asked).toEqual(isOwn === undefined ? [] : [[1, 1]]);
-      await world.sleep(20_000);
-      await page.tab.close();
-      await put((await type(open(), " Again.")).remuda, "last");
-      expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Unknown")).toBe(isOwn === true);
+      if (!isClosed) await (isSent ? page.whenDurable() : halts(page, "client/changes-disputed"));
+      const again = await type(open(), " Again.");
+      await put(again.remuda, "last");
+      expect(again.error?.code).toBe(isSent ? undefined : "client/changes-disputed");
+      expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Offline")).toBe(isSent);
       const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
-      await world.eventually(() => expect(texts).toEqual(isOwn ? ["unknown", "last"] : ["last"]));
+      await world.eventually(() => expect(texts).toEqual(isSent ? ["offline", "last"] : ["last"]));
     });
   }
 
-test("a later page does not send the edits that it shows of an open page of another user", async (world) => {
-  const { team, device, open, type, visit, halts, shows, syncedText } = await start(world);
-  device.isCookieReadable = true;
+for (const [cookie, sessionId, isSent] of [
+  ["seen=2", undefined, false],
+  ["seen=2", "first", true],
+  ["seen=1", "second", false],
+  [`state=${base64("alice")}.signature`, undefined, false],
+]) {
+  test(`with the cookie ${cookie} and the sessionId ${sessionId}, offline edits are ${isSent ? "" : "not "}sent`, async (world) => {
+    const { team, device, open, type, visit, halts } = await start(world, {});
+    const session = team.signIn("alice");
+    team.rights.alice = { sessionId: sessionId && "first" };
+    device.cookie = `${session}; ${cookie.replace("seen=2", "seen=1")}`;
+    await visit(null, "Alice.");
+    team.portal = 503;
+    const page = await type(open(), " Offline.", "whenStored");
+    [team.rights.alice, team.portal, device.cookie] = [{ sessionId }, 0, `${session}; ${cookie}`];
+    await (isSent ? page.whenDurable() : halts(page, "client/changes-disputed"));
+  });
+}
+
+for (const isOwn of [false, true]) {
+  test(`after another sign-in, an open page's changes follow the user's answer: ${isOwn}`, async (world) => {
+    const { team, open, type, visit, halts, syncedText } = await start(world);
+    await visit("alice", "Alice.");
+    team.portal = 503;
+    const asked = [];
+    const onDisputed = ({ appends, documents }) => asked.push([appends, documents]) && isOwn;
+    const page = await type(open("alice", { onDisputed }), " Unknown.", "whenStored");
+    void outcome((await page.remuda.append({ lane: "chat", payload: "unknown" })).durable);
+    team.portal = 0;
+    await (isOwn ? page.whenDurable() : halts(page, "client/user-changed"));
+    expect(asked).toEqual([[1, 1]]);
+    await put((await type(open(), " Again.")).remuda, "last");
+    expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Unknown")).toBe(isOwn);
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(isOwn ? ["unknown", "last"] : ["last"]));
+  });
+}
+
+test("a session cookie that returns after another user's visit identifies nobody", async (world) => {
+  const { team, device, open, type, visit } = await start(world, {});
   await visit("alice", "Alice.");
+  const { cookie } = device;
   team.portal = 503;
-  const bob = await type(open("bob"), " Bob.", "whenStored");
-  await bob.tab.leave();
-  const alice = open("alice");
-  await shows(alice, "Alice. Bob.");
+  await (await type(open("bob"), " Unknown.", "whenStored")).tab.close();
   team.portal = 0;
-  await halts(alice, "client/changes-disputed");
-  expect(await syncedText(null, { token: "carol", user: "carol" })).toBe("Alice.");
+  await visit(null, " Bob.");
+  device.cookie = cookie;
+  const alice = await type(open(), " Again.");
+  expect([alice.text.includes("Unknown"), alice.error.code]).toEqual([false, "client/changes-disputed"]);
 });
 
+for (const [first, next, isSent] of [
+  ["bob", "alice", false],
+  [null, null, true],
+]) {
+  test(`edits of a page that retries its start are ${isSent ? "sent in the same" : "not sent after another"} session`, async (world) => {
+    const { team, device, open, visit, syncedText } = await start(world, {});
+    await visit("alice", "Alice.");
+    team.portal = 503;
+    const page = open(first, { unconfirmed: "hide" }).type("Early.");
+    await world.eventually(() => expect(page.error?.code).toBe("client/access-unreachable"));
+    if (next) device.cookie = team.signIn(next);
+    await world.sleep(1_000);
+    team.portal = 0;
+    await (isSent
+      ? page.whenDurable()
+      : world.eventually(() => expect(page.error?.code).toBe("client/changes-disputed")));
+    expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Early")).toBe(isSent);
+  });
+}
+
+for (const isTakenBack of [false, true]) {
+  test(`a later page does not send the edits that it shows of ${isTakenBack ? "a halted" : "an open"} page of another user`, async (world) => {
+    const { team, device, open, type, visit, halts, shows, syncedText } = await start(world);
+    [device.isCookieReadable, device.cookie] = [true, "user=alice"];
+    await visit(null, "Alice.");
+    team.portal = 503;
+    const alice = open();
+    await alice.whenLoaded;
+    device.cookie = "user=bob";
+    const bob = await type(open(), " Bob.", "whenStored");
+    await shows(alice, "Alice. Bob.");
+    await (isTakenBack ? alice : bob).tab.leave();
+    if (isTakenBack) {
+      await world.sleep(1_000);
+      team.portal = 0;
+      await halts(bob, "client/user-changed");
+    }
+    device.cookie = "user=alice";
+    await world.sleep(1_000);
+    team.portal = 0;
+    if (isTakenBack) alice.tab.back();
+    await halts(alice, "client/changes-disputed");
+    expect(await syncedText(null, { token: "carol", user: "carol" })).toBe("Alice.");
+  });
+}
+
 test("two unconfirmed tabs of one user send their edits without `onDisputed`", async (world) => {
-  const { team, device, open, type, visit, shows } = await start(world);
-  device.isCookieReadable = true;
+  const { team, open, type, visit, shows } = await start(world);
   await visit("alice", "Alice.");
   team.portal = 503;
   const pages = [await type(open(), " One.", "whenStored"), await type(open(), " Two.", "whenStored")];
@@ -276,6 +346,14 @@ test("a renewed token names its user, so its closed page's changes are sent with
   const { texts } = follow(await again.connecting, "chat", { from: "start" });
   await world.eventually(() => expect(texts).toEqual(["offline"]));
   expect(await syncedText(null, { token: jwt("alice", 3) })).toBe("Alice. Offline.");
+});
+
+test("a token function that fails does not name the user of a page's changes", async (world) => {
+  const { open, type, visit, syncedText } = await start(world, {});
+  await visit(null, "Alice.", { token: () => "alice" });
+  const token = () => Promise.reject(new Error("Bob's token cannot be renewed"));
+  await (await type(open(null, { token }), " Bob.", "whenStored")).tab.close();
+  expect(await syncedText(null, { token: () => "alice" })).toBe("Alice.");
 });
 
 test("an open page's held appends are listed, can be dismissed, and arrive in order once it is confirmed", async (world) => {

@@ -1,0 +1,38 @@
+/** Decides whether the token or cookies with which a page started belong to the user whom the endpoint names later. */
+import { credentialOf, digest } from "./credential.js";
+import type { AccessAnswer, CookieDigest, PageStart } from "./types.js";
+
+/** What a page knew about its credentials when it started. */
+export interface StartCredentials {
+  /** The digest of its token's subject. */
+  subject?: string | undefined;
+  /** The digests of the cookies that it could read. */
+  readable: string[];
+  /** The cookies with which the endpoint had last confirmed a user. */
+  confirmed: CookieDigest[];
+}
+
+function digestsOf(cookies = ""): Promise<string[]> {
+  return Promise.all(cookies.split("; ").map(digest));
+}
+
+export async function startCredentials({ token, cookie, confirmed = [] }: PageStart): Promise<StartCredentials> {
+  return { subject: (await credentialOf(token))?.[1], readable: await digestsOf(cookie), confirmed };
+}
+
+/**
+ * Whether the page started with the token, or all the cookies, of a request that the endpoint has confirmed.
+ * The page either read a cookie at its start, or the endpoint saw it both before and after. `answer` must be fresh.
+ */
+export async function isSameSignIn(start: StartCredentials, { credential, cookies }: AccessAnswer): Promise<boolean> {
+  const { subject, readable, confirmed } = start;
+  if (subject) return subject === credential?.[1];
+  if (!cookies) return false;
+  const readableNow = await digestsOf(globalThis.document?.cookie);
+  const wasPresent = ({ digest, mayRecur }: CookieDigest): boolean =>
+    readable.includes(digest) ||
+    (!mayRecur &&
+      !readableNow.includes(digest) &&
+      [confirmed, cookies].every((list) => list.some((it) => it.digest === digest)));
+  return cookies.every(wasPresent) || (confirmed.length > 0 && confirmed.every(wasPresent));
+}
