@@ -108,3 +108,23 @@ test("an update that Yjs would apply halfway is not an update", () => {
   };
   expect(Object.keys(updates).filter((name) => isUpdate(Uint8Array.from(updates[name])))).toEqual(["sound"]);
 });
+
+test("a view stays whole if content that waited has joined its unsaved edits", () => {
+  const [view, [first, second]] = write([], append("One."), append("Two."));
+  const [, [, waiting]] = write([], append("One."), append("x".repeat(10)));
+  const [replica, edits] = [new Replica(), new Edits()];
+  const receive = (author: string | null, update: Uint8Array): void => {
+    const { updates } = replica.add([by(author, update)]);
+    applyAll(view, [...updates, ...edits.reissue(replica, "alice", view, null)]);
+    edits.confirm(replica, updates);
+  };
+  edits.client = ALICE;
+  for (const update of [first, second]) edits.add(update, "own");
+  receive("mallory", waiting);
+  receive("alice", first);
+  view.once("update", (update) => edits.add(update, "own"));
+  append("!")(view);
+  for (const { row, source } of [...edits.all]) receive(source === "own" ? "alice" : null, row.bytes);
+  expect([contentOf(replica.doc), edits.all]).toEqual([contentOf(view), []]);
+  expect(view.getText().toString().replaceAll("x", "")).toBe("One.Two.!");
+});

@@ -1,13 +1,13 @@
 import { randomId } from "./hex.js";
 
 /** Precedes the date in a message id. */
-export const DATED_ID = "72656d7564610200";
+const DATED_ID = "72656d7564610200";
 
 /** A random message id that ends with its date. An author's signature covers the id, and so the date. */
 export function datedId(atMs: number): string {
-  return randomId().slice(0, 36) + DATED_ID + dateDigits(atMs);
+  return randomId().slice(0, 36) + DATED_ID + BigInt.asUintN(48, BigInt(atMs)).toString(16).padStart(12, "0");
 }
 
-export function dateDigits(atMs: number | bigint): string {
-  return BigInt.asUintN(48, BigInt(atMs)).toString(16).padStart(12, "0");
+export function isDatedId(messageId: string): boolean {
+  return messageId.startsWith(DATED_ID, 36);
 }

@@ -11,13 +11,27 @@ export class Attribution {
     return this.#claims.size === 0;
   }
 
-  /** Call it just before `update` is applied. Yjs ignores what `doc` has already, so only the rest is the signer's. */
-  claim(doc: Y.Doc, update: Uint8Array, user: string | null): void {
+  /**
+   * Call it just before `update` is applied. Yjs ignores what `doc` has already, so only the rest is the signer's.
+   * With `isExclusive`, content under another user's id gets no author. Returns the new claims.
+   */
+  claim(doc: Y.Doc, update: Uint8Array, user: string | null, isExclusive: boolean): Table {
+    const table: Table = { vouchers: [], claims: [] };
     for (const struct of Y.decodeUpdate(update).structs) {
       const { client, clock } = struct.id;
       const [from, to] = [Math.max(clock, Y.getState(doc.store, client)), clock + struct.length];
-      if (from < to && !(struct instanceof Y.Skip)) this.#add([client, from, to, user, false]);
+      if (from >= to || struct instanceof Y.Skip) continue;
+      table.claims.push([client, from, to, isExclusive && this.isTaken(doc, client, user) ? null : user, false]);
     }
+    this.merge(table);
+    return table;
+  }
+
+  /** Whether `doc` has content of another user under a Yjs id, and none of `user`. */
+  isTaken({ store }: Y.Doc, client: number, user: string | null): boolean {
+    const state = Y.getState(store, client);
+    const named = this.#claims.get(client)?.filter((claim) => claim[1] < state && claim[3] !== null) ?? [];
+    return named.length > 0 && named.every((claim) => claim[3] !== user);
   }
 
   merge({ vouchers, claims }: Table): void {

@@ -5,7 +5,10 @@
 import * as Y from "yjs";
 import { merge } from "./updates.js";
 
-/** The first id at which `update` has other content than `doc`. `isForeign` decides for content that `doc` has deleted. */
+/**
+ * The first id at which `update` has other content than `doc`. `isForeign` decides for content that `doc` has deleted.
+ * The result is the same before and after Yjs has collected that content.
+ */
 export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.ID) => boolean): Y.ID | null {
   for (const item of Y.decodeUpdate(update).structs) {
     if (!(item instanceof Y.Item)) continue;
@@ -15,7 +18,8 @@ export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.
       const id = Y.createID(client, clock);
       const known: Y.Item | Y.GC = Y.getItem(doc.store, id);
       const count = Math.min(end, known.id.clock + known.length) - clock;
-      if (known instanceof Y.Item && !isSamePosition(doc, item, known, clock)) return id;
+      const hasPosition = known instanceof Y.Item && !(known.parent as Y.AbstractType<unknown>)._item?.deleted;
+      if (hasPosition && !isSamePosition(doc, item, known, clock)) return id;
       if (hasContent(item)) {
         const same = hasContent(known) ? sameLength(item, known, clock, count) : isForeign?.(id) ? 0 : count;
         if (same < count) return Y.createID(client, clock + same);
@@ -27,7 +31,7 @@ export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.
 }
 
 function hasContent(struct: Y.Item | Y.GC): struct is Y.Item {
-  return struct instanceof Y.Item && !(struct.content instanceof Y.ContentDeleted);
+  return struct instanceof Y.Item && !struct.deleted && !(struct.content instanceof Y.ContentDeleted);
 }
 
 /** `item` is decoded. It names its parent only if it has no neighbours. */

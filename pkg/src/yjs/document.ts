@@ -1,5 +1,6 @@
 import * as Y from "yjs";
 import type { AuthorLayer } from "../authors/layer.js";
+import type { Identity } from "../authors/signer.js";
 import type { StoreClient } from "../cbqs/store/client.js";
 import type { PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
@@ -20,7 +21,7 @@ import { Replica, updateEntry } from "./replica.js";
 import { Alarm } from "./scheduling.js";
 import { Sender, type SenderClient } from "./sender.js";
 import type { ProviderOptions, PublishedSnapshot } from "./types.js";
-import { applyAll, contains, isUpdate, merge } from "./updates.js";
+import { applyAll, contains, hasOrphans, isUpdate, merge, waitsFor } from "./updates.js";
 
 /** The part of a client's `Hub` that one document uses. */
 export interface DocumentHub extends HistoryClient, PublisherClient, SenderClient {
@@ -312,15 +313,26 @@ export class Document {
     this.#awaitsKey = !this.#outbox.adopt(entries) || !hasItems;
   }
 
+  get #identity(): Identity | undefined {
+    return (this.hub?.remuda.session.authors as AuthorLayer | undefined)?.identity;
+  }
+
   #reissue(): Uint8Array[] {
-    const authors = this.hub?.remuda.session.authors as AuthorLayer | undefined;
-    return authors ? this.edits.reissue(this.replica, authors.identity.user, this.view, this.observer?.origin) : [];
+    const identity = this.#identity;
+    return identity ? this.edits.reissue(this.replica, identity.user, this.view, this.observer?.origin) : [];
+  }
+
+  /** Gives the view a new Yjs id if another member has used its own, or has sent something that waits for its next edits. */
+  #leaveTakenId(view: Y.Doc): void {
+    const user = this.#identity?.user;
+    if (user && (waitsFor(view, view.clientID) || this.replica.attribution.isTaken(view, view.clientID, user)))
+      view.clientID = new Y.Doc().clientID;
   }
 
   /** Everything unverified as one compact update; null if that would repeat a large one, or claim another member's. */
   #unverified(): Uint8Array | null {
     const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
-    const isMixed = this.hasAuthors && this.edits.all.some(isRelayed);
+    const isMixed = this.hasAuthors && (this.edits.all.some(isRelayed) || hasOrphans(this.replica.doc));
     return this.view && this.isLoaded && !repeats && !isMixed
       ? this.#marked(Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc)))
       : null;
@@ -338,5 +350,6 @@ export class Document {
       // An observer of the application threw. The updates were applied.
       this.report(thrown);
     }
+    if (this.view) this.#leaveTakenId(this.view);
   }
 }

@@ -3,7 +3,7 @@ import type { PlaceKey } from "../cbqs/store/types.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { findConflict, Move } from "./conflicts.js";
 import type { Replica } from "./replica.js";
-import { contains, merge } from "./updates.js";
+import { contains, merge, waitingDeletions } from "./updates.js";
 
 /** An update that the document shows and that no verified record holds yet. */
 export interface Edit {
@@ -103,15 +103,16 @@ export class Edits {
 
   /**
    * Moves the edits whose Yjs ids another writer has taken in `replica` to unused ids, and so has them sent again.
-   * `view` must not have got that writer's content yet. Returns the changed updates.
+   * `view` must not have got that writer's content yet. Returns the updates that the view must get after it.
    */
   reissue({ doc, attribution }: Replica, user: string | undefined, view: Y.Doc | null, origin: unknown): Uint8Array[] {
-    const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null =>
-      findConflict(doc, bytes, (id) => {
-        const isOwn = user !== undefined && id.client === client && !isLost;
-        return isOwn && attribution.authorOf(id.client, id.clock)?.user !== user;
-      });
-    const changed = new Set<Edit>();
+    const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null => {
+      if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes);
+      const isForeign = (id: Y.ID): boolean =>
+        id.client === client && attribution.authorOf(client, id.clock)?.user !== user;
+      return findConflict(doc, bytes, isForeign) ?? this.#deletedUnseen(doc, bytes, client, isForeign);
+    };
+    const [changed, shown] = [new Set<Edit>(), new Set<number>()];
     for (const edit of this.all) {
       for (let from = conflictOf(edit.row); from; from = conflictOf(edit.row)) {
         const isShown = view && Y.getState(view.store, from.client) > from.clock && !findConflict(view, edit.row.bytes);
@@ -121,14 +122,43 @@ export class Edits {
           Boolean(isShown && view.store.clients.has(to)) ||
           this.all.some(({ row }) => conflictOf(movedRow(row, move))?.client === to);
         while (isTaken(move)) move = new Move(from, move.to + 1);
-        if (isShown) move.document(view, origin);
+        if (isShown) {
+          move.document(view, origin);
+          shown.add(move.to);
+        }
         for (const other of this.all) {
           const row = movedRow(other.row, move);
           if (row !== other.row) changed.add(Object.assign(other, { row, sent: null }));
         }
       }
     }
-    return [...changed].map(({ row }) => row.bytes);
+    const updates = [...changed].map(({ row }) => row.bytes);
+    if (!view || shown.size === 0) return updates;
+    // Content that waited under the old id may have joined the edits in the view, and moved with them.
+    for (const client of shown) {
+      const [state, end] = [Y.decodeStateVector(Y.encodeStateVector(view)), this.#endOf(client)];
+      if (Y.getState(view.store, client) > end)
+        this.add(Y.encodeStateAsUpdate(view, Y.encodeStateVector(state.set(client, end))), "repair");
+    }
+    return [...updates, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(view))];
+  }
+
+  /** The clock after the last that the edits have of a client. */
+  #endOf(client: number): number {
+    return this.all.reduce((end, { row }) => Math.max(end, Y.parseUpdateMeta(row.bytes).to.get(client) ?? 0), 0);
+  }
+
+  /** The start of an edit for which a deletion waits, if that member also deleted clocks that nobody has written. */
+  #deletedUnseen(doc: Y.Doc, update: Uint8Array, client: number, isForeign: (id: Y.ID) => boolean): Y.ID | null {
+    const deletions = waitingDeletions(doc, client);
+    if (deletions.length === 0) return null;
+    const { from, to } = Y.parseUpdateMeta(update);
+    const start = Math.max(from.get(client) ?? Infinity, Y.getState(doc.store, client));
+    if (!deletions.some(({ clock, len }) => Math.max(clock, start) < Math.min(clock + len, to.get(client) ?? 0)))
+      return null;
+    const end = this.#endOf(client);
+    const isBlind = deletions.some(({ clock, len }) => clock + len > end) && isForeign(Y.createID(client, end));
+    return isBlind ? Y.createID(client, start) : null;
   }
 
   /** Removes the edits that are verified. An update that waits for an earlier one is recognised by its bytes. */

@@ -1,5 +1,6 @@
 import * as Y from "yjs";
 import type { Batch, Checkpoint, Claimed, LaneCoverage, PlaceKey, Point } from "../cbqs/store/types.js";
+import { isDatedId } from "../common/message-id.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
 import { pack, unpack } from "../documents/content.js";
@@ -28,6 +29,14 @@ const ROW_BYTES = 500;
 const MAX_STORED_CLAIM = 4_096;
 /** This entry records that a member accepted the loss of some history. No record has the time zero. */
 export const GAP_ACCEPTED: Entry = [Uint8Array.of(255), 0];
+
+/** Who signed the records of an update. */
+interface Signed {
+  /** The user who signed them all. */
+  author: string | null;
+  /** The last one. A reader that got the others from a snapshot knows only this. */
+  last: Entry[2];
+}
 
 /** The verified content of a document (CIP-39 §15), and the rows that store it. */
 export class Replica {
@@ -145,14 +154,15 @@ export class Replica {
 
   /** Takes verified entries. If they complete a batch, call `advance` first, so that their row has the new end. */
   add(entries: Entry[]): { updates: Uint8Array[]; malformed: number } {
-    const [added, authors] = [new Attribution(), new Map<Uint8Array, string | null>()];
+    const [added, authors] = [new Attribution(), new Map<Uint8Array, Signed>()];
     const joined = this.#join(entries, authors);
     const conflicting = new Set<Uint8Array>();
     const claim = (update: Uint8Array): boolean => {
-      const author = authors.get(update) ?? null;
+      const { author = null, last } = authors.get(update) ?? {};
       // Yjs would attach the rest of such an update to the other content. Its writer sends it again under a new id.
-      if (author !== null && findConflict(this.#doc, update)) conflicting.add(update);
-      else added.claim(this.#doc, update, author);
+      if (last?.author && findConflict(this.#doc, update)) conflicting.add(update);
+      // Writers of earlier releases did not leave an id that another user had.
+      else added.merge(this.attribution.claim(this.#doc, update, author, isDatedId(last?.messageId ?? "")));
       return !conflicting.has(update);
     };
     // The batches after a snapshot wait with it, unless their authors must be matched with the content.
@@ -265,12 +275,12 @@ export class Replica {
   }
 
   /** `authors` receives the signer of each update that came from checked records. */
-  #join(entries: Entry[], authors?: Map<Uint8Array, string | null>): Uint8Array[] {
+  #join(entries: Entry[], authors?: Map<Uint8Array, Signed>): Uint8Array[] {
     this.hasAcceptedGap ||= entries.some(([payload, atMs]) => atMs === 0 && payload[0] === GAP_ACCEPTED[0][0]);
     return entries.flatMap((entry) => {
       if (isTable(entry)) this.attribution.read(entry[0]);
       const update = this.joiner.take(...entry);
-      if (update && entry[2]?.authorship) authors?.set(update, this.joiner.author);
+      if (update && entry[2]?.authorship) authors?.set(update, { author: this.joiner.author, last: entry[2] });
       return update ?? [];
     });
   }

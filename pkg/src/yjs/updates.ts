@@ -1,6 +1,7 @@
 /** Operations on Yjs updates. */
 import * as Y from "yjs";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
+import { withoutMisplaced } from "./placement.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
 export function applyAll(
@@ -14,6 +15,7 @@ export function applyAll(
     for (const update of updates) {
       try {
         if (accepts?.(update) !== false) Y.applyUpdate(doc, update);
+        dropOvertaken(doc);
       } catch {
         malformed.push(update);
       }
@@ -21,8 +23,30 @@ export function applyAll(
     // Yjs collects garbage when the transaction ends.
     if (isMarked(doc)) doc.gc = false;
   };
-  if (updates.length > 0) Y.transact(doc, apply, origin, false);
+  if (updates.length > 0) Y.transact(doc, () => withoutMisplaced(apply), origin, false);
   return malformed;
+}
+
+/**
+ * Drops the waiting content whose clocks the document has got from another update. That content would hold back the
+ * client's later edits, and `Y.encodeStateAsUpdate` would write it in place of the real one.
+ */
+function dropOvertaken(doc: Y.Doc): void {
+  const { store } = doc;
+  while (store.pendingStructs && [...waitingFrom(doc)].some(([client, clock]) => clock < Y.getState(store, client))) {
+    const rest = Y.diffUpdateV2(store.pendingStructs.update, Y.encodeStateVector(doc));
+    store.pendingStructs = null;
+    Y.applyUpdateV2(doc, rest);
+  }
+}
+
+const firstClocks = new WeakMap<Uint8Array, Map<number, number>>();
+
+/** The first clock of each client's waiting content. */
+function waitingFrom({ store }: Y.Doc): Map<number, number> {
+  const update = store.pendingStructs?.update;
+  if (update && !firstClocks.has(update)) firstClocks.set(update, Y.parseUpdateMetaV2(update).from);
+  return (update && firstClocks.get(update)) ?? new Map();
 }
 
 /** Whether Yjs could have written it. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
@@ -70,4 +94,14 @@ export function merge(updates: Uint8Array[]): Uint8Array {
 /** Whether the document holds updates that wait for earlier ones. */
 export function hasOrphans({ store }: Y.Doc): boolean {
   return store.pendingStructs !== null || store.pendingDs !== null;
+}
+
+/** The deletions that wait for content of a client. */
+export function waitingDeletions({ store }: Y.Doc, client: number): { clock: number; len: number }[] {
+  return (store.pendingDs && Y.decodeUpdateV2(store.pendingDs).ds.clients.get(client)) ?? [];
+}
+
+/** Whether content or deletions wait for clocks that a client has not used yet. */
+export function waitsFor(doc: Y.Doc, client: number): boolean {
+  return waitingFrom(doc).has(client) || waitingDeletions(doc, client).length > 0;
 }

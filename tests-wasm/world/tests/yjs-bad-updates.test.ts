@@ -1,5 +1,6 @@
 /** One member's bad update neither voids another's edits nor stops the document. */
 
+import type * as Y from "yjs";
 import { encode, PART, UPDATE } from "../../../pkg/src/documents/message.js";
 import { startOwned } from "../support/owner.js";
 import { openDocument, type Page } from "../support/team.js";
@@ -43,6 +44,80 @@ for (const [story, earlier, junk] of [
       const { item } = team.node.imports.Y.createRelativePositionFromTypeIndex(carol.doc.getText(), earlier.length + 1);
       expect([carol.authorOf(item)?.user, pages[0].error]).toEqual(["alice", null]);
     });
+
+/** Updates for clocks that Alice has not reached. Her id has "One." at the clocks 0 to 3. */
+const AHEAD: Record<string, (text: Y.Text, take: () => Uint8Array) => Uint8Array> = {
+  "deletes her next edits": (text, take) => {
+    text.insert(0, "x".repeat(100));
+    take();
+    text.delete(0, 100);
+    return take();
+  },
+  "continues her next edit": (text, take) => {
+    text.insert(4, "xxx");
+    take();
+    text.insert(7, "x".repeat(100));
+    return take();
+  },
+};
+
+for (const [attack, make] of Object.entries(AHEAD))
+  for (const state of ["online", "offline"])
+    test(`Alice's edits arrive after an update that ${attack}, while she is ${state}`, async (world) => {
+      const team = await startOwned(world, { encrypted: true, authors: true });
+      const device = team.device("alice");
+      const { imports } = device.open();
+      const alice = openDocument(imports, imports.remuda.connect("/access"), "plan");
+      await alice.whenSynced;
+      await alice.type("One.").whenDurable();
+      if (state === "offline") {
+        device.setOnline(false);
+        await alice.type(" I object.").whenStored();
+      }
+      const { Y, yjs } = team.node.imports;
+      const [mallory, scratch, updates] = [await team.join("mallory"), new Y.Doc(), []];
+      scratch.clientID = alice.doc.clientID;
+      scratch.getText().insert(0, "One.");
+      scratch.on("update", (update) => updates.push(update));
+      const payload = encode(
+        UPDATE,
+        [],
+        make(scratch.getText(), () => updates.pop()),
+      );
+      await (await mallory.append({ lane: (await yjs.lanesOf(mallory, "plan")).document, payload })).durable;
+      await team.admin.removeMember("mallory");
+      device.setOnline(true);
+      await world.sleep(10_000);
+      if (state === "online") await alice.type(" I object.").whenDurable();
+      await alice.type("!").whenDurable();
+
+      const carol = await team.load(await team.join("carol"));
+      await carol.whenSynced;
+      expect([carol.text, carol.text.replaceAll("x", "")]).toEqual([alice.text, "One. I object.!"]);
+      const authorAt = (at: number) =>
+        carol.authorOf(Y.createRelativePositionFromTypeIndex(carol.doc.getText(), at).item)?.user;
+      const hers = [...carol.text].filter((_, at) => authorAt(at) === "alice").join("");
+      expect(hers).toMatch(/^One\. [^x]*!$/);
+    });
+
+test("a document that passes from one user to another names each", async (world) => {
+  const team = await startOwned(world, { authors: true });
+  const { Y, yjs } = team.node.imports;
+  const doc = new Y.Doc();
+  for (const user of ["alice", "bob"]) {
+    const page = new yjs.RemudaProvider(await team.join(user), "plan", doc);
+    await page.whenSynced;
+    doc.getMap("map").set(user, true);
+    await page.whenDurable();
+    await page.destroy();
+  }
+  const carol = await team.load(await team.join("carol"));
+  await carol.whenSynced;
+  expect([...carol.doc.getMap("map")._map].map(([key, { id }]) => [key, carol.authorOf(id)?.user]).sort()).toEqual([
+    ["alice", "alice"],
+    ["bob", "bob"],
+  ]);
+});
 
 const BAD = {
   "is cut short": encode(UPDATE, [], Uint8Array.of(1, 200, 7)),
