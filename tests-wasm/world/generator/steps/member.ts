@@ -117,7 +117,7 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
     run: (stage, member, name, signing) =>
       misuse(async (_, visit, lane) => {
         const client = signing === "signed" ? visit.client : await rawClient(stage, visit);
-        await client.send({ lane, payload: Uint8Array.of(0, 1, 200, 7, 7, 7) });
+        await (await connected(client)).send({ lane, payload: Uint8Array.of(0, 1, 200, 7, 7, 7) });
       })(stage, member, name),
   },
   closeLane: { args: [MEMBERS, LANES], run: misuse((_, { client }, lane) => client.closeLane(lane)) },
