@@ -27,16 +27,16 @@ export async function markEnd(remuda: Remuda, streamClass: StreamClass): Promise
   return { place, receipt };
 }
 
-/** The place of a removal. If the provider refuses the new lane, it rests on the provider's word. */
-export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<{ place: PlaceKey; isSigned: boolean }> {
+/** The place of a revocation. If the provider refuses the new lane, it is the last place that the provider shows signed. */
+export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
   try {
-    return { place: (await markEnd(remuda, stream.deliveryClass)).place, isSigned: true };
+    return (await markEnd(remuda, stream.deliveryClass)).place;
   } catch (thrown) {
     // A full stream must not prevent a removal.
     if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
     // The last records may still await their checkpoint.
     if (stream.deliveryClass === "fast") await remuda.wait(1_000 + stream.config.fastBatchMaxMs);
-    return { place: await claimedHead(remuda, stream.deliveryClass), isSigned: false };
+    return claimedHead(remuda, stream.deliveryClass);
   }
 }
 

@@ -18,15 +18,14 @@ export async function placeRemovals(owner: Owner, change: Change, stream: Stream
   const state = await owner.state.load();
   if (state.revoked || !lacksRemovalPlace(state)) return;
   const count = state.authors?.removals.length;
-  const { place, isSigned } = await askProvider(owner, (remuda) => endPlace(remuda, stream));
+  // The provider cannot go back behind a place that it has signed before.
+  const known = state.authors?.revocations?.at(-1)?.place ?? "";
+  const place = later(known, await askProvider(owner, (remuda) => endPlace(remuda, stream)));
   await change(({ authors, revoked, generation = 0 }) => {
     for (const removal of authors?.removals.slice(0, count) ?? []) removal.until ??= place;
     if (!authors?.lacksRevocationPlace || revoked || generation !== state.generation) return;
     delete authors.lacksRevocationPlace;
-    // This place ends the rights of every device that does not return. A provider's word could void all their records.
-    if (!isSigned) return;
-    const earlier = authors.revocations ?? [];
-    authors.revocations = [...earlier, { generation, place: later(place, earlier.at(-1)?.place ?? "") }];
+    authors.revocations = [...(authors.revocations ?? []), { generation, place }];
   });
 }
 
