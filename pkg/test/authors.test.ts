@@ -95,7 +95,7 @@ test("the owner's certificates and a member's payloads have the bytes of the vec
 test("a date, a stamp and rights have the bytes of their vectors", async () => {
   const vector = (name: string) => rights.vectors.find((it) => it.name === name);
   const own = reader();
-  own.current.format = 2;
+  own.current.format = 3;
   const signer = await signerOf(own);
   const [dated, payload] = [vector("a date in the payload"), new TextEncoder().encode("hello")];
   const sign = (more) => signer.record({ lane, payload, ...more }, async (signed) => bytesToHex(signed.payload));
@@ -189,6 +189,24 @@ test("no member can put text under another's name", () => {
   const [table] = tableEntry({ vouchers: [], claims: [[1, 0, 1, "ada", false]] });
   spliced.add([[table, 1, { author: "eve", authorship: "verified" }]]);
   expect([spliced.doc.getText().toJSON(), users(spliced, 1)]).toEqual(["a", [null]]);
+});
+
+test("a user's claim on another's Yjs id is refused, unless an earlier release made it", () => {
+  const [first, second, third] = typed(1, "a", "b", "c");
+  const dated = (author, update) => {
+    const [payload, atMs, signed] = by(author, update);
+    return [payload, atMs, { ...signed, messageId: datedId(1) }];
+  };
+  const [live, late, released] = [new Replica(), new Replica(), new Replica()];
+  live.add([dated("ada", first)]);
+  late.hydrate(live.encode(), { place: "" });
+  for (const replica of [live, late]) replica.add([dated("eve", second), dated("ada", third)]);
+  released.add([by("ada", first), by("eve", second), by("ada", third)]);
+  expect([live, late, released].map((it) => users(it, 3))).toEqual([
+    ["ada", null, "ada"],
+    ["ada", null, "ada"],
+    ["ada", "eve", "ada"],
+  ]);
 });
 
 test("a snapshot's authors are the word of its verified publisher", async () => {

@@ -21,8 +21,10 @@ pub const OWNER_ID: CertificateId = [0; 16];
 const SIGNS_CONTENT: [u8; 3] = [0xa7, 0x52, 1];
 /// The start of a payload whose signature covers the digest of its content.
 const SIGNS_DIGEST: [u8; 3] = [0xa7, 0x44, 1];
-/// The start of a payload that has a date before its content. The signature covers the date and the content's digest.
-const SIGNS_DATE: [u8; 3] = [0xa7, 0x44, 2];
+/// The digits of a date that follows a record's content. JSON ignores them.
+const DATE_DIGITS: [u8; 4] = *b" \t\n\r";
+/// Follows the 24 digits of such a date.
+const DATE_END: [u8; 8] = *b"\r\t\r \r\r\t\n";
 /// Precedes the last six bytes of a message id if they are a date.
 const DATED_ID: [u8; 8] = *b"remuda\x02\0";
 /// The start of a stamp, which is an entry of a snapshot: its length, the time zero and its kind.
@@ -144,8 +146,9 @@ pub struct Envelope<'a> {
     /// The certificate that it claims.
     pub certificate_id: CertificateId,
     signature: Signature,
-    /// Empty unless the magic is [`SIGNS_DATE`].
-    date: &'a [u8],
+    /// The content, and the date that may follow it.
+    body: &'a [u8],
+    date: Option<u64>,
     /// The application's payload.
     pub content: &'a [u8],
 }
@@ -156,28 +159,39 @@ impl<'a> Envelope<'a> {
         let (&magic, rest) = payload.split_first_chunk()?;
         let (&kind, rest) = rest.split_first()?;
         let (&certificate_id, rest) = rest.split_first_chunk()?;
-        let (&signature, rest) = rest.split_first_chunk()?;
-        let (date, content) = rest.split_at_checked(if magic == SIGNS_DATE { 6 } else { 0 })?;
-        let envelope = Self { magic, kind, certificate_id, signature: Signature(signature), date, content };
-        matches!(magic, SIGNS_CONTENT | SIGNS_DIGEST | SIGNS_DATE).then_some(envelope)
+        let (&signature, body) = rest.split_first_chunk()?;
+        let (content, date) = split_date(body).filter(|_| kind == RECORD).unzip();
+        let content = content.unwrap_or(body);
+        let envelope = Self { magic, kind, certificate_id, signature: Signature(signature), body, date, content };
+        matches!(magic, SIGNS_CONTENT | SIGNS_DIGEST).then_some(envelope)
     }
 
     /// The date that the signature covers, in milliseconds since 1970. A reader shows it in place of the header's.
     pub fn signed_at_ms(&self, message_id: &Bytes32) -> Option<u64> {
-        let date = if self.date.is_empty() { message_id.0.get(18..)?.strip_prefix(&DATED_ID)? } else { self.date };
-        Some(date.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
+        self.date.or_else(|| date_in(message_id))
     }
 
     fn message(&self, stream_id: &Bytes32, Binding { lane_id, message_id }: &Binding) -> Vec<u8> {
-        let digest = (self.magic != SIGNS_CONTENT).then(|| Sha256::digest(self.content));
+        let digest = (self.magic == SIGNS_DIGEST).then(|| Sha256::digest(self.body));
         let (domain, signed) = match &digest {
-            Some(digest) if self.magic == SIGNS_DATE => (&b"remuda/authored-digest/v2\n"[..], &digest[..]),
             Some(digest) => (&b"remuda/authored-digest/v1\n"[..], &digest[..]),
-            None => (&b"remuda/authored-payload/v1\n"[..], self.content),
+            None => (&b"remuda/authored-payload/v1\n"[..], self.body),
         };
-        [domain, &stream_id.0[..], &lane_id.0, &message_id.0, &self.certificate_id, &[self.kind], self.date, signed]
-            .concat()
+        [domain, &stream_id.0[..], &lane_id.0, &message_id.0, &self.certificate_id, &[self.kind], signed].concat()
     }
+}
+
+fn date_in(message_id: &Bytes32) -> Option<u64> {
+    let date = message_id.0.get(18..)?.strip_prefix(&DATED_ID)?;
+    Some(date.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
+}
+
+/// The content and the date of a body that ends with one.
+fn split_date(body: &[u8]) -> Option<(&[u8], u64)> {
+    let (content, digits) = body.strip_suffix(&DATE_END)?.split_last_chunk::<24>()?;
+    let value =
+        |digit: &u8| DATE_DIGITS.iter().zip(0_u64..).find_map(|(known, value)| (known == digit).then_some(value));
+    Some((content, digits.iter().try_fold(0, |sum: u64, digit| Some(sum << 2 | value(digit)?))?))
 }
 
 /// The payload of a record that the holder of a certificate has written. `sign` makes its Ed25519 signature.
@@ -188,10 +202,18 @@ pub fn signed_payload(
     content: &[u8],
     sign: impl FnOnce(&[u8]) -> Signature,
 ) -> Vec<u8> {
-    let magic = if content.len() > MAX_DIRECTLY_SIGNED_BYTES { SIGNS_DIGEST } else { SIGNS_CONTENT };
-    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature: Signature::ZERO, date: &[], content };
+    let mut body = content.to_vec();
+    // Readers would take the end of such content for its date.
+    if split_date(content).is_some() {
+        let date = date_in(&binding.message_id).unwrap_or_default();
+        body.extend((0..24).rev().filter_map(|at| DATE_DIGITS.get(usize::try_from((date >> (2 * at)) & 3).ok()?)));
+        body.extend(DATE_END);
+    }
+    let magic = if body.len() > MAX_DIRECTLY_SIGNED_BYTES { SIGNS_DIGEST } else { SIGNS_CONTENT };
+    let signature = Signature::ZERO;
+    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature, body: &body, date: None, content };
     let signature = sign(&unsigned.message(stream_id, binding));
-    [&magic[..], &[RECORD], &certificate_id, &signature.0, content].concat()
+    [&magic[..], &[RECORD], &certificate_id, &signature.0, &body].concat()
 }
 
 /// Who wrote a payload. Only [`Self::User`] names a user.

@@ -81,7 +81,9 @@ fn rights_dates_and_stamps_decide_as_in_their_vectors() {
         let verdict = verifier.judge_anchored(&subject, &receipt.unwrap_or_default());
         assert_eq!(verdict.name(), vector["authorship"], "{}", vector["name"]);
         if verdict.author().is_some() {
-            let date = Envelope::parse(&payload).unwrap().signed_at_ms(&subject.binding.message_id);
+            let envelope = Envelope::parse(&payload).unwrap();
+            assert!(vector.get("content").is_none_or(|content| bytes(content) == envelope.content));
+            let date = envelope.signed_at_ms(&subject.binding.message_id);
             assert_eq!(date, vector["signedAtMs"].as_u64(), "{}", vector["name"]);
             if let Some(expected) = vector.get("messageId") {
                 assert_eq!(dated_id(date.unwrap(), id(&file["messageId"])), id(expected));
@@ -105,6 +107,15 @@ fn a_writer_signs_small_content_and_the_digest_of_large_content() {
     assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)).author(), Some("Zoë"));
     payload.push(0);
     assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)), Authorship::Forged);
+}
+
+#[test]
+fn content_that_ends_like_a_date_stays_whole() {
+    let (file, content) = (file(), [&[b' '; 24][..], b"\r\t\r \r\r\t\n"].concat());
+    let binding = Binding { message_id: dated_id(1_800_000_000_123, Bytes32::ZERO), ..binding(&file) };
+    let payload = signed_payload(&id(&file["streamId"]), &binding, [1; 16], &content, |_| Signature::ZERO);
+    let envelope = Envelope::parse(&payload).unwrap();
+    assert_eq!((envelope.content, envelope.signed_at_ms(&binding.message_id)), (&content[..], Some(1_800_000_000_123)));
 }
 
 #[test]

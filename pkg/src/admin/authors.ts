@@ -48,10 +48,21 @@ export interface Caller {
 }
 
 /** Stores the option. It cannot be switched off, because readers would then take signatures for content. */
-export async function enableAuthors(file: StateFile, isStrict: boolean): Promise<void> {
+export async function enableAuthors(file: StateFile): Promise<void> {
   if ((await file.load()).authors) return;
   await file.change((state) => {
-    state.authors ??= { isStrict, removals: [], format2After: 0 };
+    state.authors ??= { isStrict: false, removals: [], format2After: 0 };
+  });
+}
+
+/** A copy has the clients of its source, so it takes that stream's format. Only `upgradeAuthors` raises it. */
+export async function inheritAuthors(source: AuthorsState | undefined, target: StateFile): Promise<void> {
+  if (!source) return;
+  await target.change((state) => {
+    state.authors ??= { isStrict: true, removals: [], format2After: 0 };
+    if (source.isUpgraded) state.authors.isUpgraded = true;
+    if (state.authors.isUpgraded) state.authors.format2After ??= 0;
+    else if (source.format2After === undefined) delete state.authors.format2After;
   });
 }
 
@@ -191,7 +202,7 @@ export class Certificates {
     return {
       authority: this.authority.publicKey,
       isStrict,
-      ...(state.format2After !== undefined && { format: 2 }),
+      ...(state.format2After !== undefined && { format: state.isUpgraded ? 3 : 2 }),
       revision: removals.filter(({ until }) => until !== null).length + revocations.length,
       certificates: await Promise.all(stored.map(certify)),
     };

@@ -4,7 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { enableAuthors } from "./authors.js";
+import { inheritAuthors } from "./authors.js";
 import { defaultConfig, keepsHistory } from "./config.js";
 import { withCopyLease } from "./copy-lease.js";
 import { UNKNOWN_PLACES } from "./copy-places.js";
@@ -87,7 +87,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
       state.migration = Object.assign(progress, { step });
     });
   if (!progress.result) {
-    if ((await from.state.load()).authors) await enableAuthors(to.state, true);
+    await inheritAuthors((await from.state.load()).authors, to.state);
     await deleteBeforeCopy(from.owner, from.owner);
     ({ result: progress.result, places: progress.places } = await copyData(options));
     await advance("redirect");

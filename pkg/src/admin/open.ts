@@ -160,7 +160,7 @@ function opening(
     guard: code?.set?.guard,
     async record(owner, stream) {
       await pinExpiry(owner, stream);
-      if (authors) await enableAuthors(owner.state, false);
+      if (authors) await enableAuthors(owner.state);
       if ("streamId" in options) return;
       const [name, record] = [options.name.normalize(), await owner.directory.record(options.name)];
       if (code) await record.claim();

@@ -1,6 +1,7 @@
 /** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { inheritAuthors } from "./authors.js";
 import { withCopyLease } from "./copy-lease.js";
 import { ALL_LOST } from "./copy-places.js";
 import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
@@ -158,6 +159,7 @@ async function runSteps(
   const successor = await first.ofNonce(nonce);
   await names.addCopy(successor.streamId);
   const to = await manage(successor, await create(successor, nonce, kind));
+  await inheritAuthors(draft.authors, to.state);
   const lock = (state: StreamState): void => {
     requireNotDeleted(state);
     // A member who has joined since the list was shown stays, unless the list replaces stale state.

@@ -132,6 +132,8 @@ export interface AuthorsState {
   lacksRevocationPlace?: true;
   /** The last authorization generation whose clients wrote format 1. Absent while they still do. */
   format2After?: number;
+  /** The owner has said that no client of release 0.4.0 or earlier is left. The stream has format 3. */
+  isUpgraded?: true;
 }
 
 /** Every grant before `generation` was void at `place`. */

@@ -189,8 +189,9 @@ export class StreamAdmin {
   }
 
   /**
-   * Switches a stream with `authors` from release 0.4.0 or earlier to the current format, and revokes every grant.
-   * Call it once no page, bot or server runs such a release. A new stream has the current format.
+   * Switches on the protections of `authors` that release 0.4.0 and earlier cannot read, and revokes every grant.
+   * Call it once no page, bot or server runs such a release. A new stream lacks only one of them: a signed date for
+   * a record that has your own `messageId` and is not JSON.
    */
   upgradeAuthors(options: Abortable = {}): Promise<void> {
     return this.#changeMembers(options, (owner, change) =>
@@ -198,6 +199,7 @@ export class StreamAdmin {
         requireInCharge(state);
         if (!state.authors) throw invalid("authors", "true where the stream is opened", false);
         state.authors.format2After ??= state.generation ?? 0;
+        state.authors.isUpgraded = true;
       }),
     );
   }

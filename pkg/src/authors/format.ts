@@ -3,8 +3,7 @@
 import type { AuthorCertificate } from "../cbqs/author-types.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { dateDigits } from "../common/message-id.js";
-import { isSigned, SIGNS_CONTENT, SIGNS_DATE, SIGNS_DIGEST } from "./magic.js";
+import { isSigned, SIGNS_CONTENT, SIGNS_DIGEST } from "./magic.js";
 
 export const RECORD = 0;
 export const RELAYED = 1;
@@ -25,9 +24,12 @@ export const STAMP = 252;
 
 const ID_AT = SIGNS_CONTENT.length + 1;
 const SIGNATURE_AT = ID_AT + 16;
-const DATE_AT = SIGNATURE_AT + 64;
-/** The most bytes that precede the content. */
-export const HEADER_BYTES = DATE_AT + 6;
+export const HEADER_BYTES = SIGNATURE_AT + 64;
+/** A date after a record's content has 24 of these digits, and then `DATE_END`. JSON ignores them all. */
+const DATE_DIGITS = " \t\n\r";
+const DATE_END = "\r\t\r \r\r\t\n";
+const DATE = new RegExp(`^[${DATE_DIGITS}]{24}${DATE_END}$`);
+const DATE_BYTES = 32;
 /** WebKitGTK crashes when it signs 64 KiB. Smaller content is signed directly, so that readers of release 0.3.0 can check it. */
 const MAX_DIRECTLY_SIGNED_BYTES = 60 << 10;
 
@@ -46,7 +48,6 @@ export interface Unsigned {
   kind: number;
   certificateId: string;
   content: Uint8Array;
-  atMs?: bigint | number | null;
 }
 
 export function certificateMessage(streamId: string, { user, key, tenure }: Statement): Uint8Array<ArrayBuffer> {
@@ -66,28 +67,35 @@ export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
 export async function signedPayload(
   key: CryptoKey,
   { streamId, lane, messageId }: Binding,
-  { kind, certificateId, content, atMs = null }: Unsigned,
+  { kind, certificateId, content }: Unsigned,
 ): Promise<Uint8Array> {
-  const date = hexToBytes(atMs === null ? "" : dateDigits(atMs));
   const [magic, domain, signed] =
-    atMs === null && content.length <= MAX_DIRECTLY_SIGNED_BYTES
-      ? [SIGNS_CONTENT, "payload", content]
-      : [atMs === null ? SIGNS_DIGEST : SIGNS_DATE, "digest", await sha256(content)];
+    content.length > MAX_DIRECTLY_SIGNED_BYTES
+      ? [SIGNS_DIGEST, "digest", await sha256(content)]
+      : [SIGNS_CONTENT, "payload", content];
   const fixed = hexToBytes(streamId + lane + messageId + certificateId);
-  const message = [utf8(`remuda/authored-${domain}/v${magic[2]}\n`), fixed, Uint8Array.of(kind), date, signed];
-  const signature = await sign(key, concatenate(message));
-  return concatenate([Uint8Array.of(...magic, kind), hexToBytes(certificateId), signature, date, content]);
+  const message = concatenate([utf8(`remuda/authored-${domain}/v1\n`), fixed, Uint8Array.of(kind), signed]);
+  return concatenate([Uint8Array.of(...magic, kind), hexToBytes(certificateId), await sign(key, message), content]);
+}
+
+export function withDate(content: Uint8Array, atMs: bigint | number): Uint8Array {
+  const digits = BigInt.asUintN(48, BigInt(atMs)).toString(4).padStart(24, "0");
+  return concatenate([content, utf8(digits.replace(/./g, (digit) => DATE_DIGITS.charAt(Number(digit))) + DATE_END)]);
+}
+
+export function endsWithDate(content: Uint8Array): boolean {
+  return content.at(-1) === 10 && DATE.test(String.fromCharCode(...content.subarray(-DATE_BYTES)));
 }
 
 /** Null for a payload that is not signed. It checks nothing. The content is a view of `payload`. */
 export function decodeEnvelope(
   payload: Uint8Array,
 ): { certificateId: string; content: Uint8Array; hasDate: boolean } | null {
-  const hasDate = payload[2] === SIGNS_DATE[2];
-  const contentAt = hasDate ? HEADER_BYTES : DATE_AT;
-  if (payload.length < contentAt || !isSigned(payload)) return null;
+  if (payload.length < HEADER_BYTES || !isSigned(payload)) return null;
+  const body = payload.subarray(HEADER_BYTES);
+  const hasDate = payload[ID_AT - 1] === RECORD && endsWithDate(body);
   const certificateId = bytesToHex(payload.subarray(ID_AT, SIGNATURE_AT));
-  return { certificateId, content: payload.subarray(contentAt), hasDate };
+  return { certificateId, content: hasDate ? body.subarray(0, -DATE_BYTES) : body, hasDate };
 }
 
 export async function sign(key: CryptoKey, message: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {

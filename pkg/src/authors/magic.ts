@@ -2,11 +2,7 @@
 export const SIGNS_CONTENT = [0xa7, 0x52, 1];
 /** The same for a payload whose signature covers the digest of its content. */
 export const SIGNS_DIGEST = [0xa7, 0x44, 1];
-/** The same for a payload that also has a date. */
-export const SIGNS_DATE = [0xa7, 0x44, 2];
 
 export function isSigned(payload: Uint8Array): boolean {
-  return [SIGNS_CONTENT, SIGNS_DIGEST, SIGNS_DATE].some((magic) =>
-    magic.every((byte, index) => payload[index] === byte),
-  );
+  return [SIGNS_CONTENT, SIGNS_DIGEST].some((magic) => magic.every((byte, index) => payload[index] === byte));
 }

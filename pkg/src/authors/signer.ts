@@ -4,10 +4,21 @@ import type { AppendRecord } from "../cbqs/types.js";
 import { isName, toId } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { DATED_ID, datedId } from "../common/message-id.js";
+import { datedId, isDatedId } from "../common/message-id.js";
 import { pack } from "../documents/content.js";
 import type { CertificateSource } from "./directory.js";
-import { NO_MESSAGE_ID, RECORD, RELAYED, SNAPSHOT, STAMP, sha256, signedPayload, type Unsigned } from "./format.js";
+import {
+  endsWithDate,
+  NO_MESSAGE_ID,
+  RECORD,
+  RELAYED,
+  SNAPSHOT,
+  STAMP,
+  sha256,
+  signedPayload,
+  type Unsigned,
+  withDate,
+} from "./format.js";
 
 export interface Identity {
   key: CryptoKey;
@@ -40,9 +51,11 @@ export class Signer {
     const content = new Uint8Array(record.payload);
     const isRelayed = signAs === null || (signAs !== undefined && !this.identity.isOwner);
     const sign = async (): Promise<Uint8Array> => {
-      const lacksDate = !isRelayed && signedAtMs !== null && !messageId.startsWith(DATED_ID, 36);
-      const atMs = lacksDate && (await this.source.current()).format ? signedAtMs : null;
-      const unsigned = { kind: isRelayed ? RELAYED : RECORD, content, atMs };
+      if (isRelayed) return this.#sign(record.lane, messageId, { kind: RELAYED, content }, signAs ?? undefined);
+      const lacksDate = signedAtMs !== null && !isDatedId(messageId);
+      // Readers would cut off an end that looks like a date.
+      const addsDate = endsWithDate(content) || (lacksDate && (await this.#mayAddDate(content)));
+      const unsigned = { kind: RECORD, content: addsDate ? withDate(content, signedAtMs ?? nowMs) : content };
       return this.#sign(record.lane, messageId, unsigned, signAs ?? undefined);
     };
     const turn = Promise.all([sign(), this.#turn]).then(([payload]) => ({
@@ -58,6 +71,12 @@ export class Signer {
     const stamp = await this.identity.stamp(lane, digest);
     const content = stamp ? concatenate([entries, pack([[Uint8Array.of(STAMP, ...hexToBytes(stamp)), 0]])]) : entries;
     return this.#sign(lane, NO_MESSAGE_ID, { kind: SNAPSHOT, content });
+  }
+
+  /** Readers of earlier releases take the date for content. That changes the meaning of any content but JSON. */
+  async #mayAddDate(content: Uint8Array): Promise<boolean> {
+    const { format = 1 } = await this.source.current();
+    return format > 2 || (format === 2 && isJson(content));
   }
 
   async #sign(
@@ -76,5 +95,14 @@ export class Signer {
     const id = this.#lanes.get(lane) ?? (await this.remuda.lane(lane));
     this.#lanes.set(lane, id);
     return id;
+  }
+}
+
+function isJson(content: Uint8Array): boolean {
+  try {
+    JSON.parse(new TextDecoder().decode(content));
+    return true;
+  } catch {
+    return false;
   }
 }

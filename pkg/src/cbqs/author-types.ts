@@ -43,7 +43,7 @@ export interface AuthorsAnswer {
   authority: string;
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
-  /** 2 if writers stamp their snapshots, and sign a date for every message id. */
+  /** From 2 on, writers stamp their snapshots and sign a date for all JSON. From 3 on, they sign a date for any content. */
   format?: number;
   /** Counts removals and revocations. A certificate that was fetched under a lower number may have ended since. */
   revision: number;

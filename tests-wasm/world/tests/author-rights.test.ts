@@ -232,21 +232,71 @@ test("an editor whom the endpoint now calls a viewer gets no stamp", async (worl
   expect(await refusal(page.type("a").whenArchived())).toMatch(/^client\/snapshot-refused.*no stamp/s);
 });
 
+/** Appends a record with a chosen message id. Returns its content as release 0.4.0 reads it. */
+async function asReleased(team: Team, payload: string): Promise<string> {
+  const messageId = (++lastId).toString(16).padStart(64, "0");
+  await (await (await team.join("alice")).append({ lane: "chat", payload, messageId })).durable;
+  expect((await history(await team.join("alice"))).at(-1)).toBe(`alice: ${payload}`);
+  const subscription = (await rawClient(team)).subscribe({ lanes: ["chat"], from: { last: 1 } });
+  await subscription.caughtUp();
+  const signed = Buffer.from((await subscription.read(0, 1 << 20)).at(-1).payload);
+  expect(signed.toString("hex", 0, 4)).toBe("a7520100");
+  return signed.toString("utf8", 84);
+}
+
+test("an earlier release reads the records of a new stream", async (world) => {
+  const team = await start(world, "standard");
+  expect(await asReleased(team, '{"a":1}')).toMatch(/^{"a":1}\s{32}$/);
+  expect(await asReleased(team, "text")).toBe("text");
+  await team.admin.upgradeAuthors();
+  expect(await asReleased(team, "text")).toMatch(/^text\s{32}$/);
+  await asReleased(team, `like a date${" ".repeat(24)}\r\t\r \r\r\t\n`);
+});
+
+for (const copy of ["migration", "recovery"])
+  test(`a ${copy} keeps the format of its source`, async (world) => {
+    const team = await start(world, "standard");
+    const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
+    async function formatOfCopy(name: string): Promise<number | undefined> {
+      if (copy === "recovery") await recoverStream({ ...team.owner, confirm: () => true });
+      else {
+        const to = await createStream({ ...team.owner, class: "standard", encrypted: true, authors: true, name });
+        await migrateStream({ from: team.admin, to, redirect: () => Object.assign(team, { admin: to }) });
+      }
+      return (await (await team.join("alice")).session.authors.verifier.source.current()).format;
+    }
+    await team.admin.state.change(({ authors }) => delete authors.format2After);
+    await put(await team.join("alice"), "hello");
+    expect(await formatOfCopy("second")).toBeUndefined();
+    await team.admin.upgradeAuthors();
+    expect(await formatOfCopy("third")).toBe(3);
+  });
+
+for (const kind of ["fast", "standard"] as const)
+  test(`${kind}: a downgrade counts although the provider refuses to mark its place`, async (world) => {
+    const team = await start(world, kind);
+    const mallory = await team.join("mallory");
+    const asMallory = await signerOf(mallory);
+    await put(mallory, "editor");
+    await mallory.close();
+    const maxLanes = Number((await team.admin.usage()).lanes);
+    await team.admin.configure({ maxLanes });
+    team.rights.mallory = { role: "viewer" };
+    await team.admin.revokeGrants();
+    expect(Number((await team.admin.usage()).lanes)).toBe(maxLanes);
+    await smuggle(team, asMallory, "downgraded");
+    expect(await history(await team.join("bob"))).toEqual(["mallory: editor", "removed: downgraded"]);
+  });
+
 test("a stream of an earlier release keeps its format and its snapshots until the owner upgrades it", async (world) => {
   const team = await start(world);
   await team.admin.state.change(({ authors }) => delete authors.format2After);
-  const own = async (id: string) => {
-    await (await (await team.join("alice")).append({ lane: "chat", payload: "hi", messageId: id.repeat(64) })).durable;
-    const subscription = (await rawClient(team)).subscribe({ lanes: ["chat"], from: { last: 1 } });
-    await subscription.caughtUp();
-    return (await subscription.read(0, 1 << 20)).at(-1).payload.length - "hi".length;
-  };
   await (await team.load(await team.join("alice"))).type("true").whenArchived();
   const released = await forgedSnapshot(team, "bob", "released");
-  expect(await own("1")).toBe(84);
+  expect(await asReleased(team, "{}")).toBe("{}");
 
   await team.admin.upgradeAuthors();
-  expect(await own("2")).toBe(90);
+  expect(await asReleased(team, "{}")).toMatch(/^{}\s{32}$/);
   const forged = await forgedSnapshot(team, "mallory", "false");
   for (const user of ["bob", "mallory"]) await team.admin.removeMember(user);
   await moveOn(team);
