@@ -91,7 +91,7 @@ impl Log {
         source: &dyn Read,
         lane: Bytes32,
     ) -> anyhow::Result<Option<StandardRetentionAnchor>> {
-        Ok(LANE_FLOORS.get(source, (self.of.number(), lane))?)
+        LANE_FLOORS.get(source, (self.of.number(), lane))
     }
 
     /// The receipt that a floor names. Releases before 0.5.0 kept none, so their floor stands for it.

@@ -471,6 +471,9 @@ impl Engine {
                 Err(error) if error.kind() == ErrorKind::CursorTooOld => {
                     self.work.push_back(self.refused_cursor(key, subscription_id, &error));
                 }
+                Err(error) if error.kind() == ErrorKind::NotCheckpointBoundary => {
+                    self.work.push_back(Work::Ended(subscription_id, Failure::from(&error)));
+                }
                 Err(error) => self.subscription_failed(key, Failure::from(&error), now_ms),
             }
         }

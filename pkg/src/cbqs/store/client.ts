@@ -85,11 +85,15 @@ export function storeClient(remuda: Remuda): StoreClient {
     replay: (options) => replay(remuda, options),
     judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.steps ?? []]),
     withEvidence: (error, items, rival) =>
-      port.call("keepEvidence", [errorData(error), items, rival]).then(
-        (evidence) => new RemudaError({ ...errorData(error), evidence }),
+      port
+        .call("keepEvidence", [errorData(error), items, rival])
+        .then(async (evidence) => {
+          // This waits for the write, because a page may reload as soon as it learns of the failure.
+          await Promise.allSettled([remuda.evidence()]);
+          return new RemudaError({ ...errorData(error), evidence });
+        })
         // The failure itself must be reported, even if the worker has just ended.
-        () => error,
-      ),
+        .catch(() => error),
     wait: (ms) => remuda.wait(ms),
   };
 }
