@@ -157,13 +157,11 @@ for (const kind of ["fast", "standard"] as const) {
   for (const lacking of [[], ["config"]])
     test(`an upgraded ${kind} chat accepts its earlier floor, and no early one${lacking[0] ? " without a stored retention" : ""}`, async (world) => {
       const team = await startTeam(world, { class: kind, config: { retentionMs: Infinity } });
-      const writer = await team.join("writer");
-      await write(writer, 0);
+      await write(await team.join("writer"), 0);
       await prune(world, team, team.admin);
       await team.admin.configure({ retentionMs: Infinity });
-      await world.sleep(120_000);
-      await write(writer, 1);
-      await world.sleep(120_000);
+      await world.skip(600_000);
+      await write(await team.join("writer"), 1);
       await upgrade(team, ...lacking);
       const first = await read(await team.join("first"));
       await world.eventually(() => expect(first).toMatchObject({ shown: [1], skipped: ["gap"], failures: [] }));
