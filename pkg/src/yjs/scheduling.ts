@@ -1,6 +1,10 @@
 /** Lets any number of tasks listen to `target`. Node otherwise warns of a leak at the eleventh listener. */
 export function share(target: EventTarget): void {
-  globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, target);
+  try {
+    globalThis.process?.getBuiltinModule?.("node:events").setMaxListeners(0, target);
+  } catch {
+    // Node refuses the targets of jsdom, which have no such limit.
+  }
 }
 
 export function sharedController(): AbortController {
