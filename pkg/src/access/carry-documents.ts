@@ -3,11 +3,19 @@
 import { rightsOf } from "../cbqs/access.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { unpack } from "../documents/content.js";
-import { Joiner } from "../documents/message.js";
+import { encode, Joiner, UPDATE } from "../documents/message.js";
 import { rescued } from "../documents/rescued-edits.js";
-import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { documentChannel, type Row, RowStore, rowId } from "../documents/row-store.js";
 import { DERIVED, laneId } from "./lineage.js";
 import type { AccessAnswer } from "./types.js";
+
+/** An open tab would otherwise get stored edits from their copy in the outbox, take them for a stranger's, and call them saved. */
+export function shareEdits(remuda: Remuda, lane: string, rows: Row[]): void {
+  const tabs = documentChannel(remuda, lane);
+  for (const { bytes, isPainted, isCarried, isLost } of rows)
+    if (!isPainted && !isCarried && !isLost) tabs?.postMessage(encode(UPDATE, [], bytes));
+  tabs?.close();
+}
 
 export class StoredDocuments {
   readonly #old: RowStore;
@@ -49,7 +57,9 @@ export class StoredDocuments {
       ...edits.map((row) => ({ ...edit(row.bytes, row.isPainted), isCarried: Boolean(row.isLost || row.isCarried) })),
       ...unloaded.map(({ bytes }) => edit(bytes)),
     ];
-    await RowStore.confirmed(this.remuda).write(laneId(this.remuda.session.streamId, nonce), rows);
+    const successor = laneId(this.remuda.session.streamId, nonce);
+    await RowStore.confirmed(this.remuda).write(successor, rows);
+    shareEdits(this.remuda, successor, rows);
     await this.#old.write(lane, [], [...edits, ...states]);
     for (const { remove } of unloaded) remove();
   }

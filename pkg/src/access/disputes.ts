@@ -10,6 +10,7 @@ import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
 import { unsentAppends, withdraw } from "./carry-appends.js";
+import { shareEdits } from "./carry-documents.js";
 import {
   FIRST_HELD_ENTRY,
   type HeldAppend,
@@ -118,7 +119,10 @@ export async function settle(settling: Settling): Promise<string[]> {
       if (page && isSent && left.answer.streamId === answer.streamId) {
         const held = await cache.pages.get<HeldPage>(page);
         if (held) await cache.pages.put(page, { ...held, user: answer.user, isKnown: true });
-        await withClient(settling, left, (_, rows) => rows.settleEdits(true));
+        await withClient(settling, left, async (_, rows) => {
+          for (const [lane, edits] of await rows.edits()) shareEdits(remuda, lane, edits);
+          await rows.settleEdits(true);
+        });
         continue;
       }
       await withClient(settling, left, (client, rows) => release(client, rows, left, isSent));

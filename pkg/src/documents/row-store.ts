@@ -56,6 +56,11 @@ export function rowId(): string {
   return lastTime + crypto.randomUUID();
 }
 
+/** Reaches the user's other tabs that have this document open. */
+export function documentChannel({ identity, session }: Remuda, lane: string): BroadcastChannel | null {
+  return session.store.channel(`remuda/yjs/${identity}/${session.streamId}/${lane}`);
+}
+
 export class RowStore {
   constructor(
     readonly table: Table,

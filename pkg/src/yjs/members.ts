@@ -4,6 +4,7 @@ import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isInterruption } from "../common/failure.js";
 import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
+import { documentChannel } from "../documents/row-store.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
 import type { Document } from "./document.js";
@@ -55,9 +56,8 @@ export class Members {
     private readonly laneNonce: string | undefined,
   ) {
     const [{ remuda }, { signal }] = [hub, this.#end];
-    const { store, streamId, hold } = remuda.session;
-    const name = `remuda/yjs/${remuda.identity}/${streamId}/${document.lane}`;
-    this.#tabs = store.channel(name);
+    const { store, hold } = remuda.session;
+    this.#tabs = documentChannel(remuda, document.lane);
     this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
       if (!("unconfirmed" in data)) this.hear(data, true);
       else if (hold?.isActive) {

@@ -317,6 +317,18 @@ test("two unconfirmed tabs of one user send their edits without `onDisputed`", a
   await shows(team.open(team.join("carol")), "Alice. One. Two.");
 });
 
+test("an open tab takes over the edits of a closed page once another start has confirmed them", async (world) => {
+  const { team, device, newTab, open, type, shows } = await start(world, {});
+  const first = await type(open("alice"), "Alice.");
+  team.portal = 503;
+  await (await type(open(), " Held.", "whenStored")).tab.close();
+  team.portal = 0;
+  device.link.cut(team.provider.url);
+  await newTab().imports.remuda.connect("/access");
+  await shows(first, "Alice. Held.");
+  expect(first.pendingDurable).toBeGreaterThan(0);
+});
+
 test("an endpoint that names no user has only one, so a closed page's changes are sent without a question", async (world) => {
   const { team, open, type, visit, syncedText } = await start(world, {});
   world.network.wrap(team.url, (server) => ({
