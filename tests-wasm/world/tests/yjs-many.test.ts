@@ -9,10 +9,14 @@ import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
 const PAGES = Number(process.env.REMUDA_PAGES ?? 200);
+/** An import writes this many pages a minute, which the default limit on new lanes allows. */
+const GROUP = 200;
 const MANUAL = new URL("../../../pkg/docs/", import.meta.url);
 const TEXTS = readdirSync(MANUAL)
   .filter((name) => name !== "errors.md")
   .map((name) => readFileSync(new URL(name, MANUAL), "utf8"));
+
+const textOf = (page: number): string => TEXTS[page % TEXTS.length];
 
 type Tab = ReturnType<Device["open"]>;
 
@@ -58,7 +62,7 @@ async function startWiki(world: World, count: number) {
   const team = await startTeam(world, { encrypted: true, authors: true });
   const tab = team.device("ada").open();
   const pages = openAll(tab, count);
-  await Promise.all(pages.map((page, at) => page.type(TEXTS[at % TEXTS.length]).whenArchived()));
+  await Promise.all(pages.map((page, at) => page.type(textOf(at)).whenArchived()));
   return { team, tab, pages, texts: () => pages.map(({ text }) => text) };
 }
 
@@ -74,12 +78,16 @@ async function expectCheapOpening(world: World, team: Team, texts: string[], nam
 }
 
 test("an imported wiki opens for four times its gzipped pages, and reloads for 100 bytes a page", async (world) => {
-  const { team, tab, texts } = await startWiki(world, PAGES);
-  const written = texts();
-  await world.sleep(5_000);
-  const own = await visit(world, team, await tab.reload(), written);
-  expect(own.total() / PAGES, JSON.stringify(own.routes)).toBeLessThan(100);
-  await expectCheapOpening(world, team, written, `An imported wiki of ${PAGES} pages`);
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const [script, texts] = [await team.join("script"), Array.from({ length: PAGES }, (_, at) => textOf(at))];
+  for (let first = 0; first < PAGES; first += GROUP) {
+    const group = texts.slice(first, first + GROUP);
+    const pages = group.map((text, at) => team.open(script, `page ${first + at}`, { presence: false }).type(text));
+    await Promise.all(pages.map((page) => page.whenArchived()));
+    for (const page of pages) page.destroy();
+    await world.sleep(60_000);
+  }
+  await expectCheapOpening(world, team, texts, `An imported wiki of ${PAGES} pages`);
 });
 
 test("so does a wiki that was edited over time, across restarts of the provider", async (world) => {
@@ -92,7 +100,11 @@ test("so does a wiki that was edited over time, across restarts of the provider"
   }
   await pages[0].type(" and the last edit").whenDurable();
   const written = texts();
-  await tab.close();
+  await world.sleep(5_000);
+  const reloaded = await tab.reload();
+  const own = await visit(world, team, reloaded, written);
+  expect(own.total() / PAGES, JSON.stringify(own.routes)).toBeLessThan(100);
+  await reloaded.close();
   await expectCheapOpening(world, team, written, `An edited wiki of ${PAGES} pages`);
 });
 
