@@ -105,17 +105,16 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
     run: procedure(async (stage, order) => {
       const { site, model } = stage;
       const [old, { url }] = [site.provider.url, site.addProvider()];
-      const redirectAll = (): void => {
-        for (const tenant of Object.values(model.tenants))
-          if (order === "serversFirst" || !tenant.exists) tenant.node = url;
-      };
-      redirectAll();
+      const unborn = Object.values(model.tenants).filter(({ exists }) => !exists);
+      for (const tenant of order === "serversFirst" ? Object.values(model.tenants) : unborn) tenant.node = url;
       await forTenants(stage, "migrate", async ({ admin, options }, tenant) => {
+        // A tenant that a server has created meanwhile may be at either provider.
+        const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
+          if (thrown.code !== "admin/no-stream" || !unborn.includes(tenant)) throw thrown;
+        });
+        if (!from) return;
         tenant.copies += 1;
-        const [from, to] = [
-          await admin.openStream(options(tenant, old)),
-          await admin.createStream(options(tenant, url)),
-        ];
+        const to = await admin.createStream(options(tenant, url));
         if (from.streamId === to.streamId) return;
         const redirect = (): unknown => Object.assign(tenant, { node: url });
         noteCopy(stage, tenant, await admin.migrateStream({ from, to, redirect }));
