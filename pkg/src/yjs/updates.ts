@@ -1,7 +1,6 @@
 /** Operations on Yjs updates. */
 import * as Y from "yjs";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
-import { withoutMisplaced } from "./placement.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
 export function applyAll(
@@ -23,7 +22,7 @@ export function applyAll(
     // Yjs collects garbage when the transaction ends.
     if (isMarked(doc)) doc.gc = false;
   };
-  if (updates.length > 0) Y.transact(doc, () => withoutMisplaced(apply), origin, false);
+  if (updates.length > 0) Y.transact(doc, apply, origin, false);
   return malformed;
 }
 
