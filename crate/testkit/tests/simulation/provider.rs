@@ -10,6 +10,7 @@ use remuda_broker::clock::Clock;
 use remuda_broker::groups::{self, Attempt, Consumer, Settlement};
 use remuda_broker::outbox::Outbox;
 use remuda_broker::outbox::Window;
+use remuda_broker::quota::Member;
 use remuda_broker::record::{application_header, StoredRecord};
 use remuda_broker::refusal::Code;
 use remuda_client::{ChainReadError, GroupId, RangeFault, RangeRequest};
@@ -397,7 +398,7 @@ impl Provider {
     pub fn lease_to(&self, holder: &Bytes32, group: GroupId) -> Option<DeliveryLeaseRef> {
         let groups = &self.site().exchange.groups;
         let window = Window { records: 1, bytes: 1 << 20 };
-        let consumer = Consumer { subscription_id: holder, holder, max_in_flight: 64, window };
+        let consumer = Consumer { subscription_id: holder, holder, member: Member::NOBODY, max_in_flight: 64, window };
         for _ in 0..3 {
             let seen = groups.row(&named(group)).expect("a store").expect("a group").updates;
             match groups.lease(&named(group), seen, &consumer, &Outbox::round()).expect("a store") {
