@@ -88,7 +88,7 @@ const SHRINKER: &str = "tools/shrink-wasm";
 /// The run of wasm-opt after LLVM's link-time optimisation. `-O3` takes three times as long and saves 0.4% of the download.
 /// LLVM has already inlined what pays, so only tiny functions are inlined here.
 /// Ordering by name puts the copies of a generic function next to each other, where gzip finds their repeats.
-const FAST: &[&[&str]] = &[&[
+const FAST: &[&str] = &[
     "--inlining",
     "-O1",
     // Its output compresses worse.
@@ -102,9 +102,27 @@ const FAST: &[&[&str]] = &[&[
     "--flexible-inline-max-function-size=0",
     "--always-inline-max-function-size=6",
     "--reorder-functions-by-name",
-    "--strip-producers",
-    "--strip-target-features",
-]];
+];
+/// A second run for the client's module, which every page downloads. It saves 0.4% of that download.
+const AGAIN: &[&str] = &[
+    "--optimize-level=2",
+    "--shrink-level=1",
+    "--skip-pass=simplify-locals",
+    "--simplify-locals-nostructure",
+    "--dae-optimizing",
+    "--rse",
+    "--precompute-propagate",
+    "--optimize-instructions",
+    "--code-folding",
+    "--merge-blocks",
+    "--remove-unused-brs",
+    "--vacuum",
+    "--coalesce-locals",
+    "--reorder-locals",
+    "--duplicate-function-elimination",
+];
+/// These end the last run, because each run reads the target features.
+const STRIP: &[&str] = &["--strip-producers", "--strip-target-features"];
 /// Those for size: what is inlined where it is called once is large to compress, what is a few instructions is not; and what
 /// only tools read is left out last, since the first run reads it.
 const SMALL: &[&[&str]] = &[
@@ -129,10 +147,12 @@ impl Glue<'_> {
         let script = out.join(name).with_extension("js");
 
         let binaryen = stamp::read(&workspace.node_modules().join("binaryen/package.json"))?;
-        let runs = match self.build {
+        let shrinks = self.build == Build::Release && *name == "remuda_client";
+        let runs: &[&[&str]] = match self.build {
             // No page of an application downloads the test provider, and optimising it takes the longest.
-            Build::Release if *name == "remuda_testing" => &[&["--strip-debug"][..]],
-            Build::Release => FAST,
+            Build::Release if *name == "remuda_testing" => &[&["--strip-debug"]],
+            Build::Release if shrinks => &[FAST, &[AGAIN, STRIP].concat()],
+            Build::Release => &[&[FAST, STRIP].concat()],
             Build::Small => SMALL,
             Build::Dev => &[],
         };
@@ -140,7 +160,6 @@ impl Glue<'_> {
         let dropped = if self.build == Build::Small { CLEAN_UP.as_slice() } else { &[] };
         let minifier = format!("{}{UNUSED:?}{}", include_str!("import_names.rs"), dropped.concat()).into_bytes();
         let shrinker = workspace.root.join(SHRINKER);
-        let shrinks = self.build == Build::Release && *name == "remuda_client";
         let shrinking = if shrinks { stamp::fingerprint_tree(&shrinker, &[])? } else { String::new() };
         let shrinking = shrinking.into_bytes();
         let inputs = [stamp::read(built)?, binaryen, runs.concat().join(" ").into_bytes(), host, minifier, shrinking];
