@@ -1,7 +1,6 @@
 import type { RemudaError } from "../common/error.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
-import type { Checkpoint } from "./store/types.js";
 
 /** Where a record is: by lineage and sequence in a fast stream, by sequence in a standard one. */
 export interface Place {
@@ -64,23 +63,6 @@ export interface SnapshotSigner {
   sign(digest: Uint8Array<ArrayBuffer>): Promise<Uint8Array>;
 }
 
-/** By worker: the latest receipts that Yjs documents stood at. */
-const documentReceipts = new WeakMap<object, Map<bigint, Uint8Array>>();
-const MAX_DOCUMENT_RECEIPTS = 1_024;
-
-/** A number for a document's checkpoint that `publishSnapshots` accepts. It lies above those of all stored items. */
-export function documentItem(worker: object, { brokerEpoch, sequence, receipt }: Checkpoint): bigint {
-  const item = ((brokerEpoch + 1n) << 44n) + sequence;
-  const receipts = documentReceipts.get(worker) ?? new Map<bigint, Uint8Array>();
-  documentReceipts.set(worker, receipts.set(item, receipt));
-  if (receipts.size > MAX_DOCUMENT_RECEIPTS) receipts.delete(receipts.keys().next().value!);
-  return item;
-}
-
-function documentReceipt(worker: object, item: bigint): Uint8Array | undefined {
-  return documentReceipts.get(worker)?.get(item);
-}
-
 const SIGNATURE_BYTES = 64;
 
 /** See `Subscription.publishSnapshots`. `held` runs a call while the subscription is open. */
@@ -88,12 +70,11 @@ export async function publishSnapshots(
   worker: Supervisor<StreamMethods>,
   held: (ask: (key: string) => Promise<SnapshotDraft>) => Promise<SnapshotDraft>,
   errors: typeof RemudaError,
-  lastItem: bigint,
+  [lastItem, receipt]: [bigint, documentReceipt: Uint8Array | undefined],
   parts: readonly SnapshotPart[],
   signer: SnapshotSigner,
   signal: AbortSignal | undefined,
 ): Promise<SnapshotGeneration> {
-  const receipt = documentReceipt(worker, lastItem);
   const draft = receipt
     ? worker.call("draftSnapshotsAt", [receipt, [...parts]], signal)
     : held((key) => worker.call("draftSnapshots", [key, lastItem, [...parts]], signal));

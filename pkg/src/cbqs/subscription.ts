@@ -2,6 +2,7 @@ import { invalid, toLimit, toU64 } from "../common/arguments.js";
 import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
+import { documentReceipt } from "./document-items.js";
 import type { StreamMethods } from "./methods.js";
 import { notLoaded, RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
@@ -135,7 +136,8 @@ export class Subscription implements AsyncIterable<Item> {
     signer: SnapshotSigner,
     { signal }: { signal?: AbortSignal } = {},
   ): Promise<SnapshotGeneration> {
-    return (await import("./snapshots.js").catch(notLoaded)).publishSnapshots(this.#worker, (ask) => this.#held(signal, ask), RemudaError, toU64(lastItem, "lastItem"), parts, signer, signal);
+    const item = toU64(lastItem, "lastItem");
+    return (await import("./snapshots.js").catch(notLoaded)).publishSnapshots(this.#worker, (ask) => this.#held(signal, ask), RemudaError, [item, documentReceipt(this.#worker, item)], parts, signer, signal);
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
-import { RemudaError } from "../common/error.js";
+import { notLoaded, RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
@@ -9,10 +9,10 @@ import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { LaneCreator } from "./lane-creator.js";
-import { MANY_DOCUMENTS } from "./outline.js";
+import { MANY_DOCUMENTS } from "./outline-prover.js";
 import { Prover } from "./prover.js";
 import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT, share, sharedController } from "./scheduling.js";
-import { Upkeep } from "./upkeep.js";
+import type { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
@@ -36,7 +36,7 @@ export class Hub {
   /** The newest encryption generation that was seen in use. */
   generation = 0;
   prover: Prover | null = null;
-  #upkeep: Upkeep | null = null;
+  #upkeep: Promise<Upkeep | undefined> | null = null;
   /** The first lanes that were opened. */
   readonly #lanes = new Set<string>();
   #followers: Follower[] = [];
@@ -64,7 +64,7 @@ export class Hub {
     remuda.addEventListener("status", () => this.#onStatus());
     remuda.addEventListener("followed", (event) => {
       for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);
-      if (this.usesOutline) this.#upkeep?.wake();
+      if (this.usesOutline) this.#wakeUpkeep();
     });
     remuda.addEventListener("key", () => {
       for (const document of new Set([...this.documents, ...this.provided])) document.retryWithKey();
@@ -122,7 +122,7 @@ export class Hub {
     this.#retry(document);
     follower.wake();
     // The first documents may have replayed a stretch before the client had many.
-    if (this.#lanes.size > MANY_DOCUMENTS) this.#upkeep?.wake();
+    if (this.#lanes.size > MANY_DOCUMENTS) this.#wakeUpkeep();
   }
 
   wake(): void {
@@ -152,6 +152,16 @@ export class Hub {
     const failure = RemudaError.from(thrown).toFailure();
     if (failure.code === "client/closed") return;
     this.remuda.dispatchEvent(new CustomEvent("failure", { detail: { type: "failure", key: null, failure } }));
+  }
+
+  /** Only a client with many documents downloads the module. */
+  #wakeUpkeep(): void {
+    const signal = this.#connection?.signal;
+    if (!signal) return;
+    this.#upkeep ??= import("./upkeep.js")
+      .then(({ Upkeep }) => new Upkeep(this, signal), notLoaded)
+      .catch((thrown: unknown) => void this.report(thrown));
+    void this.#upkeep.then((upkeep) => signal.aborted || upkeep?.wake());
   }
 
   #retry({ history, sender }: Document): void {
@@ -186,7 +196,7 @@ export class Hub {
     this.#connection = isConnected ? sharedController() : null;
     this.#followers = [];
     this.prover = this.#connection && new Prover(this, this.#connection.signal);
-    this.#upkeep = this.#connection && new Upkeep(this, this.#connection.signal);
+    this.#upkeep = null;
     this.#reencryptedFor = 0;
     for (const document of this.documents) {
       if (ended) this.detach(document, ended);

@@ -3,14 +3,12 @@
  * It only confirms that a document has every batch of its lane. Any other outcome is left to a replay, which finds the cause.
  */
 import type { StoreClient } from "../cbqs/store/client.js";
-import type { LaneCoverage, LaneVerdict, OutlinedBatch, Point } from "../cbqs/store/types.js";
-import { earlier, later, NEVER } from "../common/place.js";
-import { markOf } from "../documents/coverage.js";
-import { placeOf, readPoint } from "../documents/proof-mark.js";
 import type { Document } from "./document.js";
-import { Outline } from "./outline.js";
+import type { OutlinePasses } from "./outline-pass.js";
 import { Alarm, backoffMs, serialized } from "./scheduling.js";
 
+/** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */
+export const MANY_DOCUMENTS = 8;
 /** The batches that one connection downloads unasked. That is about 2.5 MB. */
 const BUDGET = 40_000;
 /** Documents that are synced within this time share a pass. */
@@ -24,21 +22,12 @@ export interface OutlineProverOwner {
   readonly usesOutline: boolean;
 }
 
-/** One document's part of a pass. It is void once the replica's `revision` has changed. */
-interface Task {
-  document: Document;
-  revision: number;
-  coverage: LaneCoverage;
-}
-
 /** Lives as long as one connection. */
 export class OutlineProver {
-  readonly #outline: Outline;
   readonly #alarm: Alarm;
   /** The revision at which each document was left to a replay. */
   readonly #left = new WeakMap<Document, number>();
-  /** The signed floors that were seen, as steps for the lane reader. */
-  #floors: Uint8Array[] = [];
+  #passes: OutlinePasses | undefined;
   #budget = BUDGET;
   #failures = 0;
 
@@ -48,7 +37,6 @@ export class OutlineProver {
     private readonly signal: AbortSignal,
     private readonly onLeft: () => void,
   ) {
-    this.#outline = new Outline(owner.archive, signal);
     this.#alarm = new Alarm(signal, this.#run);
   }
 
@@ -88,73 +76,12 @@ export class OutlineProver {
   });
 
   async #prove(documents: Document[]): Promise<void> {
-    const all = documents.map(taskOf);
-    const after = all.reduce((first, { coverage }) => earlier(first, coverage.proven), NEVER);
-    const through = all.reduce((last, { coverage }) => later(last, placeOf(coverage.goal)), "");
-    let wasStopped = false;
-    const batches = await this.#outline.read(after, through, (count) => {
-      this.#budget -= count;
-      wasStopped = !documents.some(this.wants);
-      return !wasStopped;
+    // Only a client with many documents downloads this module.
+    this.#passes ??= new (await import("./outline-pass.js")).OutlinePasses(this.owner.archive, this.signal);
+    const left = await this.#passes.prove(documents, (batches) => {
+      this.#budget -= batches;
+      return documents.some(this.wants);
     });
-    const listed = endsByLane(batches);
-    const isWhole = ({ document: { lane, replica }, coverage: { proven, goal } }: Task): boolean =>
-      (listed.get(lane) ?? []).every(
-        (end) => placeOf(end) <= placeOf(proven) || placeOf(end) > placeOf(goal) || replica.hasTaken(end),
-      );
-    let tasks = await this.#judge(all.filter(isWhole), batches, wasStopped);
-    if (tasks.length > 0 && !wasStopped && (await this.#findFloors(tasks, after)))
-      tasks = await this.#judge(tasks, batches, false);
-    for (const { document, revision } of [...tasks, ...all.filter((task) => !isWhole(task))])
-      this.#left.set(document, revision);
+    for (const { document, revision } of left) this.#left.set(document, revision);
   }
-
-  /** Applies each verdict that the outline can give, and returns the other tasks. */
-  async #judge(tasks: Task[], batches: OutlinedBatch[], wasStopped: boolean): Promise<Task[]> {
-    const coverages = tasks.map(({ coverage }) => coverage);
-    const steps = [...this.#floors, ...batches.map(({ step }) => step)];
-    const { verdicts } = await this.owner.archive.judge(coverages, { steps });
-    return tasks.filter(({ document: { replica, journal }, revision, coverage }, index) => {
-      const verdict = verdicts[index] as LaneVerdict;
-      const mark = markOf(verdict, coverage.goal);
-      if (replica.revision !== revision) return false;
-      if (!mark || (verdict.kind === "pending" && !wasStopped)) return true;
-      replica.prove(mark);
-      replica.storeEnd();
-      journal?.save();
-      return false;
-    });
-  }
-
-  /** An outline starts at the first retained batch. Only a replay brings the signed floor before it. */
-  async #findFloors([task]: Task[], after: Point): Promise<boolean> {
-    const batches = new Set<Uint8Array>();
-    const { steps } = await this.owner.archive.replay({
-      lanes: [`${task?.document.lane}`],
-      after: readPoint(after),
-      through: "",
-      signal: this.signal,
-      onBatch: ({ step }) => batches.add(step),
-    });
-    // Its batch is evidence for that one lane only.
-    const floors = steps.filter((step) => !batches.has(step));
-    if (floors.length > 0) this.#floors = floors;
-    return floors.length > 0;
-  }
-}
-
-function taskOf(document: Document): Task {
-  const { revision, coverage } = document.replica;
-  return { document, revision, coverage: { ...coverage, skipsProven: true } };
-}
-
-function endsByLane(batches: OutlinedBatch[]): Map<string, Point[]> {
-  const ends = new Map<string, Point[]>();
-  for (const { end, lanes } of batches) {
-    for (const lane of lanes) {
-      if (!ends.has(lane)) ends.set(lane, []);
-      ends.get(lane)?.push(end);
-    }
-  }
-  return ends;
 }

@@ -3,9 +3,6 @@ import type { StoreClient } from "../cbqs/store/client.js";
 import type { OutlinedBatch, PlaceKey, Point } from "../cbqs/store/types.js";
 import { placeOf } from "../documents/proof-mark.js";
 
-/** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */
-export const MANY_DOCUMENTS = 8;
-
 /** Holds one stretch of the outline, so that documents which open later do not download it again. */
 export class Outline {
   /** The batches were asked for from this point on. The first ones may have expired. */

@@ -1,7 +1,7 @@
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
+import { documentItem } from "../cbqs/document-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { documentItem } from "../cbqs/snapshots.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
