@@ -5,6 +5,12 @@ import { readToEnd } from "../src/admin/read-records.js";
 import { placeKey } from "../src/common/place.js";
 
 const at = (sequence: number) => placeKey(0, sequence);
+/** A lane reader that has no evidence but the two digests. */
+const port = {
+  call: async (_: string, [[{ end, goal }]]) => ({
+    verdicts: [{ kind: end.slice(32) === goal.slice(32) ? "proven" : "forked" }],
+  }),
+};
 
 test("a history page that does not advance is refused", async () => {
   const history = async () => ({ expired: "", batches: [{ end: { place: at(1) }, records: [] }] });
@@ -26,7 +32,7 @@ test.each([
     { place: at(0), checkpoint: "end" },
   ],
 ])("a $kind at or after the end must have the end's digest", async (item, goal) => {
-  const remuda = { subscribe: () => ({ read: async () => [{ ...item, item: 1n }] }) };
+  const remuda = { port, subscribe: () => ({ read: async () => [{ ...item, item: 1n }] }) };
   const items = readToEnd(remuda as never, { place: at(0), receipt: "end", goal });
   await expect(items.next()).rejects.toThrow(/copy-incomplete.*another history/);
 });
@@ -34,9 +40,9 @@ test.each([
 test("a standard stream starts with its first record, or with a gap", async () => {
   const record = (item: bigint, sequence: bigint) => ({ kind: "standard-record", item, sequence, receipt: "end" });
   const count = async (...items: object[]): Promise<number> => {
-    const remuda = { subscribe: () => ({ read: async () => items, remove: async () => {} }) };
+    const remuda = { port, subscribe: () => ({ read: async () => items, remove: async () => {} }) };
     let length = 0;
-    for await (const _ of readToEnd(remuda as never, { place: "", receipt: "end" })) length += 1;
+    for await (const _ of readToEnd(remuda as never, { place: at(0), receipt: "end" })) length += 1;
     return length;
   };
   expect([await count(record(1n, 0n)), await count({ kind: "gap", item: 1n }, record(2n, 7n))]).toEqual([1, 2]);

@@ -269,7 +269,7 @@ async function bundleOwnCode() {
   const isOwn = (id: string) => /\/yjs(\.ts|\/)|cbqs\/store\/|authors\/|documents\/(?!database|rescued|table)/.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
-  return (await bundle.generate({ format: "esm", minify: true })).output[0];
+  return (await bundle.generate({ format: "esm", minify: true, codeSplitting: false })).output[0];
 }
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {

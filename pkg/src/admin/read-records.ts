@@ -27,6 +27,12 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
     if (items.length === 0 && isAtHead) return;
     if (items.length === 0) isAtHead = await download(remuda, after, isEnd, end === null);
     for (const item of items) {
+      // After a signed floor, a gap item comes first.
+      if (after === 0n && item.kind === "standard-record" && item.sequence > 0n)
+        throw adminError(
+          "admin/copy-incomplete",
+          `the stream starts at record ${item.sequence} without a signed floor`,
+        );
       if (end && isEnd(item)) await requireEnd(remuda, item as AnyRecord, end);
       yield item;
       if (isEnd(item)) return subscription.remove();
