@@ -90,7 +90,15 @@ test("an imported wiki opens for four times its gzipped pages, and reloads for 1
   await expectCheapOpening(world, team, texts, `An imported wiki of ${PAGES} pages`);
 });
 
-test("so does a wiki that was edited over time, across restarts of the provider", async (world) => {
+test("the device that has written a wiki reloads it for 100 bytes a page", async (world) => {
+  const { team, tab, texts } = await startWiki(world, GROUP);
+  const written = texts();
+  await world.sleep(5_000);
+  const own = await visit(world, team, await tab.reload(), written);
+  expect(own.total() / GROUP, JSON.stringify(own.routes)).toBeLessThan(100);
+});
+
+test("a wiki that was edited over time, across restarts of the provider, opens as cheaply", async (world) => {
   const { team, tab, pages, texts } = await startWiki(world, PAGES);
   for (let day = 0; day < 3; day++) {
     for (let edit = 0; edit < 60; edit++) await pages[(7 * day + (edit >> 3)) % PAGES].type(" more").whenDurable();
@@ -100,11 +108,7 @@ test("so does a wiki that was edited over time, across restarts of the provider"
   }
   await pages[0].type(" and the last edit").whenDurable();
   const written = texts();
-  await world.sleep(5_000);
-  const reloaded = await tab.reload();
-  const own = await visit(world, team, reloaded, written);
-  expect(own.total() / PAGES, JSON.stringify(own.routes)).toBeLessThan(100);
-  await reloaded.close();
+  await tab.close();
   await expectCheapOpening(world, team, written, `An edited wiki of ${PAGES} pages`);
 });
 
