@@ -31,7 +31,7 @@ async function inject<T>(page: Page, pages: string, script: (argument: T) => voi
   const copy = test.info().outputPath("pages");
   // A server would prefer the compressed files, which lack the script.
   if (pages !== copy) cpSync(pages, copy, { recursive: true, filter: (path) => !/\.(br|gz)$/.test(path) });
-  for (const name of readdirSync(join(copy, "assets")).filter((name) => /worker.*\.js$/.test(name))) {
+  for (const name of readdirSync(join(copy, "assets")).filter((name) => /worker-[\w-]{8}\.js$/.test(name))) {
     const file = join(copy, "assets", name);
     writeFileSync(file, source + readFileSync(file, "utf8"));
   }
