@@ -160,8 +160,8 @@ pub enum Command {
     RequirePredecessors(u64),
     /// Report the grant and the keys that verify snapshots.
     Archive(CommandId, Option<FinalizedView>),
-    /// The same for a write beside the session. It fails while the grant has run out.
-    PermitWrite(CommandId),
+    /// The same for a request beside the session or its answer. It fails while the grant has run out.
+    Permit(CommandId),
     /// Unsubscribe.
     Unsubscribe(PositionKey),
     /// Begin a tail.
@@ -441,7 +441,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Receipts(key, receipts)) => engine.note_receipts(key, &receipts),
             Input::Command(Command::RequirePredecessors(undated)) => engine.require_predecessors(undated),
             Input::Command(Command::Archive(id, view)) => engine.archive(id, view),
-            Input::Command(Command::PermitWrite(id)) => engine.permit_write(id, now),
+            Input::Command(Command::Permit(id)) => engine.permit(id, now),
             Input::Command(Command::Unsubscribe(key)) => engine.unsubscribe(key, now),
             Input::Command(Command::Tail(scope)) => {
                 engine.tail(scope, now);

@@ -125,7 +125,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         ...(profile && { worker: undefined }),
         storage: "memory",
         grant: remuda.session.grant,
-        renewGrant: async () => remuda.session.grant,
+        renewGrant: () => remuda.renew().then(() => remuda.session.grant),
       } as ConnectOptions);
     try {
       const left = [cache?.get("previous"), cache?.get("disputed"), cache?.pages.names().then(([page]) => page)];

@@ -84,7 +84,7 @@ export class Announcer {
     const { lane } = target;
     let sealed: { generation: number; state: string | null } = { generation: 0, state: null };
     if (json !== null) {
-      const { grant, generation: known } = await permissionsOf(this.poller.remuda, true, this.#end.signal);
+      const { grant, generation: known } = await permissionsOf(this.poller.remuda, this.#end.signal);
       // A removed member has the keys before the chain's generation, so the provider cannot choose one of those.
       const generation = Math.max(Number(known), target.generation);
       const key = target.encrypted ? await this.poller.keys.require(generation) : null;

@@ -6,7 +6,7 @@ import { pack } from "../../../pkg/src/documents/content.js";
 import { encode, UPDATE } from "../../../pkg/src/documents/message.js";
 import { forge } from "../support/forgery.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
-import { put, refusal } from "../support/team.js";
+import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -136,6 +136,36 @@ test("an append that waits offline through two revocations counts", async (world
   await ticket.durable;
   await world.eventually(async () => expect(await history(bob)).toEqual(["alice: before", "alice: offline"]));
 });
+
+for (const reloads of [false, true])
+  test(`a page that cannot renew reads nothing once its grant has run out, ${reloads ? "after" : "without"} a reload`, async (world) => {
+    const team = await startTeam(world, { encrypted: true, authors: true });
+    team.rights.alice = { ttlMs: 10_000 };
+    const mallory = await team.join("mallory");
+    const [plan, notes] = ["plan", "notes"].map((room) => team.open(mallory, room).type("Before."));
+    await Promise.all([plan.whenDurable(), notes.whenDurable(), put(mallory, "before")]);
+    async function visit(tab) {
+      const remuda = await tab.imports.remuda.connect("/access", { token: "alice" });
+      const open = (room: string) => openDocument(tab.imports, remuda, room);
+      return { remuda, open, plan: open("plan"), ...follow(remuda, "chat", { from: "start" }) };
+    }
+    const tab = team.device("alice").open();
+    let alice = await visit(tab);
+    await world.eventually(() => expect([alice.texts, alice.plan.text]).toEqual([["before"], "Before."]));
+
+    // The provider stalls the owner, so Alice cannot learn of a removal. It accepts her grant for another minute.
+    team.portal = 503;
+    await world.sleep(15_000);
+    if (reloads) alice = await visit(await tab.reload());
+    await Promise.all([plan.type(" After.").whenDurable(), notes.type(" After.").whenDurable(), put(mallory, "after")]);
+    const unopened = alice.open("notes");
+    await world.sleep(20_000);
+    const shown = () => [alice.texts.includes("after"), alice.plan.text, unopened.text];
+    expect([...shown(), alice.remuda.status.connection]).toEqual([false, "Before.", "", "connecting"]);
+
+    team.portal = 0;
+    await world.eventually(() => expect(shown()).toEqual([true, "Before. After.", "Before. After."]));
+  });
 
 test("rights outlast an older backup of the owner's state", async (world) => {
   const team = await start(world, "standard");

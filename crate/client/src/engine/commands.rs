@@ -149,9 +149,10 @@ impl Engine {
     /// is to be kept until it is known what came of it goes through the outbox: here it is sent in the session that is open, or not at all.
     pub fn command(&mut self, id: CommandId, request: RequestBody, now_ms: u64) {
         let asker = Asker::Command(id);
-        if matches!(request, RequestBody::Append(_)) && !self.is_open() || self.chain_retry_at_ms.is_some() {
+        let is_append = matches!(request, RequestBody::Append(_));
+        if is_append && !(self.is_open() && self.is_granted(now_ms)) || self.chain_retry_at_ms.is_some() {
             self.settle_refused(asker, Failure::no_session(), now_ms);
-            return;
+            return self.handle_channel(now_ms);
         }
         let request = PendingRequest { asker, request, sent_again: false, has_awaited_lane: false };
         if self.awaits_start() && !self.renewal.is_needed() {
@@ -164,15 +165,12 @@ impl Engine {
 
     pub(super) fn send_request(&mut self, request: PendingRequest, now_ms: u64) {
         let Err(request) = self.keep_for_grant(request) else { return };
-        // The outbox has passed the gate already.
-        let is_write = matches!(request.asker, Asker::Command(_) | Asker::Lease(..))
-            && !matches!(request.request, RequestBody::ListLanes(_));
-        if is_write && !self.may_write(now_ms) {
-            // A `send` is of no use later, and a lease's decision is repeated by its subscription.
-            if matches!(request.asker, Asker::Lease(..)) || matches!(request.request, RequestBody::Append(_)) {
-                return self.settle_refused(request.asker, grant_ran_out(), now_ms);
-            }
-            return self.renewal.refused.push(request);
+        if !self.is_granted(now_ms) {
+            // The outbox and a lease's subscription repeat their requests.
+            return match request.asker {
+                Asker::Command(_) => self.renewal.refused.push(request),
+                asker => self.settle_refused(asker, grant_ran_out(), now_ms),
+            };
         }
         let after = if let Asker::Outbox(number) = request.asker { self.outbox.predecessor(number) } else { Some(0) };
         let Some(after) = after else { return };

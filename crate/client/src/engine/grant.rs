@@ -36,7 +36,7 @@ const ASK_AGAIN_MS: u64 = 30_000;
 pub(super) struct GrantRenewal {
     /// The application was asked and has not answered.
     asked: bool,
-    /// The provider refused the grant: nothing is sent until there is another.
+    /// The provider refused the grant, or it has run out: nothing is sent until there is another.
     needed: bool,
     /// When it is asked without need, or again.
     due_at_ms: Option<u64>,
@@ -50,7 +50,7 @@ pub(super) struct GrantRenewal {
     clock_attempts: u32,
     /// When the grant runs out by this device's own time. The provider's clock has no part in it.
     runs_out_at_ms: Option<u64>,
-    /// That time has come, so nothing is written.
+    /// That time has come, so nothing is written or read.
     pub(super) has_run_out: bool,
 }
 
@@ -83,11 +83,11 @@ impl Engine {
         self.config.grant.expires_at_ms.saturating_sub(self.config.grant.not_before_ms)
     }
 
-    /// The gate of every write: false once the owner's grant has run out. It then asks for another. A provider that hides
-    /// a key rotation can otherwise make this client use an old key for ever.
+    /// False once the owner's grant has run out. It then ends the session, as an honest provider does, and asks for another.
+    /// A provider that blocks renewals could otherwise make this client use an old key and old rights for ever.
     ///
     /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the device's clock.
-    pub(super) fn may_write(&mut self, now_ms: u64) -> bool {
+    pub(super) fn is_granted(&mut self, now_ms: u64) -> bool {
         if !self.config.renews_grant || self.keys.owner.is_none() {
             return true;
         }
@@ -97,15 +97,26 @@ impl Engine {
             self.renewal.has_run_out = true;
             self.renew_at(now_ms, now_ms);
         }
+        if self.renewal.has_run_out && self.is_open() {
+            self.await_grant(now_ms);
+        }
         !self.renewal.has_run_out
     }
 
-    /// As [`Engine::archive`], for a write beside the session. It fails while the grant has run out.
-    pub fn permit_write(&mut self, id: CommandId, now_ms: u64) {
-        if self.may_write(now_ms) {
+    /// Ends the session. The next one starts with [`Engine::resume_start`].
+    pub(super) fn await_grant(&mut self, now_ms: u64) {
+        self.renewal.needed = true;
+        self.channel.close(now_ms);
+        self.set_connection(Connection::Connecting);
+    }
+
+    /// As [`Engine::archive`], for a request beside the session or its answer. It fails while the grant has run out.
+    pub fn permit(&mut self, id: CommandId, now_ms: u64) {
+        if self.is_granted(now_ms) {
             self.archive(id, None);
         } else {
             self.tell(Event::Archive { id, outcome: Err(grant_ran_out()) });
+            self.handle_channel(now_ms);
         }
     }
 
@@ -136,9 +147,7 @@ impl Engine {
         }
         if !self.renewal.needed {
             self.renewal.is_clock_suspect = is_clock_suspect;
-            self.renewal.needed = true;
-            self.channel.close(now_ms);
-            self.set_connection(Connection::Connecting);
+            self.await_grant(now_ms);
             self.ask_after_delay(now_ms);
         }
         true
@@ -191,9 +200,7 @@ impl Engine {
         if self.channel.is_closed() {
             return;
         }
-        self.renewal.needed = true;
-        self.channel.close(now_ms);
-        self.set_connection(Connection::Connecting);
+        self.await_grant(now_ms);
         self.handle_channel(now_ms);
         self.resume_start();
     }
@@ -315,7 +322,8 @@ impl Engine {
 }
 
 pub(super) fn grant_ran_out() -> Failure {
-    let meaning = "The grant has expired, so nothing was sent. Try again once the access endpoint has renewed it.";
+    let meaning =
+        "The grant has expired, so nothing was sent or read. Try again once the access endpoint has renewed it.";
     Failure { meaning: meaning.into(), ..Failure::no_session() }
 }
 

@@ -227,6 +227,9 @@ impl Engine {
         if !self.is_holder_proven() {
             return;
         }
+        if !self.is_granted(now_ms) {
+            return self.await_grant(now_ms);
+        }
         let seed = self.fresh_id().0;
         if let Err(misuse) = self.channel.handle_start(now_ms, seed, transports) {
             self.fail(None, misuse.into());
@@ -320,6 +323,9 @@ impl Engine {
     /// Takes everything that the channel asks for or tells.
     pub(super) fn handle_channel(&mut self, now_ms: u64) {
         self.take_channel_outputs(now_ms);
+        if self.is_open() && !self.is_granted(now_ms) {
+            self.take_channel_outputs(now_ms);
+        }
         if !self.unsent.is_empty() {
             self.settle_unsent(&Failure::from(&TransportError::Offline), now_ms);
         }
@@ -381,6 +387,7 @@ impl Engine {
                 self.send_all_decisions(now_ms);
             }
             SessionOutput::Answer { handle, result } => self.handle_answer(handle, result, now_ms),
+            SessionOutput::Frame(_) if !self.is_granted(now_ms) => {}
             SessionOutput::Frame(frame) => self.handle_frame(frame, now_ms),
             SessionOutput::SubscriptionEnded { error, .. } if self.refused_grant(&error, now_ms) => {}
             SessionOutput::SubscriptionEnded { subscription_id, error }

@@ -163,7 +163,7 @@ impl Engine {
     }
 
     fn can_send_appends(&self) -> bool {
-        self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced && !self.renewal.has_run_out
+        self.in_session && self.is_open() && self.outbox.is_ready() && !self.fenced
     }
 
     /// Whether everything that has come was judged, and is kept, and nothing is stuck on its way.
@@ -200,9 +200,6 @@ impl Engine {
     pub(super) fn send_outbox(&mut self, now_ms: u64) -> bool {
         if self.fenced {
             return false;
-        }
-        if self.in_session {
-            self.may_write(now_ms);
         }
         self.confirm_appends(now_ms);
         if self.probe_silence(now_ms) {

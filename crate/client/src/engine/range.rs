@@ -70,7 +70,11 @@ impl Engine {
 
     /// Takes the answer to an [`Output::ReadRange`].
     pub fn handle_range(&mut self, asker: RangeAsker, answer: Result<&[u8], RangeFault>, now_ms: u64) {
-        if answer == Err(RangeFault::Transport(TransportError::Http { status: 401 })) {
+        const UNAUTHORIZED: RangeFault = RangeFault::Transport(TransportError::Http { status: 401 });
+        // An honest provider serves nothing under a grant that has run out.
+        let answer = if self.is_granted(now_ms) { answer } else { Err(UNAUTHORIZED) };
+        self.handle_channel(now_ms);
+        if answer == Err(UNAUTHORIZED) {
             // The request's time may be wrong, and a chain read brings the provider's time.
             self.read_chain();
         }

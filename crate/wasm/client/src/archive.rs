@@ -79,12 +79,9 @@ impl Client {
     /// The current grant and encryption generation: `{ grant, canAppend, lanes, generation }`.
     ///
     /// # Errors
-    /// Throws `client/no-session`, and with `to_write` also while the grant has run out.
-    pub async fn permissions(&self, to_write: Option<bool>) -> Result<JsValue, JsValue> {
-        if to_write == Some(true) {
-            self.settled(Command::PermitWrite).await?;
-        }
-        let Archive { grant, generation, .. } = self.archive(None).await?;
+    /// Throws `client/no-session`, also while the grant has run out.
+    pub async fn permissions(&self) -> Result<JsValue, JsValue> {
+        let Archive { grant, generation, .. } = self.permit().await?;
         let lanes =
             grant.lane_scope.lanes().map(|lanes| JsValue::from(lanes.iter().map(ToJs::to_js).collect::<Array>()));
         Ok(Builder::new()
@@ -141,7 +138,7 @@ impl Client {
     #[wasm_bindgen(js_name = verifyHistory)]
     pub async fn verify_history(&self, lane: String, bytes: Uint8Array, after: String) -> Result<JsValue, JsValue> {
         let page: HistoryPage = object(&bytes.to_vec())?;
-        let (archive, lane) = (self.archive(None).await?, digest(&lane, "lane")?);
+        let (archive, lane) = (self.permit().await?, digest(&lane, "lane")?);
         let links = archive
             .verify_batches(lane, &page.batches)
             .map_err(|refusal| refused(archive.prove_batches(refusal, lane, &page.batches)))?;
@@ -180,7 +177,7 @@ impl Client {
     #[wasm_bindgen(js_name = openSnapshot)]
     pub async fn open_snapshot(&self, lane: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
         let (lane, file): (_, SnapshotFile) = (digest(&lane, "lane")?, object(&bytes.to_vec())?);
-        let mut archive = self.archive(None).await?;
+        let mut archive = self.permit().await?;
         if !archive.authorizes(&lane, &file) {
             // The admin key may have been rotated since.
             archive = self.archive(Some(file.receipt.served_at)).await?;
@@ -208,6 +205,11 @@ impl Client {
 impl Client {
     pub(crate) async fn archive(&self, view: Option<FinalizedView>) -> Result<Archive, JsValue> {
         object(&Uint8Array::from(self.settled(|id| Command::Archive(id, view)).await?).to_vec())
+    }
+
+    /// As [`Client::archive`], but it fails while the grant has run out. The members' rights are then out of date.
+    async fn permit(&self) -> Result<Archive, JsValue> {
+        object(&Uint8Array::from(self.settled(Command::Permit).await?).to_vec())
     }
 
     /// Returns the digest of an object that the provider has signed.

@@ -9,14 +9,12 @@ const MAX_RESPONSE_BYTES = 320 << 20;
 const SILENCE_MS = 20_000;
 /** An upload reports no progress, so it gets the time that this rate needs. */
 const SLOWEST_BYTES_PER_MS = 20;
-/** The routes that change something at the provider. */
-const WRITES = /\/(put|begin|delete|import|presence-set)\b/;
 
 export interface StoreAccess {
   nodes: string[];
   streamId: string;
-  /** With `toWrite` it throws `client/no-session` while the grant has run out. */
-  grant(toWrite: boolean): Promise<Uint8Array>;
+  /** Throws `client/no-session` while the grant has run out. */
+  grant(): Promise<Uint8Array>;
   sign(digest: Uint8Array): Promise<Uint8Array>;
   /** The provider's time. */
   nowMs(): number;
@@ -47,7 +45,7 @@ export async function withProof(
   path: string,
   body: Uint8Array,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const [grant, hash] = await Promise.all([access.grant(WRITES.test(path)), sha256(body)]);
+  const [grant, hash] = await Promise.all([access.grant(), sha256(body)]);
   const time = u64(access.nowMs());
   const digest = await sha256(new TextEncoder().encode(`remuda/snapshots/v1\nPOST ${path}\n`), time, hash);
   return concatenate([u64(grant.length).subarray(4), grant, time, hash, await access.sign(digest), body]);

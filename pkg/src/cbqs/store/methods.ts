@@ -34,8 +34,8 @@ interface Keeper {
 }
 
 export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant">, { keep, refuse }: Keeper) {
-  const permissions = (toWrite?: boolean): Promise<Permissions> => client.permissions(toWrite);
-  const access: StoreAccess = { ...given, grant: async (toWrite) => (await permissions(toWrite)).grant };
+  const permissions = (): Promise<Permissions> => client.permissions();
+  const access: StoreAccess = { ...given, grant: async () => (await permissions()).grant };
   const ask = async (route: string, body: string): Promise<Uint8Array> =>
     decompress(await request(access, route, body));
   const query = async <T extends Index>(route: string, body: HeadsQuery, answer?: Uint8Array): Promise<T> => {
@@ -107,7 +107,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     ): Promise<Uint8Array> {
       checkSize(content.length);
       const compressed = await compress(content);
-      if ((await permissions(true)).generation < generation) {
+      if ((await permissions()).generation < generation) {
         client.readChain();
         throw WorkerError.client("client/snapshot-store", `the chain does not show generation ${generation} yet`);
       }

@@ -35,12 +35,12 @@ export interface Answer {
 const open = new WeakMap<Remuda, Set<AbortController>>();
 const renewableAtMs = new WeakMap<Remuda, number>();
 
-/** The leader's grant. It waits about three seconds for a client that is starting, and with `toWrite` for a grant that has not run out. */
-export async function permissionsOf(remuda: Remuda, toWrite: boolean, signal?: AbortSignal): Promise<Permissions> {
+/** The leader's grant. It waits about three seconds for a client that is starting or whose grant has run out. */
+export async function permissionsOf(remuda: Remuda, signal?: AbortSignal): Promise<Permissions> {
   const port: Port<"permissions" | "wait"> = remuda.port;
   for (const waitsMs = [...START_WAITS_MS]; ; ) {
     try {
-      return await port.call("permissions", [toWrite], signal);
+      return await port.call("permissions", [], signal);
     } catch (thrown) {
       const waitMs = waitsMs.shift();
       if (waitMs === undefined || !isInterruption(RemudaError.from(thrown))) throw thrown;
@@ -114,7 +114,7 @@ async function attempt(
   try {
     const path = `/snapshots/${remuda.session.streamId}/${route}`;
     const prover = {
-      grant: async (toWrite: boolean) => (await permissionsOf(remuda, toWrite, end.signal)).grant,
+      grant: async () => (await permissionsOf(remuda, end.signal)).grant,
       sign: (digest: Uint8Array) => remuda.session.sign(digest),
       nowMs: () => Date.now() + remuda.status.clockOffsetMs,
     };
