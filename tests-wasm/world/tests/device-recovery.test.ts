@@ -1,7 +1,7 @@
 /** A page recovers without a reload from a lost database, a dialog, a wrong clock and changed rights. */
 import { outcome, startDemo } from "../support/demo-user.js";
 import { killConnections, STORAGE_FAULTS } from "../support/storage-faults.js";
-import { follow, put, refusal, startTeam } from "../support/team.js";
+import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const KIND = { class: "standard", encrypted: true };
@@ -87,6 +87,20 @@ for (const [name, skewMs] of Object.entries({ ahead: HOUR_MS, behind: -HOUR_MS }
     expect(user.failures).toEqual([]);
   });
 }
+
+test("a device whose clock is past its grant's date opens a document, and does not keep renewing", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  await team.open(team.join("bob")).type("Hello.").whenDurable();
+  const { imports } = Object.assign(team.device("alice"), { skewMs: 3 * HOUR_MS }).open();
+  const client = await imports.remuda.connect("/access");
+  const [failures, page] = [failuresOf(client), openDocument(imports, client)];
+  await page.whenSynced;
+  await page.type(" Hi.").whenDurable();
+  await world.sleep(10_000);
+  const { requests } = team;
+  await world.sleep(120_000);
+  expect([page.text, failures, team.requests]).toEqual(["Hello. Hi.", [], requests]);
+});
 
 test("a device's clock is learned again after each step, and named when it is days off", async (world) => {
   await startTeam(world, KIND);
