@@ -148,9 +148,9 @@ fn a_kill_is_a_void_and_a_signal_is_clean() {
         stop();
         let provider = Provider::start(&data, &["--batch-ms", "50"]);
         let mut session = Session::open(&provider, 1);
-        assert!(
-            matches!(session.append(lane, "next").record_id, RecordId::Fast(id) if (id.broker_epoch, id.sequence) == (epoch, 0))
-        );
+        // The same text would be a retry.
+        let next = session.append(lane, &format!("in epoch {epoch}"));
+        assert!(matches!(next.record_id, RecordId::Fast(id) if (id.broker_epoch, id.sequence) == (epoch, 0)));
         let opened = Subscriber::open_with_events(session, verification.clone(), Some(known.0), known.1);
         let (mut subscriber, mut events) = opened.unwrap_or_else(|refusal| panic!("{refusal:?}"));
         if batches(&events).is_empty() {

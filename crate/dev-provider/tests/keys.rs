@@ -133,5 +133,7 @@ fn an_encrypted_stream_takes_nonces_and_binds_hpke_keys() {
     body.nonce = Bytes24([5; 24]);
     assert!(answered(&mut session, RequestBody::Append(body.clone())).is_ok());
     body.encryption_generation = 1;
+    assert_eq!(answered(&mut session, RequestBody::Append(body.clone())).err(), Some(3915), "the id is taken");
+    body.client_message_id = keccak256(b"another");
     assert_eq!(answered(&mut session, RequestBody::Append(body)).err(), Some(3905));
 }
