@@ -56,10 +56,13 @@ test("a group continues on a restored backup, and over its rate limit", async ({
   const flags = ["--origin", site, "--data", folder, "--topics-bytes-per-second", "10000"];
   const restored = await hostTopics(programs, flags, Number(new URL(host.url).port));
   expect(await metric(restored, "envelopes")).toBe(4);
+  // Alice may send this message twice, before and after she has noticed the restore. Each copy counts in her rate.
+  await alice.confirm("send", group, "restored");
+  await expect.poll(() => bob.texts()).toEqual(["lost", "restored"]);
   const large = "x".repeat(400_000);
   await alice.confirm("send", group, large);
   await alice.confirm("send", group, "after");
-  await expect.poll(() => bob.texts()).toEqual(["lost", large, "after"]);
+  await expect.poll(() => bob.texts()).toEqual(["lost", "restored", large, "after"]);
   expect(await metric(restored, 'refusals_total{reason="rate"}')).toBeGreaterThan(0);
 });
 
