@@ -85,12 +85,22 @@ async function lookUp(
       const ended = untilStatus(remuda, () => isDone).then((): Sent[] => []);
       return await Promise.race([findCopies(reader, lane, new Set(ids)), ended]);
     } catch (thrown) {
-      if (remuda.ended || RemudaError.from(thrown).remedy !== "retry") throw thrown;
+      const error = RemudaError.from(thrown);
+      if (remuda.ended) throw thrown;
+      if (error.code === "client/no-range-reads" && (await offersRanges(remuda))) remuda.report(error);
+      // The lane does not exist, or this client cannot read it. A repeat is then better than a loss.
+      else if (hasCode(error, ["provider/lane-*", "provider/verb-*", "client/no-range-reads"])) return [];
+      else if (error.remedy !== "retry") throw thrown;
     } finally {
       isDone = true;
       await reader.close();
     }
   }
+}
+
+/** Whether the owner says that this client can read ranges. The provider's refusal then only delays a search. */
+async function offersRanges(remuda: Remuda): Promise<boolean> {
+  return Boolean(remuda.session.facts) && (await remuda.access()).verbs.includes("REPLAY");
 }
 
 /** Throws once the client has closed or halted. */
@@ -105,25 +115,19 @@ async function untilStatus(remuda: Remuda, holds: (status: Status) => boolean): 
 async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promise<Sent[]> {
   const subscription = reader.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
   const found: Sent[] = [];
-  try {
-    await subscription.caughtUp();
-    let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
-    for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
-      const page = await subscription.loadEarlier(SEARCH.records, { before });
-      for (const item of page) {
-        if (!("record" in item) || !ids.delete(item.messageId)) continue;
-        const [brokerEpoch, evidence] =
-          item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
-        const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
-        found.push({ entry: 0n, message: item.lane + item.messageId, record, place: placeOf(item) });
-      }
-      if (!page[0]) break;
-      before = page[0].item;
+  await subscription.caughtUp();
+  let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
+  for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
+    const page = await subscription.loadEarlier(SEARCH.records, { before });
+    for (const item of page) {
+      if (!("record" in item) || !ids.delete(item.messageId)) continue;
+      const [brokerEpoch, evidence] =
+        item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
+      const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
+      found.push({ entry: 0n, message: item.lane + item.messageId, record, place: placeOf(item) });
     }
-  } catch (thrown) {
-    // The lane does not exist, or this user may not read it. A repeat is then better than a loss.
-    if (!hasCode(RemudaError.from(thrown), ["provider/lane-*", "provider/verb-*", "client/no-range-reads"]))
-      throw thrown;
+    if (!page[0]) break;
+    before = page[0].item;
   }
   return found;
 }

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import type { Subscription } from "remuda";
+import { routeOf } from "../lies/answers.js";
 import { Folder } from "../support/folder.js";
 import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -305,11 +306,12 @@ test("a page continues after its last item, and pages back from there", async (w
   expect((await earlier()).join("")).toBe("abcde");
 });
 
-for (const [streamClass, isReloaded] of [
-  ["fast", false],
-  ["standard", true],
+for (const [streamClass, isReloaded, obstacle] of [
+  ["fast", false, "an outage"],
+  ["standard", true, "an outage"],
+  ["standard", false, "refused ranges"],
 ]) {
-  test(`an unanswered append of a ${streamClass} stream waits for its lookup, and later ones wait behind it`, async (world) => {
+  test(`an unanswered append of a ${streamClass} stream and later ones wait for its lookup through ${obstacle}`, async (world) => {
     const team = await start(world, { class: streamClass, encrypted: true });
     const device = team.device("alice");
     let tab = device.open();
@@ -326,7 +328,14 @@ for (const [streamClass, isReloaded] of [
     await team.recover();
 
     device.link.restore();
-    device.link.cut(team.provider.url);
+    let refusesRanges = obstacle === "refused ranges";
+    if (!refusesRanges) device.link.cut(team.provider.url);
+    world.network.wrap(team.provider.url, (server) => ({
+      fetch: async (request, from) =>
+        refusesRanges && routeOf(request.url) === "range"
+          ? new Response(null, { status: 404 })
+          : server.fetch(request, from),
+    }));
     for (const payload of isReloaded ? ["second", "third"] : ["second"]) {
       tab = await tab.reload();
       client = await tab.imports.remuda.connect("/access");
@@ -334,6 +343,7 @@ for (const [streamClass, isReloaded] of [
       await world.sleep(30_000);
     }
     device.link.restore();
+    refusesRanges = false;
     await put(client, "last");
     const reader = new Reader({ lanes: ["chat"], from: "start" });
     const later = isReloaded ? ["second", "third"] : ["second"];
