@@ -173,19 +173,20 @@ async function runSteps(
 
   let result = (await file.load()).migration?.result;
   if (!result) {
-    // Only the owner can say that there is nothing to copy.
-    if (!isOpen && !isLost) throw adminError("admin/stream-lost", "it is closed");
+    // No copy into this successor can succeed any more, so the next call chooses its source and successor again.
     const abandon = async (thrown: unknown): Promise<never> => {
-      // No copy into this successor can succeed any more, so the next call must create another.
-      if (RemudaError.from(thrown).code === "admin/migration-mismatch") {
-        await names.finish();
-        await to.closeStream();
-      }
+      await names.finish();
+      await to.closeStream();
       throw thrown;
     };
+    // Only the owner can say that there is nothing to copy.
+    if (!isOpen && !isLost)
+      await abandon(adminError("admin/stream-lost", "it is closed; first try again, which looks for a later stream"));
+    const fail = (thrown: unknown): Promise<never> =>
+      RemudaError.from(thrown).code === "admin/migration-mismatch" ? abandon(thrown) : Promise.reject(thrown);
     if (isOpen) await deleteBeforeCopy(owner, current);
     const copied = isOpen
-      ? await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options).catch(abandon)
+      ? await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options).catch(fail)
       : { result: NOTHING, places: ALL_LOST };
     result = await file.change((state) => {
       state.migration = { target: to.streamId, step: "redirect", ...copied };

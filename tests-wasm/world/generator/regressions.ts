@@ -270,4 +270,19 @@ export const REGRESSIONS: Regression[] = [
       "send a1 +5000",
     ],
   },
+  {
+    title: "a recovery stays with a closed source that a stale answer has named",
+    symptom: "owner-calls/never-succeeds:recover:admin/stream-lost",
+    seed: 6141,
+    setup: "standard encrypted authors kept slow",
+    steps: [
+      "fork frozen +469",
+      "restore +8164",
+      "skip retention +8502",
+      "restore +0",
+      "skip retention +563",
+      "split owner reads 3000 +3403",
+      "restore +2343",
+    ],
+  },
 ];
