@@ -36,9 +36,10 @@ test("a group renews its tokens, and continues through a kill of the provider", 
   expect(await metric(host, "envelopes")).toBe(8);
 });
 
-test("a group continues on a restored backup, and over its rate limit", async ({ programs, context, site }) => {
+test("a group continues over its rate limit, and on a restored backup", async ({ programs, context, site }) => {
   test.skip(!FULL, "runs with --full");
-  const host = await hostTopics(programs, ["--origin", site, "--backups", "backups"]);
+  const flags = ["--origin", site, "--backups", "backups", "--topics-bytes-per-second", "10000"];
+  const host = await hostTopics(programs, flags);
   const open = async (user: string): Promise<BrowserMember> => {
     const page = await context.newPage();
     await page.exposeFunction("authorization", () => bearer(user));
@@ -47,23 +48,21 @@ test("a group continues on a restored backup, and over its rate limit", async ({
   const [alice, bob] = await Promise.all([open("alice"), open("bob")]);
   const group = await alice.call("createGroup");
   await alice.confirm("addMembers", group, idsOf([bob]));
+  // The limit comes first. After a restore, a message may be sent again in a new epoch, and each copy counts.
+  const large = "x".repeat(400_000);
+  await alice.confirm("send", group, large);
+  await alice.confirm("send", group, "delayed");
+  expect(await metric(host, 'refusals_total{reason="rate"}')).toBeGreaterThan(0);
+
   const { folder } = await backUpProvider({ node: host.url, token: TOKEN });
   await alice.confirm("updateKeys", group);
   await alice.confirm("send", group, "lost");
-  await expect.poll(() => bob.texts()).toEqual(["lost"]);
-
+  await expect.poll(() => bob.texts()).toEqual([large, "delayed", "lost"]);
   await host.end();
-  const flags = ["--origin", site, "--data", folder, "--topics-bytes-per-second", "10000"];
-  const restored = await hostTopics(programs, flags, Number(new URL(host.url).port));
-  expect(await metric(restored, "envelopes")).toBe(4);
-  // Alice may send this message twice, before and after she has noticed the restore. Each copy counts in her rate.
-  await alice.confirm("send", group, "restored");
-  await expect.poll(() => bob.texts()).toEqual(["lost", "restored"]);
-  const large = "x".repeat(400_000);
-  await alice.confirm("send", group, large);
+  const restored = await hostTopics(programs, ["--origin", site, "--data", folder], Number(new URL(host.url).port));
+  expect(await metric(restored, "envelopes")).toBe(6);
   await alice.confirm("send", group, "after");
-  await expect.poll(() => bob.texts()).toEqual(["lost", "restored", large, "after"]);
-  expect(await metric(restored, 'refusals_total{reason="rate"}')).toBeGreaterThan(0);
+  await expect.poll(() => bob.texts()).toEqual([large, "delayed", "lost", "after"]);
 });
 
 test("the service needs its flag and its secret", async ({ programs }) => {
