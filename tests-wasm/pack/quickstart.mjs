@@ -17,7 +17,8 @@ export async function quickstart(source) {
   const html = readFileSync(new URL("../../examples/feed/index.html", import.meta.url), "utf8");
   assert.ok(html.trim().split("\n").length <= 10);
   writeFileSync(join(cwd, "index.html"), html);
-  await run("npm", ["install", "--no-audit", source], { cwd, maxBuffer: 1 << 26 });
+  // A build from source must not slow the projects that run beside it.
+  await run("nice", ["npm", "install", "--no-audit", source], { cwd, maxBuffer: 1 << 26 });
   const imports = 'for (const entry of ["", "/admin", "/verify", "/testing/node"]) await import("remuda" + entry)';
   await run(process.execPath, ["--input-type=module", "-e", imports], { cwd });
   const dev = spawn("npx", ["--no", "--", "remuda", "dev", "--port", "0", "--stop-on-stdin-close"], {

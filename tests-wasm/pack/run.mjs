@@ -186,8 +186,9 @@ await install();
 const provider = await startProvider();
 let passed = 0;
 let failed = 0;
-try {
-  for (const name of chosen.length > 0 ? chosen : Object.keys(projects)) {
+
+async function runInTurn(names) {
+  for (const name of names) {
     const started = performance.now();
     const failure = await projects[name]().then(
       () => null,
@@ -198,6 +199,12 @@ try {
     if (failure === null) passed += 1;
     else failed += 1;
   }
+}
+
+try {
+  const names = chosen.length > 0 ? chosen : Object.keys(projects);
+  // An install from git compiles the package, which takes longer than all other projects together.
+  await Promise.all([names.filter((name) => name === "git"), names.filter((name) => name !== "git")].map(runInTurn));
   console.log(`pack: ${passed} passed, ${failed} failed`);
   process.exitCode = failed > 0 ? 1 : 0;
 } finally {
