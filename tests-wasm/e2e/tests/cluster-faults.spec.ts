@@ -22,6 +22,9 @@ const [SEEDS, FAULTS] = [5, 10];
 const OUTAGE_MS = 7_000;
 const RESUME_MS = 10_000;
 
+// One cluster at a time. Several would starve each other, and the waits would measure that.
+test.describe.configure({ mode: "default" });
+
 /** Each begins at once, and resolves when it has been repaired. */
 const NODE_FAULTS: Record<string, (node: Node) => Promise<unknown>> = {
   async "kill -9"(node) {
