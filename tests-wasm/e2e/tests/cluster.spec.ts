@@ -184,13 +184,16 @@ test.describe(() => {
 
     const { folder, skipped } = await backUpProvider(owner);
     expect(skipped).toEqual([]);
-    await deleteStream({ ...owner, name: "kept" });
-    for (const { url } of cluster.nodes)
-      await expect.poll(() => refusal(openStream({ ...owner, node: url, name: "kept" }))).toContain("admin/no-stream");
     cpSync(join(programs.folder, folder), join(programs.folder, "data"), { recursive: true });
     const restored = await openStream({ ...owner, node: (await programs.host()).url, name: "kept" });
     const { texts } = follow(await programs.own(restored.connect()));
     await expect.poll(() => texts).toEqual(["kept"]);
+
+    await deleteStream({ ...owner, name: "kept" });
+    for (const { url: node } of cluster.nodes) {
+      expect(await refusal(openStream({ ...owner, node, name: "kept" }))).toContain("admin/no-stream");
+      await expect.poll(() => listStreams({ node, token: TOKEN })).toMatchObject([{ streamId: short.streamId }]);
+    }
   });
 
   test("clients of the other nodes do not wait for a paused node, which signs nothing afterwards", async ({
