@@ -62,7 +62,7 @@ impl Database {
         let exports = Arc::new(Pool::new(&hosts, 1)?);
         migrations::run(&exports)?;
         migrations::check_durability(&pool)?;
-        let leases = Leases::start(Pool::new(&hosts, 1)?, settings.address.clone(), settings.lease)?;
+        let leases = Leases::start(&pool, Pool::new(&hosts, 1)?, settings.address.clone(), settings.lease)?;
         Ok(Self { pool, exports, leases })
     }
 

@@ -14,6 +14,8 @@ use crate::witness::{Seen, Witness};
 
 /// A lease therefore survives several failed renewals.
 const RENEWALS_PER_LEASE: u32 = 5;
+/// The longest pause after a failed renewal.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// Returns no row, and changes nothing, on another server than `$6`.
 const RENEW: &str = "
@@ -89,19 +91,25 @@ pub(crate) struct Leases {
 
 impl Leases {
     /// Starts the thread that renews. It ends when the result is dropped.
-    pub fn start(renewing: Pool, address: String, length: Duration) -> Result<Arc<Self>> {
+    ///
+    /// It renews at once when `pool` cannot connect. Until an outage is known, requests fail and clients lengthen their backoff.
+    pub fn start(pool: &Pool, renewing: Pool, address: String, length: Duration) -> Result<Arc<Self>> {
         let process = getrandom::u64().map_err(|error| Error::Unavailable(error.to_string()))?.cast_signed();
         let (held, witness, server, renewal, renewed, failure) = Default::default();
         let leases =
             Arc::new(Self { renewing, process, address, length, held, witness, server, renewal, renewed, failure });
         leases.renew()?;
         leases.renewing.query(FORGET_PROCESSES, &[], TIMEOUT)?;
-        let weak = Arc::downgrade(&leases);
-        std::thread::Builder::new().name("leases".into()).spawn(move || loop {
-            std::thread::sleep(length / RENEWALS_PER_LEASE);
+        let (weak, period) = (Arc::downgrade(&leases), length / RENEWALS_PER_LEASE);
+        let mut pause = period;
+        let renewer = std::thread::Builder::new().name("leases".into()).spawn(move || loop {
+            std::thread::park_timeout(pause);
             let Some(leases) = weak.upgrade() else { return };
-            leases.record(leases.renew().err());
+            let failure = leases.renew().err();
+            pause = if failure.is_some() { period.min(RETRY) } else { period };
+            leases.record(failure);
         })?;
+        pool.wake_on_failure(renewer.thread());
         Ok(leases)
     }
 

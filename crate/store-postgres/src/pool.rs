@@ -2,7 +2,8 @@
 
 use std::cell::RefCell;
 use std::future::Future;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
+use std::thread::Thread;
 use std::time::Duration;
 
 use deadpool::managed::{self, Metrics, Object, PoolError, RecycleError, RecycleResult};
@@ -38,6 +39,7 @@ fn block_on<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
 struct Manager {
     hosts: Arc<Hosts>,
     slots: Vec<Arc<Semaphore>>,
+    watcher: OnceLock<Thread>,
 }
 
 impl managed::Manager for Manager {
@@ -45,7 +47,7 @@ impl managed::Manager for Manager {
     type Error = String;
 
     async fn create(&self) -> std::result::Result<Self::Type, String> {
-        self.hosts.connect(&self.slots).await
+        self.hosts.connect(&self.slots).await.inspect_err(|_| self.watcher.get().into_iter().for_each(Thread::unpark))
     }
 
     async fn recycle(&self, (session, _): &mut Self::Type, _: &Metrics) -> RecycleResult<String> {
@@ -64,9 +66,14 @@ impl std::fmt::Debug for Pool {
 
 impl Pool {
     pub fn new(hosts: &Arc<Hosts>, size: usize) -> Result<Self> {
-        let manager = Manager { hosts: Arc::clone(hosts), slots: hosts.slots(size) };
+        let manager = Manager { hosts: Arc::clone(hosts), slots: hosts.slots(size), watcher: OnceLock::new() };
         let pool = managed::Pool::builder(manager).max_size(size).build();
         pool.map(Self).map_err(|error| Error::Unavailable(error.to_string()))
+    }
+
+    /// Unparks `thread` whenever a connection cannot be made. Only the first call counts.
+    pub fn wake_on_failure(&self, thread: &Thread) {
+        self.0.manager().watcher.get_or_init(|| thread.clone());
     }
 
     async fn take(&self) -> Result<Object<Manager>> {

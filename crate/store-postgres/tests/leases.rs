@@ -25,6 +25,7 @@ fn a_store_has_one_writer() {
     a_process_does_not_wait_for_its_own_lost_lease(&server);
     a_database_that_lost_commits_ends_the_lease(&server);
     the_size_follows_the_commits(&server);
+    an_outage_and_its_end_are_known_before_the_next_renewal_is_due(&server);
 }
 
 fn a_replaced_owner_can_neither_write_nor_read(server: &Server) {
@@ -125,4 +126,12 @@ fn the_size_follows_the_commits(server: &Server) {
     assert_eq!(engine.stored_bytes().unwrap(), 4 + 74);
     engine.commit(&put(2, "longer")).unwrap();
     assert_eq!(engine.stored_bytes().unwrap(), 6 + 74);
+}
+
+fn an_outage_and_its_end_are_known_before_the_next_renewal_is_due(server: &Server) {
+    let database = connect(&server.url(), "node");
+    server.stop();
+    until(|| database.names().is_err() && database.failure().is_some());
+    server.resume("-c listen_addresses=");
+    until(|| database.failure().is_none());
 }
