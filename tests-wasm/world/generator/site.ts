@@ -48,6 +48,8 @@ export class Site {
   backup: { folder: Folder; atMs: number };
   /** The operator has stopped the servers. */
   isStopped = false;
+  /** The servers use a provider that lacks a tenant's stream. One without the state would take that for a first start. */
+  isAheadOfCopy = false;
   onProvider: (provider: Provider) => void = () => {};
 
   constructor(

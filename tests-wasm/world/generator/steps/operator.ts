@@ -106,7 +106,9 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
       const { site, model } = stage;
       const [old, { url }] = [site.provider.url, site.addProvider()];
       const unborn = Object.values(model.tenants).filter(({ exists }) => !exists);
-      for (const tenant of order === "serversFirst" ? Object.values(model.tenants) : unborn) tenant.node = url;
+      site.isAheadOfCopy = order === "serversFirst";
+      if (site.isAheadOfCopy) site.giveBackState();
+      for (const tenant of site.isAheadOfCopy ? Object.values(model.tenants) : unborn) tenant.node = url;
       await forTenants(stage, "migrate", async ({ admin, options }, tenant) => {
         // A tenant that a server has created meanwhile may be at either provider.
         const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
@@ -119,6 +121,7 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
         const redirect = (): unknown => Object.assign(tenant, { node: url });
         noteCopy(stage, tenant, await admin.migrateStream({ from, to, redirect }));
       });
+      site.isAheadOfCopy = false;
       site.backUp();
     }),
   },

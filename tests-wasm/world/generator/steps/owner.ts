@@ -88,7 +88,7 @@ export const OWNER_STEPS: Record<string, StepKind> = {
   loseState: {
     args: [["server1", "server2"]],
     run({ site }, server) {
-      if (site.isStopped) return false;
+      if (site.isStopped || site.isAheadOfCopy) return false;
       site.restartServer(server, true);
       return Promise.resolve();
     },
