@@ -1,4 +1,5 @@
 /** The wiki's own tarball runs with one command, without a checkout or a registry. */
+import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { mergeTests } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
@@ -11,7 +12,8 @@ const test = mergeTests(withPrograms, withMembers);
 
 test("npx starts the wiki from its tarball, and exports it", async ({ programs, visit }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(300_000);
+  // Packing and unpacking take two minutes of a processor that other tests share.
+  test.setTimeout(600_000);
   const succeed = async (command: string[], env = {}): Promise<string> => {
     const { code, stdout, stderr } = await programs.run(command, env);
     expect(code, stderr).toBe(0);
@@ -26,16 +28,15 @@ test("npx starts the wiki from its tarball, and exports it", async ({ programs, 
 
   const env = { npm_config_cache: join(programs.folder, "cache"), npm_config_offline: "true" };
   const flags = ["--data", "team", "--port", String(await freePort()), "--provider-port", String(await freePort())];
-  // A killed npx would leave its child running, so the test starts the installed program itself.
-  const program = await succeed(["npx", "--yes", "--package", tarball, "-c", "command -v remuda-wiki"], env);
-  expect(await succeed([program, "--help"])).toContain("Usage: remuda-wiki");
+  expect(await succeed(["npx", "--yes", `./${basename(tarball)}`, "--help"], env)).toContain("Usage: remuda-wiki");
+  // Each call of npx unpacks the tarball again, and a killed one leaves its child running. So the test starts the program itself.
+  const installs = join(env.npm_config_cache, "_npx");
+  const program = join(installs, ...readdirSync(installs), "node_modules/.bin/remuda-wiki");
   const server = await programs.start([program, ...flags], /The wiki is at/);
   const ada = await visit(/\S+#invite=\S+/.exec(server.output)?.[0] ?? "");
   await ada.part("my-name").fill("Ada");
   await ada.page.keyboard.press("Enter");
   await ada.addPage("Plans", "From the tarball.");
   await ada.verified();
-  // Each call of npx unpacks the tarball again, which takes up to a minute.
-  const npx = ["npx", "--yes", `./${basename(tarball)}`];
-  expect(await succeed([...npx, ...flags, "--export", "a.zip"], env)).toBe("Saved a.zip. Pages: 1.");
+  expect(await succeed([program, ...flags, "--export", "a.zip"])).toBe("Saved a.zip. Pages: 1.");
 });
