@@ -184,6 +184,7 @@ async function runSteps(
       await abandon(adminError("admin/stream-lost", "it is closed; first try again, which looks for a later stream"));
     const fail = (thrown: unknown): Promise<never> =>
       RemudaError.from(thrown).code === "admin/migration-mismatch" ? abandon(thrown) : Promise.reject(thrown);
+    await configureSuccessor(to, config, (field, value, own = 0) => CAPACITIES.includes(field) && value > own);
     if (isOpen) await deleteBeforeCopy(owner, current);
     const copied = isOpen
       ? await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options).catch(fail)
@@ -193,7 +194,7 @@ async function runSteps(
       return copied.result;
     });
   }
-  await redirect(owner, current, to, { name: options.name.normalize(), config, remove });
+  await redirect(owner, current, to, { name: options.name.normalize(), remove });
   if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
   await names.add(first.chain, (await to.read()).stream, true);
   await announceSuccessor(to.owner);
@@ -204,6 +205,17 @@ async function runSteps(
   }
   await names.finish();
   return { ...result, ...plan, stream: to };
+}
+
+/** Applies the fields that pass `test`. An earlier call may have created the successor before a `configure`. */
+async function configureSuccessor(
+  to: StreamAdmin,
+  config: Record<string, number>,
+  test: (field: string, value: number, own: number | undefined) => boolean,
+): Promise<void> {
+  const { config: own } = await to.state.load();
+  const changes = pick(config, (field, value) => test(field, value, own?.[field]));
+  if (Object.keys(changes).length > 0) await configure(to.owner, changes);
 }
 
 /** Voids the grants of the stream that is copied. Its key is never used again, so it is not rotated. */
@@ -272,12 +284,12 @@ function planFor(draft: StreamState, record: StreamRecord | null, add: string[],
   return { members: users(false), removed: users(true), admitsNew };
 }
 
-/** From here on, every server that shares the state serves the successor. `config` is the one it was created with. */
+/** From here on, every server that shares the state serves the successor. */
 async function redirect(
   source: Owner,
   current: Owner,
   to: StreamAdmin,
-  { name, config, remove }: { name: string; config: Record<string, number>; remove: string[] },
+  { name, remove }: { name: string; remove: string[] },
 ): Promise<void> {
   const decisions = ({ members, deletedLanes, config }: StreamState): string =>
     JSON.stringify([members, deletedLanes, config]);
@@ -288,8 +300,7 @@ async function redirect(
       for (const user of remove) await to.removeMember(user);
       return;
     }
-    const changes = pick(old.config ?? {}, (field, value) => value !== config[field]);
-    if (Object.keys(changes).length > 0) await configure(to.owner, changes);
+    await configureSuccessor(to, old.config ?? {}, (_, value, own) => value !== own);
     await to.state.change((state) => {
       Object.assign(state, { name, declared: old.declared, creations: undefined });
     });

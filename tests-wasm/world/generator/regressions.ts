@@ -285,4 +285,16 @@ export const REGRESSIONS: Regression[] = [
       "restore +2343",
     ],
   },
+  {
+    title: "a recovery that resumes loses a setting that was changed meanwhile",
+    symptom: "owner-calls/setting-ignored:retainedBytesLimit",
+    seed: 6337,
+    setup: "fast",
+    steps: [
+      "edit a1 +4746",
+      "recover acme +1725",
+      "skip retention +966",
+      "configure acme server1 retainedBytesLimit +870",
+    ],
+  },
 ];

@@ -125,6 +125,24 @@ test("a recovery whose successor got a stray record starts again with another", 
   await world.eventually(() => expect(texts).toEqual(["kept"]));
 });
 
+test("a recovery that resumes has the settings that were changed since it created its successor", async (world) => {
+  const team = await startTeam(world, { class: "standard", config: { maxMessageBytes: 1_024 } });
+  const { recoverStream } = team.server.imports.admin;
+  const store = team.owner.state;
+  // This call fails just before it locks the members out.
+  const compareAndSet = (key: string, ...values) =>
+    values.at(-1)?.includes('"migration"') ? Promise.reject(new Error("full")) : store.compareAndSet(key, ...values);
+  await refusal(
+    recoverStream({ ...team.owner, state: { get: store.get.bind(store), compareAndSet }, confirm: () => true }),
+  );
+  await team.admin.configure({ maxMessageBytes: 4_096, retentionMs: Infinity });
+  await put(await team.join("alice"), "x".repeat(2_000));
+
+  const { records, stream } = await recoverStream({ ...team.owner, confirm: () => true });
+  const { maxMessageBytes, retentionMs } = (await stream.read()).stream.config;
+  expect([records, maxMessageBytes, Number(retentionMs)]).toEqual([1, 4_096, Number.MAX_SAFE_INTEGER]);
+});
+
 test("records may expire while a recovery runs, and no finished job runs again", async (world) => {
   const config = { retentionMs: 3_600_000, idempotencyHorizonMs: 3_600_000 };
   const team = await startTeam(world, { class: "standard", config });
