@@ -160,6 +160,8 @@ impl Trail {
     ) -> Option<Vec<u8>> {
         let (mut checkpoint, mut record) = (None, None);
         match (&mut request.source, self.frames.last()?) {
+            // The id is not signed, and the file replaces it.
+            _ if code == "protocol/unknown-subscription" => return None,
             // The anchor is judged by the request's own cursor.
             (_, Frame::Floor(_)) => {}
             (SubscriptionSource::Fast(source), _) => {

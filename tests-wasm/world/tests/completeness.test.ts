@@ -150,6 +150,22 @@ for (const [route, text, code] of [
     expect([kept, found]).toEqual([expect.stringMatching(code), kept]);
   });
 
+test("a page with a false subscription id is refused without evidence, because nobody signs that id", async (world) => {
+  const team = await startTeam(world);
+  const alice = await team.join("alice");
+  for (const text of ["first", "second", "third"]) await put(alice, JSON.stringify(text));
+  const bob = await team.join("bob");
+  const chat = await bob.messages("chat", { from: { last: 1 } });
+  await chat[Symbol.asyncIterator]().next();
+  answer(team, /\/range\b/, async (_, forward) => {
+    const { slots, encode } = open("range", Buffer.from(await (await forward()).arrayBuffer()));
+    for (const { path, value } of slots) if (path === "RecordDelivery.subscription_id") value[0] ^= 1;
+    return new Response(encode(new Uint8Array()));
+  });
+  const { code, evidence } = await chat.loadEarlier(2).catch((error) => error);
+  expect([code, evidence, await bob.evidence()]).toEqual(["protocol/unknown-subscription", undefined, []]);
+});
+
 const CONVICTION = expect.stringMatching(/^evidence\//);
 
 for (const restarts of [0, 1, 2])
