@@ -65,8 +65,7 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<void> {
   const { model } = stage;
   const newcomer = stage.tabs.get(`w ${tenant.name}`);
   const missing = (): Item[] => missingFrom(stage, newcomer, false);
-  const unsent = (): Item[] =>
-    [...missing(), ...model.of(tenant, "job").filter((it) => model.isOwed(it))].filter((it) => !it.durableAtMs);
+  const unsent = (): Item[] => [...missing(), ...jobs()].filter((it) => !it.durableAtMs);
   const isHandled = (): boolean => jobs().length === 0;
   const jobs = (): Item[] =>
     tenant.name === "acme"
