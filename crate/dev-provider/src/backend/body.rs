@@ -86,7 +86,11 @@ fn after_first_frame(body: Body, fault: BodyFault) -> Body {
                 let half = second.slice(..second.len().div_ceil(2));
                 Some((Ok(half), Some((frames, 2))))
             }
-            (BodyFault::Cut, _) => Some((Err(std::io::Error::from(std::io::ErrorKind::ConnectionReset)), None)),
+            (BodyFault::Cut, _) => {
+                // This lets the server flush. A browser silently repeats a request that got no byte of its answer.
+                tokio::task::yield_now().await;
+                Some((Err(std::io::Error::from(std::io::ErrorKind::ConnectionReset)), None))
+            }
             _ => None,
         }
     }))
