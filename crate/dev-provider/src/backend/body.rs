@@ -87,7 +87,7 @@ fn after_first_frame(body: Body, fault: BodyFault) -> Body {
                 Some((Ok(half), Some((frames, 2))))
             }
             (BodyFault::Cut, _) => {
-                // This lets the server flush. A browser silently repeats a request that got no byte of its answer.
+                // This lets the server flush. A browser may silently repeat a request that got no answer at all.
                 tokio::task::yield_now().await;
                 Some((Err(std::io::Error::from(std::io::ErrorKind::ConnectionReset)), None))
             }
