@@ -24,6 +24,7 @@ mod parts;
 mod platform;
 mod playwright;
 mod process;
+mod promise;
 mod samples;
 mod setup;
 mod simulate;

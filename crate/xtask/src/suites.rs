@@ -12,7 +12,7 @@ use crate::setup::{Engine, Setup};
 use crate::step::join;
 use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
-use crate::{check, demo_test, fuzz, native, pack, pages, playwright, process, simulate, vectors};
+use crate::{check, demo_test, fuzz, native, pack, pages, playwright, process, promise, simulate, vectors};
 
 /// Arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -43,6 +43,15 @@ impl Selection {
     /// Whether only the default tier runs. A filter selects from both tiers.
     pub fn is_default_tier(&self) -> bool {
         !self.full && self.filters.is_empty()
+    }
+
+    /// The modules under test. Only `--full` builds those that ship.
+    pub fn modules(&self) -> Modules {
+        if self.full {
+            Modules::Release
+        } else {
+            Modules::Quick
+        }
     }
 
     /// Tells tests in Node.js whether this is `--full`.
@@ -85,10 +94,12 @@ pub enum Suite {
     E2e,
     /// 10,000 simulated schedules. Runs by name or with `--full`.
     Simulate,
+    /// The latest release's own world stories and examples, against today's package. Runs by name or with `--full`.
+    Promise,
 }
 
 impl Suite {
-    const FULL_ONLY: [Self; 4] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate];
+    const FULL_ONLY: [Self; 5] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Promise];
 
     fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
         let filters = &selection.filters;
@@ -128,6 +139,7 @@ impl Suite {
             Self::Browser => playwright::browser(workspace, setup, selection, tally),
             Self::E2e => playwright::e2e(workspace, setup, selection, tally),
             Self::Simulate => simulate::run(workspace, &simulate::Request::default(), tally),
+            Self::Promise => promise::run(workspace, setup, selection, tally),
         }
     }
 
