@@ -1,11 +1,11 @@
 //! The broker: roles, bounds, deadlines and counters; and both machines over its sockets, honest and lying.
 
-use std::net::TcpStream;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::common::{bytes32, fresh_directory, Provider};
+use crate::host::{now_ms, sleep, Connection};
 use clap::ValueEnum;
 use remuda_bps::connection::{Dial, Moment, Transport};
 use remuda_bps::message::{Join, Status};
@@ -187,12 +187,12 @@ impl Site {
         [Transport::Bridge { broker: self.broker }, Transport::Direct]
     }
 
-    fn dial(&self, dial: &Dial) -> WebSocket<TcpStream> {
+    fn dial(&self, dial: &Dial) -> WebSocket<Connection> {
         let path = match dial {
             Dial::Bridge(path) => path,
             Dial::Direct => "/bps/direct",
         };
-        let stream = TcpStream::connect(&self.provider.address).expect("connects");
+        let stream = Connection::connect(&self.provider.address).expect("connects");
         stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a timeout");
         let (socket, _) =
             tungstenite::client(format!("ws://{}{path}", self.provider.address), stream).expect("upgraded");
@@ -201,10 +201,10 @@ impl Site {
 
     /// Waits until the broker has so many streams: the bridge says nothing when it has joined.
     fn await_streams(&self, count: u64) {
-        let started = Instant::now();
+        let started_ms = now_ms();
         while self.provider.json("GET", "/demo/bps", "")["streams"] != count {
-            assert!(started.elapsed() < Duration::from_secs(10), "{count} streams");
-            std::thread::sleep(Duration::from_millis(5));
+            assert!(now_ms() < started_ms + 10_000, "{count} streams");
+            sleep(Duration::from_millis(5));
         }
     }
 }
@@ -259,7 +259,7 @@ fn publish(site: &Site, transport: Transport, next_index: u64, payloads: &[&[u8]
 /// A subscriber over a socket.
 struct Reader {
     machine: Subscriber,
-    socket: Option<WebSocket<TcpStream>>,
+    socket: Option<WebSocket<Connection>>,
     told: Vec<SubscriberOutput>,
 }
 

@@ -1,8 +1,9 @@
 //! What happens on the chain and between the parts, at run time.
 
 use crate::common::keys::{batch, key_session, requests};
-use crate::common::standard::{answered, append, append_request, now_ms, Replayed};
+use crate::common::standard::{answered, append, append_request, Replayed};
 use crate::common::{error_code, fresh_directory, holder, Provider, Session, Socket};
+use crate::host::now_ms;
 use remuda_wire::chain::StreamStatus;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::preimage::{keccak256, key_batch_genesis};

@@ -4,7 +4,7 @@
 use crate::common::group::{ack, config, create, full_session, nack, Followed};
 use crate::common::keys::{batch, requests};
 use crate::common::standard::{answered, append, append_request, replay_request, standard_id};
-use crate::common::{error_code, exchange, fresh_directory, holder, sign, Directory, Provider, Session};
+use crate::common::{error_code, exchange, fresh_directory, holder, sign, Directory, Pending, Provider, Session};
 use remuda_broker::refusal::Code;
 use remuda_wire::frame::ClientMessage;
 use remuda_wire::group::GroupMode;
@@ -293,11 +293,10 @@ const CASES: &[Case] = &[
         let credit = Credit { subscription_id: lane, records: 1, bytes: 100 };
         let poll = RequestBody::Credit(CreditRequest { stream_id, credit });
         let (held, second) = (session.prepare(2, poll.clone()), session.prepare(3, poll));
-        let address = ground.fast.address.clone();
-        let holding = std::thread::spawn(move || exchange(&address, ClientMessage::Request(held)));
+        let holding = Pending::frame(&ground.fast.address, ClientMessage::Request(held));
         let second = exchange(&ground.fast.address, ClientMessage::Request(second));
         // Whichever came first is held for two seconds, and the other refused meanwhile.
-        let answers = [second, holding.join().expect("an answer")];
+        let answers = [second, holding.frames()];
         let refused = answers.iter().find_map(|frames| match &frames[..] {
             [remuda_wire::frame::ServerMessage::Error(error)] => Some(error.code),
             _ => None,

@@ -1,6 +1,7 @@
 //! An honest provider verifies, in every mode, across restarts, under every credit.
 
 use crate::common::{batches, fresh_directory, records, Event, Provider, Session, Socket, Subscriber};
+use crate::host::now_ms;
 use remuda_verify::fast::{FastState, Verification};
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::frame::ServerMessage;
@@ -85,9 +86,9 @@ fn an_idle_poll_ends_with_its_credit() {
     let provider = Provider::start(&fresh_directory("idle"), &["--poll-ms", "200"]);
     let scope = provider.stream().scope(2);
     let mut subscriber = subscribe(Session::open(&provider, 1), Verification::ScopedProofs(scope));
-    let began = std::time::Instant::now();
+    let began_ms = now_ms();
     assert!(subscriber.poll(10, 100).expect("honest").is_empty());
-    assert!(began.elapsed().as_millis() >= 200);
+    assert!(now_ms() >= began_ms + 200);
 }
 
 #[test]

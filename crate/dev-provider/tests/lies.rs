@@ -4,6 +4,7 @@ use crate::common::group::{config, create, full_session, Followed};
 use crate::common::keys::{batch, key_session, requests};
 use crate::common::standard::{answered, append, append_request, judged, replay_request, Replayed};
 use crate::common::{batches, fresh_directory, Provider, Session, Stream, Subscriber};
+use crate::host::sleep;
 use clap::ValueEnum;
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_verify::authentic::Authority;
@@ -152,7 +153,7 @@ fn lies_about_floors_are_caught() {
         let authority = Authority { context: &context, stream_id: &stream_id, keys: &keys };
         let judge = |session: &mut Session| {
             let refused = (0..200).find_map(|_| {
-                std::thread::sleep(std::time::Duration::from_millis(20));
+                sleep(std::time::Duration::from_millis(20));
                 ask(session)
             });
             judge_cursor_too_old(&request, &refused.expect("refused").details, &authority)

@@ -1,8 +1,11 @@
 //! What is refused, and with which code of §17.
 
+use std::time::Duration;
+
 use std::sync::Arc;
 
-use crate::common::{error_code, exchange, fresh_directory, holder, http, sign, Provider, Session};
+use crate::common::{error_code, exchange, fresh_directory, holder, http, sign, Pending, Provider, Session};
+use crate::host::sleep;
 use remuda_broker::clock::Clock;
 use remuda_broker::grant::admit;
 use remuda_dev_provider::settings::Settings;
@@ -240,25 +243,25 @@ fn one_request_in_flight() {
         })
     };
     let poll = ClientMessage::Request(session.prepare(10, credit(1)));
-    let address = session.address.clone();
-    // A probe can be in flight when the poll arrives.
-    let polling = std::thread::spawn(move || {
-        std::iter::repeat_with(|| exchange(&address, poll.clone())).find(|frames| !is_busy(frames)).expect("an answer")
-    });
-    while !has_request_in_flight(&session) {
-        assert!(!polling.is_finished(), "the poll is held");
-    }
+    let polling = loop {
+        let polling = Pending::frame(&session.address, poll.clone());
+        let mut pauses = (0..100).map(|_| sleep(Duration::from_millis(20)));
+        if pauses.any(|()| has_request_in_flight(&session)) {
+            break polling;
+        }
+        // A probe can be in flight when the poll arrives.
+        assert!(is_busy(&polling.frames()), "the poll is held");
+    };
     let second = session.prepare(11, RequestBody::Append(session.append_body(lane, "text")));
     assert_eq!(error_code(&exchange(&session.address, ClientMessage::Request(second.clone()))), 3946);
     Session::open(&provider, 2).append(lane, "ends the poll");
-    assert!(matches!(&polling.join().expect("polled")[..], [ServerMessage::Response(_), ..]));
+    assert!(matches!(&polling.frames()[..], [ServerMessage::Response(_), ..]));
     // The refused request spent no counter: the very same bytes are good now.
     assert!(matches!(exchange(&session.address, ClientMessage::Request(second))[0], ServerMessage::Response(_)));
 }
 
 #[test]
 fn a_poll_that_is_given_up_grants_nothing() {
-    use std::io::Write;
     let provider = Provider::start(&fresh_directory("given-up"), &["--poll-ms", "3000", "--batch-ms", "300"]);
     let mut session = Session::open(&provider, 1);
     let (stream_id, lane) = (session.stream.stream_id, session.stream.lanes[0]);
@@ -269,13 +272,10 @@ fn a_poll_that_is_given_up_grants_nothing() {
             credit: Credit { subscription_id: lane, records, bytes: 1_000 },
         })
     };
-    let frame = remuda_wire::frame::ClientFrame(ClientMessage::Request(session.prepare(10, credit(5)))).to_bytes();
-    let mut socket = std::net::TcpStream::connect(&session.address).expect("connects");
-    let head = format!("POST /cbqs HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n", frame.len());
-    socket.write_all(&[head.as_bytes(), &frame].concat()).expect("sent");
-    std::thread::sleep(std::time::Duration::from_millis(200));
+    let socket = Pending::frame(&session.address, ClientMessage::Request(session.prepare(10, credit(5))));
+    sleep(Duration::from_millis(200));
     drop(socket);
-    std::thread::sleep(std::time::Duration::from_millis(200));
+    sleep(Duration::from_millis(200));
     while has_request_in_flight(&session) {}
     session.counter = 10;
     session.append(lane, "first");

@@ -3,6 +3,7 @@
 use crate::common::group::{config, create, full_session, Followed};
 use crate::common::standard::{answered, append, replay_request, Replayed};
 use crate::common::{batches, fresh_directory, records, Provider, Session, Subscriber};
+use crate::host::sleep;
 use remuda_verify::authentic::{Authority, OneKey};
 use remuda_verify::evidence::AuthenticatedObject;
 use remuda_verify::fast::{FastState, Verification};
@@ -28,7 +29,7 @@ fn refused(session: &mut Session, request: &OpenSubscriptionRequest) -> CbqsErro
     for _ in 0..200 {
         match session.request(RequestBody::OpenSubscription(request.clone())).remove(0) {
             ServerMessage::Error(error) => return error,
-            ServerMessage::Response(_) => std::thread::sleep(std::time::Duration::from_millis(50)),
+            ServerMessage::Response(_) => sleep(std::time::Duration::from_millis(50)),
             other => panic!("{other:?}"),
         }
     }

@@ -1,7 +1,5 @@
 //! The snapshot store: who may use it, what it accepts, and what outlives retention.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_watchtower::signing::sha256;
 use remuda_wire::archive::{HistoryPage, SnapshotFile};
@@ -13,6 +11,7 @@ use remuda_wire::{Bytes, Bytes32, Canonical, Signature, Signed, VersionOne};
 use serde_json::{json, Value};
 
 use crate::common::{fresh_directory, holder, sign, Provider, Session};
+use crate::host::{now_ms, sleep};
 
 struct Member<'a> {
     provider: &'a Provider,
@@ -27,8 +26,7 @@ impl<'a> Member<'a> {
     }
 
     fn signed(&self, route: &str, body: &[u8]) -> Vec<u8> {
-        let now_ms = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
-        let facts = [&(now_ms - self.clock_behind_ms).to_be_bytes()[..], &sha256(body).0].concat();
+        let facts = [&(now_ms() - self.clock_behind_ms).to_be_bytes()[..], &sha256(body).0].concat();
         let request = format!("remuda/snapshots/v1\nPOST /snapshots/{}/{route}\n", self.grant.stream_id);
         let signature = self.key.sign(&sha256(&[request.as_bytes(), &facts].concat()).0).to_bytes();
         [&Bytes::<4096>::new(self.grant.to_bytes()).unwrap().to_bytes()[..], &facts, &signature, body].concat()
@@ -87,7 +85,7 @@ impl<'a> Member<'a> {
 }
 
 fn eventually<T>(attempt: impl Fn() -> Option<T>) -> T {
-    let mut paced = (0..3_000).inspect(|_| std::thread::sleep(std::time::Duration::from_millis(10)));
+    let mut paced = (0..3_000).inspect(|_| sleep(std::time::Duration::from_millis(10)));
     paced.find_map(|_| attempt()).expect("within 30 seconds")
 }
 

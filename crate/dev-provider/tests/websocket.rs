@@ -6,6 +6,7 @@ use crate::common::{
     batches, bytes32, error_code, exchange, fresh_directory, holder, records, Event, Provider, Session, Socket,
     Subscriber,
 };
+use crate::host::sleep;
 use remuda_verify::fast::{FastState, Verification};
 use remuda_wire::chain::EndpointTransport;
 use remuda_wire::frame::{ClientMessage, ServerMessage};
@@ -142,7 +143,7 @@ fn a_peer_that_takes_nothing_is_cut_off() {
         session.credit(lane, 1_000, 1 << 30);
         provider.control("write", &format!("{{\"lane\":\"{lane}\",\"text\":\"{text}\",\"times\":{times}}}"));
         // Nobody but the provider sees when it gives up: whoever looks too early takes something again.
-        std::thread::sleep(Duration::from_millis(wait_ms));
+        sleep(Duration::from_millis(wait_ms));
         session.socket.as_mut().expect("a socket").drained() < times
     };
     assert!([600, 3_000, 20_000].into_iter().any(is_cut_off_after));

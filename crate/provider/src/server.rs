@@ -160,7 +160,8 @@ async fn greet(
     .await;
 }
 
-async fn serve_connection(
+/// Serves HTTP/1.1 on one connection. After `stopped` changes, it ends with the open response.
+pub async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: SocketAddr,
     routes: Router,

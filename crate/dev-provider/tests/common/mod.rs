@@ -1,4 +1,4 @@
-//! A real provider process, and a small client that shares no code with the product's own.
+//! A provider, and a small client that shares no code with the product's own.
 #![allow(dead_code)]
 
 pub mod group;
@@ -6,11 +6,9 @@ pub mod keys;
 pub mod socket;
 pub mod standard;
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::io::{Read, Write};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use ed25519_dalek::{Signer, SigningKey};
@@ -35,6 +33,8 @@ use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes, Bytes24, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 pub use socket::Socket;
+
+use crate::host::{Connection, Running};
 
 /// A directory that is removed when dropped.
 pub struct Directory(PathBuf);
@@ -62,36 +62,24 @@ pub fn fresh_directory(name: &str) -> Directory {
 
 /// A running provider; killed when dropped.
 pub struct Provider {
-    child: Child,
+    running: Running,
     pub address: String,
 }
 
 impl Provider {
     pub fn start(data: &Path, arguments: &[&str]) -> Self {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_remuda-dev-provider"))
-            .args(["serve", "--listen", "127.0.0.1:0", "--data"])
-            .arg(data)
-            .args(arguments)
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("the provider starts");
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().expect("stdout")).read_line(&mut line).expect("its first line");
-        let address = line.trim().rsplit_once("http://").expect("an address").1.to_owned();
-        Self { child, address }
+        let (running, address) = Running::start(data, arguments);
+        Self { running, address }
     }
 
     /// `kill -9`.
-    pub fn kill(mut self) {
-        self.child.kill().expect("killed");
-        self.child.wait().expect("reaped");
+    pub fn kill(self) {
+        drop(self.running);
     }
 
     /// SIGTERM, and waits for a clean end.
-    pub fn terminate(mut self) {
-        let status = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status().expect("kill");
-        assert!(status.success());
-        assert!(self.child.wait().expect("reaped").success(), "a clean end");
+    pub fn terminate(self) {
+        self.running.terminate();
     }
 
     pub fn http(&self, method: &str, path: &str, mime: &str, body: &[u8]) -> (u16, String, Vec<u8>) {
@@ -147,36 +135,48 @@ impl Provider {
     }
 }
 
-impl Drop for Provider {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 pub fn exchange(address: &str, message: ClientMessage) -> Vec<ServerMessage> {
-    let body = ClientFrame(message).to_bytes();
-    let (status, _, body) = http(address, "POST", "/cbqs", "application/octet-stream", &body);
-    assert_eq!(status, 200, "{}", String::from_utf8_lossy(&body));
-    let batch = ServerFrameBatch::from_bytes(&body).expect("canonical frames");
-    batch.0.into_iter().map(|frame| frame.0).collect()
+    Pending::frame(address, message).frames()
 }
 
 pub fn http(address: &str, method: &str, path: &str, mime: &str, body: &[u8]) -> (u16, String, Vec<u8>) {
-    let mut stream = TcpStream::connect(address).expect("connects");
-    stream.set_read_timeout(Some(Duration::from_secs(30))).expect("timeout");
-    let length = body.len();
-    let head = format!(
-        "{method} {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-type: {mime}\r\ncontent-length: {length}\r\n\r\n"
-    );
-    stream.write_all(head.as_bytes()).expect("head");
-    stream.write_all(body).expect("body");
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).expect("answer");
-    let end = answer.windows(4).position(|window| window == b"\r\n\r\n").expect("headers");
-    let headers = String::from_utf8(answer[..end].to_vec()).expect("text").to_ascii_lowercase();
-    let status = headers.split(' ').nth(1).expect("status").parse().expect("number");
-    (status, headers, answer[end + 4..].to_vec())
+    Pending::request(address, method, path, mime, body).answer()
+}
+
+/// An HTTP request whose answer has not been read. Dropping it closes its connection.
+pub struct Pending(Connection);
+
+impl Pending {
+    pub fn frame(address: &str, message: ClientMessage) -> Self {
+        Self::request(address, "POST", "/cbqs", "application/octet-stream", &ClientFrame(message).to_bytes())
+    }
+
+    fn request(address: &str, method: &str, path: &str, mime: &str, body: &[u8]) -> Self {
+        let mut stream = Connection::connect(address).expect("connects");
+        stream.set_read_timeout(Some(Duration::from_secs(30))).expect("timeout");
+        let length = body.len();
+        let head = format!(
+            "{method} {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-type: {mime}\r\ncontent-length: {length}\r\n\r\n"
+        );
+        stream.write_all(&[head.as_bytes(), body].concat()).expect("sent");
+        Self(stream)
+    }
+
+    pub fn frames(self) -> Vec<ServerMessage> {
+        let (status, _, body) = self.answer();
+        assert_eq!(status, 200, "{}", String::from_utf8_lossy(&body));
+        let batch = ServerFrameBatch::from_bytes(&body).expect("canonical frames");
+        batch.0.into_iter().map(|frame| frame.0).collect()
+    }
+
+    fn answer(mut self) -> (u16, String, Vec<u8>) {
+        let mut answer = Vec::new();
+        self.0.read_to_end(&mut answer).expect("answer");
+        let end = answer.windows(4).position(|window| window == b"\r\n\r\n").expect("headers");
+        let headers = String::from_utf8(answer[..end].to_vec()).expect("text").to_ascii_lowercase();
+        let status = headers.split(' ').nth(1).expect("status").parse().expect("number");
+        (status, headers, answer[end + 4..].to_vec())
+    }
 }
 
 pub fn bytes32(text: &str) -> Bytes32 {

@@ -1,7 +1,6 @@
 //! A WebSocket of raw frames: one canonical frame in each binary message.
 
 use std::collections::VecDeque;
-use std::net::TcpStream;
 use std::time::Duration;
 
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerMessage};
@@ -10,13 +9,14 @@ use tungstenite::protocol::WebSocket;
 use tungstenite::{Error, Message};
 
 use super::Provider;
+use crate::host::Connection;
 
 /// How long [`Socket::wait`] waits for a frame.
 const WAIT: Duration = Duration::from_millis(500);
 
 /// An open socket, and what came while an answer was awaited.
 pub struct Socket {
-    socket: WebSocket<TcpStream>,
+    socket: WebSocket<Connection>,
     waiting: VecDeque<ServerMessage>,
 }
 
@@ -31,7 +31,7 @@ impl Socket {
         if let Some(origin) = origin {
             request.headers_mut().insert("origin", origin.parse().expect("a header"));
         }
-        let stream = TcpStream::connect(&provider.address).expect("connects");
+        let stream = Connection::connect(&provider.address).expect("connects");
         match tungstenite::client(request, stream) {
             Ok((socket, _)) => Ok(Self { socket, waiting: VecDeque::new() }),
             Err(tungstenite::HandshakeError::Failure(Error::Http(response))) => Err(response.status().as_u16()),

@@ -16,6 +16,7 @@ use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, ProviderEpoch};
 
 use super::Session;
+use crate::host::now_ms;
 
 /// A replay subscription of a session, with its verifier.
 pub struct Replayed {
@@ -121,11 +122,6 @@ pub fn sequence_of(result: &AnsweredResult) -> u64 {
         },
         other => panic!("{other:?}"),
     }
-}
-
-pub fn now_ms() -> u64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("after 1970");
-    u64::try_from(since.as_millis()).expect("this millennium")
 }
 
 pub fn append_request(session: &Session, lane: Bytes32, text: &str) -> AppendRequest {
