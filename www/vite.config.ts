@@ -1,11 +1,14 @@
 import { defineConfig } from "vite";
+import { FIRST_PAGES, LATER_PAGES } from "./scripts/pages.mjs";
+import { PLACEHOLDER, placeholders } from "./scripts/placeholders.ts";
 import { precompress } from "./scripts/precompress.ts";
 import { offline } from "./shared/offline/plugin.ts";
 
-export default defineConfig({
+/** The mode `first-pages` builds what a first `cargo xtask demo` serves while it compiles the rest. */
+export default defineConfig(({ mode }) => ({
   // The pages can be served from any folder.
   base: "./",
-  plugins: [offline(), precompress()],
+  plugins: [offline(), mode === "first-pages" ? placeholders(Object.values(LATER_PAGES)) : precompress()],
   worker: { format: "es" },
   // The package finds its worker and its WebAssembly beside itself.
   optimizeDeps: { exclude: ["remuda"] },
@@ -14,6 +17,6 @@ export default defineConfig({
     // A strict policy allows no data: URLs.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    rollupOptions: { input: { lanes: "index.html", watchtower: "watchtower.html", bps: "bps.html", chat: "chat.html", audit: "audit.html", wiki: "wiki.html" } },
+    rollupOptions: { input: { ...FIRST_PAGES, ...(mode === "first-pages" ? { building: PLACEHOLDER } : LATER_PAGES) } },
   },
-});
+}));

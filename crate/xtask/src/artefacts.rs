@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{bail, ensure, Context, Result};
 
 use crate::glue::{Glue, Host};
 use crate::setup::Setup;
 use crate::stamp::Stamp;
-use crate::step::{timed, wait};
+use crate::step::{join, timed, wait};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
 use crate::{process, stamp};
@@ -18,9 +18,14 @@ use crate::{process, stamp};
 const MODULES: [&str; 10] =
     ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "mls", "simd", "verifier"];
 
+/// Prints the modules that the demo's first pages import.
+const FIRST_MODULES: &str = "www/scripts/first-modules.mjs";
+
 /// How the modules are built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Modules {
+    /// Like `Quick`, but only those that the demo's first pages import.
+    First,
     /// Development builds, unless `pkg/generated` holds release builds of the current sources.
     Quick,
     /// As they ship.
@@ -30,12 +35,18 @@ pub enum Modules {
 /// Brings `pkg/generated` up to date.
 pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
     let released = release_stamp(workspace)?;
-    if modules == Modules::Quick {
+    if modules != Modules::Release {
         if released.is_current() {
             return Ok(());
         }
         released.clear()?;
-        return build_groups(workspace, setup, &[(Build::Dev, &MODULES)]);
+        let build = || {
+            let ([first, later], _) = join(|| dev_groups(workspace, setup), || setup.wasm_toolchain().map(drop))?;
+            let groups = [(Build::Dev, first.as_slice()), (Build::Dev, later.as_slice())];
+            build_groups(workspace, setup, if modules == Modules::First { &groups[..1] } else { &groups })
+        };
+        // The groups are known only after npm has installed its packages. wasm-bindgen compiles meanwhile.
+        return join(build, || setup.bindgen()).map(drop);
     }
     // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
     // openmls enables features of shared crates that would enlarge the other modules.
@@ -46,13 +57,27 @@ pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<(
     released.write()
 }
 
-/// The cargo command of the development builds.
-pub fn dev_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
-    wasm::command(workspace, setup, Build::Dev, &MODULES.map(package), &[])
+/// The modules of the demo's first pages, and the others.
+/// Every development build compiles these same two groups, because another selection would change the features of
+/// their dependencies, and cargo would compile the modules again.
+fn dev_groups(workspace: &Workspace, setup: &Setup) -> Result<[Vec<&'static str>; 2]> {
+    setup.node()?;
+    let printed = process::output(Command::new("node").arg(workspace.root.join(FIRST_MODULES)))?;
+    if let Some(unknown) = printed.lines().find(|name| !MODULES.contains(name)) {
+        bail!("a page imports pkg/generated/{unknown}, but the modules are {}", MODULES.join(", "));
+    }
+    let (first, later) = MODULES.into_iter().partition(|module| printed.lines().any(|name| name == *module));
+    Ok([first, later])
 }
 
-fn package(module: &str) -> String {
-    format!("remuda-wasm-{module}")
+/// The cargo commands of the development builds.
+pub fn dev_commands(workspace: &Workspace, setup: &Setup) -> Result<Vec<Command>> {
+    let command = |modules: &Vec<&str>| wasm::command(workspace, setup, Build::Dev, &packages(modules), &[]);
+    dev_groups(workspace, setup)?.iter().map(command).collect()
+}
+
+fn packages(modules: &[&str]) -> Vec<String> {
+    modules.iter().map(|module| format!("remuda-wasm-{module}")).collect()
 }
 
 /// Names the sources of the release builds in `pkg/generated`.
@@ -68,7 +93,7 @@ fn build_groups(workspace: &Workspace, setup: &Setup, groups: &[(Build, &[&str])
     std::thread::scope(|scope| {
         let mut steps = vec![scope.spawn(|| setup.node().map(drop)), scope.spawn(|| setup.bindgen().map(drop))];
         for &(build, modules) in groups {
-            let packages: Vec<_> = modules.iter().map(|module| package(module)).collect();
+            let packages = packages(modules);
             let compiled = wasm::compile(workspace, setup, build, &packages, &[])?;
             for (module, package) in modules.iter().zip(&packages) {
                 let built = compiled.module(package)?.clone();
@@ -86,12 +111,13 @@ fn finish(workspace: &Workspace, setup: &Setup, build: Build, module: &str, buil
     install(script.parent().context("the glue has no folder")?, &generated(workspace).join(module))
 }
 
-/// Copies the files of a folder.
+/// Copies the files and folders of a folder. Other files in `to` stay.
 pub fn install(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name();
-        install_file(&from.join(&name), &to.join(name))?;
+        let copy = if from.join(&name).is_dir() { install } else { install_file };
+        copy(&from.join(&name), &to.join(name))?;
     }
     Ok(())
 }

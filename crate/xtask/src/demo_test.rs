@@ -1,20 +1,23 @@
-//! The `demo` suite: starts `cargo xtask demo` as a user does, and opens its page in a browser.
+//! The `demo` suite: starts `cargo xtask demo` as a user does, and opens its pages in a browser.
+//! The pages stay open while the demo changes from the WebAssembly provider to the native one.
 
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::net::TcpListener;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use anyhow::{bail, Context, Result};
 
 use crate::setup::Setup;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{playwright, stamp};
+use crate::{demo, playwright, stamp};
 
 /// Holds the data of this demo, apart from that of the developer's own.
 const FOLDER: &str = ".cache/demo-test";
 /// The system assigns none of these ports by itself, and no other test uses them.
 const PORTS: std::ops::Range<u16> = 9_400..9_900;
+/// The browser test prints this line when it has seen the first stage.
+const FIRST_STAGE_SEEN: &str = "The first stage works.";
 
 /// Runs the suite. Nothing is built or installed before the demo has printed its address.
 pub fn run(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Result<()> {
@@ -22,12 +25,27 @@ pub fn run(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Result<()
     let (listen, data) = (format!("127.0.0.1:{}", free_ports()?), format!("{FOLDER}/data"));
     let mut command = Command::new("cargo");
     command.current_dir(&workspace.root).args(["xtask", "demo", "--listen", &listen, "--data", &data]);
-    let mut demo = command.stdout(Stdio::piped()).spawn().context("cannot start `cargo xtask demo`")?;
-    let mut output = BufReader::new(demo.stdout.take().context("the demo has no output")?);
-    let outcome = printed_url(&mut output).and_then(|url| playwright::demo(setup, &url, tally));
+    command.env(demo::HOLD, "1").stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut demo = command.spawn().context("cannot start `cargo xtask demo`")?;
+    let outcome = visit(&mut demo, setup, tally);
     demo.kill()?;
     demo.wait()?;
     outcome
+}
+
+fn visit(demo: &mut Child, setup: &Setup, tally: &mut Tally) -> Result<()> {
+    let mut hold = demo.stdin.take();
+    let mut lines = BufReader::new(demo.stdout.take().context("the demo has no output")?).lines();
+    let opening = line_starting(&mut lines, "Open ")?;
+    let url = opening.split(' ').nth(1).context("the demo printed no address")?;
+    setup.chromium()?;
+    // The browser tests start after the build, so that their time limits do not cover it.
+    line_starting(&mut lines, demo::BUILT)?;
+    playwright::demo(setup, url, tally, |line| {
+        if line.contains(FIRST_STAGE_SEEN) {
+            drop(hold.take());
+        }
+    })
 }
 
 /// The first of three consecutive free ports.
@@ -37,13 +55,14 @@ fn free_ports() -> Result<u16> {
     first.with_context(|| format!("the demo needs three consecutive free ports in {PORTS:?}"))
 }
 
-fn printed_url(output: impl BufRead) -> Result<String> {
-    for line in output.lines() {
+/// Prints the demo's output up to the first line that has this start, and returns that line.
+fn line_starting(lines: impl Iterator<Item = io::Result<String>>, start: &str) -> Result<String> {
+    for line in lines {
         let line = line?;
         println!("{line}");
-        if let Some((url, _)) = line.strip_prefix("Open ").and_then(|rest| rest.split_once(' ')) {
-            return Ok(url.to_owned());
+        if line.starts_with(start) {
+            return Ok(line);
         }
     }
-    bail!("`cargo xtask demo` ended before it printed an address")
+    bail!("`cargo xtask demo` ended before it printed {start:?}")
 }

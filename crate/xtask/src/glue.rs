@@ -1,4 +1,4 @@
-//! From a compiled `.wasm` file to JavaScript: wasm-bindgen, and for what ships wasm-opt.
+//! From a compiled `.wasm` file to JavaScript: wasm-bindgen, patches of its glue, and for what ships wasm-opt.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,6 +32,9 @@ pub enum Host {
     /// A CommonJS module for Node.js.
     Node,
 }
+
+/// The modules whose glue loses [`CLEAN_UP`] and is minified.
+const MINIFIED: [&str; 2] = ["remuda_simd", "remuda_verifier"];
 
 /// The package fetches and compiles by itself, and frees what it made, so what glue has for that is left out.
 const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,FinalizationRegistry:undefined";
@@ -156,8 +159,11 @@ impl Glue<'_> {
             Build::Small => SMALL,
             Build::Dev => &[],
         };
-        let host = self.host.arguments().join(" ").into_bytes();
-        let dropped = if self.build == Build::Small { CLEAN_UP.as_slice() } else { &[] };
+        // The package's glue is patched in development builds too, so that the default tier tests the patches.
+        let is_patched = self.build != Build::Dev || matches!(host, Host::Package);
+        let is_minified = MINIFIED.contains(name);
+        let host = format!("{:?}{is_patched}", host.arguments()).into_bytes();
+        let dropped = if is_minified { CLEAN_UP.as_slice() } else { &[] };
         let minifier = format!("{}{UNUSED:?}{}", include_str!("import_names.rs"), dropped.concat()).into_bytes();
         let shrinker = workspace.root.join(SHRINKER);
         let shrinking = if shrinks { stamp::fingerprint_tree(&shrinker, &[])? } else { String::new() };
@@ -190,7 +196,7 @@ impl Glue<'_> {
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
         }
-        if self.build != Build::Dev {
+        if is_patched {
             let script = staged.join(self.name).with_extension("js");
             let text = String::from_utf8(stamp::read(&script)?)?;
             let text: String =
@@ -198,10 +204,10 @@ impl Glue<'_> {
             stamp::write(&script, &UNUSED.iter().fold(text, |text, (old, new)| text.replace(old, new)))?;
         }
         // The verifier's few imports stay readable, so that a test can show what it needs of its host.
-        if self.build != Build::Dev && *name != "remuda_verifier" {
+        if is_patched && *name != "remuda_verifier" {
             import_names::minify(&wasm, &staged.join(self.name).with_extension("js"))?;
         }
-        if self.build == Build::Small {
+        if is_minified {
             let script = staged.join(self.name).with_extension("js");
             let given = ["--transform.define", MODULES_ALONE, "--minify", "--format", "esm", "--file"];
             process::run(node.program("rolldown").arg(&script).args(given).arg(&script))?;

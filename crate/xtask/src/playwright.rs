@@ -35,18 +35,20 @@ pub fn browser(workspace: &Workspace, setup: &Setup, selection: &Selection, tall
     process::run_watched(&mut command, |line| tally.read(Runner::Playwright, line))
 }
 
-/// Opens the page of a running demo.
-pub fn demo(setup: &Setup, url: &str, tally: &mut Tally) -> Result<()> {
+/// Opens the pages of a running demo. `watch` sees each line that the tests print.
+pub fn demo(setup: &Setup, url: &str, tally: &mut Tally, mut watch: impl FnMut(&str)) -> Result<()> {
     let mut command = setup.node()?.npm();
     command.args(["test", "-w", E2E, "--", "--config=demo.config.ts"]).env("REMUDA_DEMO", url);
     set_chromium(&mut command, setup)?;
-    process::run_watched(&mut command, |line| tally.read(Runner::Playwright, line))
+    process::run_watched(&mut command, |line| {
+        tally.read(Runner::Playwright, line);
+        watch(line);
+    })
 }
 
-/// Drives the pages and the package against the provider. A filtered run may use the development build, unless it is `--full`.
+/// Drives the pages and the package against the provider.
 pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
-    let modules = if selection.filters.is_empty() || selection.full { Modules::Release } else { Modules::Quick };
-    pages::build_pages(workspace, setup, modules)?;
+    pages::build_pages(workspace, setup, selection.modules())?;
     let mut command = script(workspace, setup, selection, "test")?;
     let names_example = selection.filters.iter().any(|filter| filter.contains("example"));
     if selection.full || names_example {

@@ -1,12 +1,12 @@
-//! `cargo xtask test`: runs the suites and closes with their durations and one line of counts.
+//! `cargo xtask test`: runs the suites and closes with their wall and processor times and one line of counts.
 
 use std::process::Command;
-use std::time::Instant;
 
 use anyhow::{ensure, Result};
 use clap::ValueEnum;
 
 use crate::artefacts::Modules;
+use crate::cost::Cost;
 use crate::parts::Part;
 use crate::setup::{Engine, Setup};
 use crate::step::join;
@@ -29,7 +29,7 @@ pub struct Request {
 /// Which tests of a suite run.
 #[derive(clap::Args, Default)]
 pub struct Selection {
-    /// Add real processes, PostgreSQL, installs, long runs, the other browser tests, Firefox and WebKit.
+    /// Add the modules that ship, real processes, PostgreSQL, installs, long runs, the other browser tests, Firefox and WebKit.
     #[arg(long)]
     pub full: bool,
     /// Run the cross-browser tests in this engine only.
@@ -72,7 +72,7 @@ impl Selection {
 /// One test runner's tests. The suites run in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Suite {
-    /// `cargo xtask demo`, and its page in a browser.
+    /// `cargo xtask demo`, and its pages in a browser.
     Demo,
     /// Native Rust tests, including 100 simulated schedules.
     Rust,
@@ -82,7 +82,7 @@ pub enum Suite {
     Fuzz,
     /// Formatting, lints, layers, generated files and types.
     Check,
-    /// Unit tests of the npm package and the pages, size budgets and the API report.
+    /// Unit tests of the npm package and the pages, and the API report. `--full` adds the size budgets.
     Npm,
     /// The package and a provider in one thread, on a virtual clock.
     World,
@@ -128,11 +128,14 @@ impl Suite {
                 // A filter usually matches in only one of the two workspaces.
                 let flags = (!filters.is_empty()).then_some("--passWithNoTests").into_iter();
                 let flags = flags.chain(selection.is_default_tier().then_some("--exclude=**/*.full.test.*"));
-                let mut npm = vitest(workspace, setup, selection, &["pkg", "www"])?;
+                // The size budgets are for the modules that ship.
+                let names_sizes = filters.iter().any(|filter| filter.contains("size"));
+                let modules = if names_sizes { Modules::Release } else { selection.modules() };
+                let mut npm = vitest(workspace, setup, selection, modules, &["pkg", "www"])?;
                 process::run_watched(npm.args(flags), |line| tally.read(Runner::Vitest, line))
             }
             Self::World => {
-                let mut npm = vitest(workspace, setup, selection, &["tests-wasm/world"])?;
+                let mut npm = vitest(workspace, setup, selection, selection.modules(), &["tests-wasm/world"])?;
                 process::run_watched(&mut npm, |line| tally.read(Runner::Vitest, line))
             }
             Self::Pack => pack::run(workspace, setup, selection, tally),
@@ -143,26 +146,33 @@ impl Suite {
         }
     }
 
-    /// Runs the suite and returns its counts and its line of the report. A suite that ran no test has failed.
-    fn report(self, workspace: &Workspace, setup: &Setup, selection: &Selection) -> (Tally, String) {
+    /// Runs the suite. A suite that ran no test has failed.
+    fn report(self, workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Report> {
         let name = format!("{self:?}").to_lowercase();
         println!("\n=== {name}");
-        let started = Instant::now();
         let mut tally = Tally::default();
-        let outcome = self.run(workspace, setup, selection, &mut tally).and_then(|()| {
+        let (outcome, cost) = Cost::of(|| {
+            self.run(workspace, setup, selection, &mut tally)?;
             ensure!(tally.passed > 0, "no test ran");
             Ok(())
-        });
+        })?;
         let mut cause = String::new();
         if let Err(error) = outcome {
             cause = format!("\nerror: {error:#}");
             tally.failed = tally.failed.max(1);
         }
         let verdict = if tally.failed > 0 { "FAILED" } else { "passed" };
-        let line = format!("{verdict}  {name}: {tally} ({} s){cause}", started.elapsed().as_secs());
-        println!("=== {line}");
-        (tally, line)
+        let summary = format!("{verdict}  {name}: {tally}{cause}");
+        println!("=== {summary}");
+        Ok(Report { tally, cost, summary })
     }
+}
+
+/// The outcome of one suite. Its cost includes the builds that it needed.
+struct Report {
+    tally: Tally,
+    cost: Cost,
+    summary: String,
 }
 
 fn rust(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
@@ -182,9 +192,15 @@ fn rust(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut
 }
 
 /// Builds the package, and returns the command that runs the tests of these npm workspaces.
-fn vitest(workspace: &Workspace, setup: &Setup, selection: &Selection, folders: &[&str]) -> Result<Command> {
+fn vitest(
+    workspace: &Workspace,
+    setup: &Setup,
+    selection: &Selection,
+    modules: Modules,
+    folders: &[&str],
+) -> Result<Command> {
     setup.sqlite()?;
-    let mut npm = pages::build_package(workspace, setup, Modules::Release)?.npm();
+    let mut npm = pages::build_package(workspace, setup, modules)?.npm();
     npm.arg("test").args(folders.iter().flat_map(|folder| ["-w", folder])).arg("--").args(&selection.filters);
     selection.export(&mut npm);
     Ok(npm)
@@ -192,39 +208,40 @@ fn vitest(workspace: &Workspace, setup: &Setup, selection: &Selection, folders: 
 
 /// Runs the requested suites. It continues after a failure, so one run shows every failure.
 pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selection }: &Request) -> Result<()> {
-    let reports = match (suite, part) {
-        (Some(suite), _) => vec![suite.report(workspace, setup, selection)],
+    let (reports, whole) = Cost::of(|| match (suite, part) {
+        (Some(suite), _) => Ok(vec![suite.report(workspace, setup, selection)?]),
         (None, Some(part)) => {
             let selection = Selection { full: true, engine: selection.engine, filters: part.filters() };
             part.suites().iter().map(|suite| suite.report(workspace, setup, &selection)).collect()
         }
-        (None, None) => run_all(workspace, setup, selection)?,
-    };
+        (None, None) => run_all(workspace, setup, selection),
+    })?;
     let mut total = Tally::default();
-    println!();
-    for (tally, line) in reports {
-        println!("{line}");
+    println!("\n{}", Cost::HEADING);
+    for Report { tally, cost, summary } in reports? {
+        println!("{cost}  {summary}");
         total.add(tally);
     }
-    println!("\n{total}");
+    println!("{whole}  in total\n\n{total}");
     ensure!(total.failed == 0, "a suite failed");
     Ok(())
 }
 
-fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<(Tally, String)>> {
+fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<Report>> {
     let report = |suites: &[Suite]| {
         let selected = suites.iter().filter(|suite| selection.full || !Suite::FULL_ONLY.contains(suite));
-        selected.map(|suite| suite.report(workspace, setup, selection)).collect::<Vec<_>>()
+        selected.map(|suite| suite.report(workspace, setup, selection)).collect::<Result<Vec<_>>>()
     };
     // The demo runs alone and first, so that no other build can hide a step that it lacks.
     let (demo, suites) = Suite::value_variants().split_at(1);
-    let mut reports = report(demo);
-    // The suites before `check` do not need the package. It builds meanwhile, in the time that they leave unused.
+    let mut reports = report(demo)?;
+    // The suites before `check` need neither SQLite nor the modules that ship, so those build meanwhile.
     let (early, late) = suites.split_at(suites.iter().take_while(|suite| **suite != Suite::Check).count());
     let mut package = Command::new("nice");
     package.arg(std::env::current_exe()?).args(["package", "--build-only"]).current_dir(&workspace.root);
-    let (early, _) = join(|| Ok(report(early)), || join(|| process::run(&mut package), || setup.sqlite()))?;
+    let ship = || if selection.full { process::run(&mut package) } else { Ok(()) };
+    let (early, _) = join(|| report(early), || join(ship, || setup.sqlite()))?;
     reports.extend(early);
-    reports.extend(report(late));
+    reports.extend(report(late)?);
     Ok(reports)
 }

@@ -1,7 +1,7 @@
 /** Writes the service worker of the pages that work offline, the auditor's and the wiki: with the list of the files that it keeps. */
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative, resolve } from "node:path";
 import type { Plugin } from "vite";
 
 const TEMPLATE = new URL("./service-worker.js", import.meta.url);
@@ -23,7 +23,7 @@ export function offline(): Plugin {
     name: "remuda-offline",
     apply: "build",
     configResolved({ root, build }) {
-      out = join(root, build.outDir);
+      out = resolve(root, build.outDir);
     },
     closeBundle() {
       const kept = files(out).filter((file) => !LEFT_OUT.test(file)).sort();

@@ -37,27 +37,27 @@ const FULL_ONLY: [&str; 4] = ["clippy-full", "docs", "features", "purity"];
 
 /// Runs the named checks, or those of the tier. It continues after a failure, so one run shows every failure.
 pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
-    type Check = fn(&Workspace, &Setup) -> Result<()>;
+    type Check<'a> = &'a dyn Fn(&Workspace, &Setup) -> Result<()>;
     let names = &selection.filters;
     let checks: [(&str, Check); 13] = [
-        ("format", |workspace, _| {
+        ("format", &|workspace, _| {
             process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
         }),
-        ("lint", |_, setup| process::run(setup.node()?.npm().args(["run", "lint"]))),
-        ("layers", |workspace, setup| {
+        ("lint", &|_, setup| process::run(setup.node()?.npm().args(["run", "lint"]))),
+        ("layers", &|workspace, setup| {
             layers::run(workspace)?;
             process::run(setup.node()?.npm().args(["run", "layers"]))
         }),
-        ("test-modules", |workspace, _| test_modules::run(workspace)),
-        ("version", |workspace, _| version::check(workspace)),
-        ("codegen", |workspace, _| codegen::run(workspace, true)),
-        ("validation", |workspace, _| validation::run(workspace, true)),
-        ("clippy", clippy),
-        ("clippy-full", clippy_full),
-        ("docs", docs),
-        ("features", features),
-        ("purity", purity::run),
-        ("types", types),
+        ("test-modules", &|workspace, _| test_modules::run(workspace)),
+        ("version", &|workspace, _| version::check(workspace)),
+        ("codegen", &|workspace, _| codegen::run(workspace, true)),
+        ("validation", &|workspace, _| validation::run(workspace, true)),
+        ("clippy", &clippy),
+        ("clippy-full", &clippy_full),
+        ("docs", &docs),
+        ("features", &features),
+        ("purity", &purity::run),
+        ("types", &|workspace, setup| types(workspace, setup, selection.modules())),
     ];
     if let Some(unknown) = names.iter().find(|name| !checks.iter().any(|(known, _)| known == name)) {
         bail!("there is no check {unknown:?}: use {}", checks.map(|(name, _)| name).join(", "));
@@ -88,7 +88,7 @@ pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
 /// Reads the lints of the builds that the demo and the Rust tests use.
 fn clippy(workspace: &Workspace, setup: &Setup) -> Result<()> {
     lints::deny_warnings(native::cargo(workspace, "test").args(["--no-run", native::DEFAULT_TESTS]))?;
-    lints::deny_warnings(&mut artefacts::dev_command(workspace, setup)?)
+    artefacts::dev_commands(workspace, setup)?.iter_mut().try_for_each(lints::deny_warnings)
 }
 
 /// Reads the lints of the builds that only `--full` uses.
@@ -120,8 +120,8 @@ fn features(workspace: &Workspace, setup: &Setup) -> Result<()> {
 }
 
 /// Type-checks the sources against the declarations that wasm-bindgen generated.
-fn types(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let node = pages::build_package(workspace, setup, Modules::Release)?;
+fn types(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<()> {
+    let node = pages::build_package(workspace, setup, modules)?;
     let check = |project: &str| {
         let mut tsc = node.program("tsc");
         tsc.current_dir(&workspace.root).args(["-p", project, "--noEmit", "--incremental", "--tsBuildInfoFile"]);
