@@ -21,6 +21,7 @@ use crate::lane_book::LaneBook;
 use crate::log::{Log, LogOf};
 use crate::opened::Opened;
 use crate::presence::Relay;
+use crate::quota::writers;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Pending, Session, SessionState, Sessions, Transport};
 use crate::signer::random32;
@@ -249,6 +250,7 @@ impl Exchange {
             (chain.view(), (self.env.now_ms(), self.env.clock.steady_ms(), self.options.session_ms));
         let session =
             self.sessions.complete(&complete.proof, pending, chain.context(), transport, times, self.validity())?;
+        self.note_writer(&session.admitted);
         let stream_id = session.admitted.grant.stream_id;
         let opened = SessionOpened {
             request_id: complete.request_id,
@@ -261,6 +263,16 @@ impl Exchange {
             expires_at_ms: session.expires_at_ms,
         };
         Ok((opened, session))
+    }
+
+    /// Makes the other members leave room for this one. A stream that cannot be written still opens the session.
+    fn note_writer(&self, admitted: &AdmittedGrant) {
+        if admitted.is_of_server() || self.stopped_at.is_some() || self.env.store.failure().is_some() {
+            return;
+        }
+        if let Err(error) = writers::note(&self.env.store, admitted.member(), admitted.grant.verbs) {
+            tracing::warn!("a member could not be stored as a writer: {error:#}");
+        }
     }
 
     /// Whether a grant that was admitted is still valid now.

@@ -33,6 +33,7 @@ pub struct AdmittedGrant {
 const CAVEATS: &[u8; 7] = b"remuda\x01";
 const NO_CLOSING: u8 = 1;
 const OWNER: u8 = 2;
+const SERVER: u8 = 4;
 
 impl AdmittedGrant {
     fn has_caveats(&self) -> bool {
@@ -47,6 +48,11 @@ impl AdmittedGrant {
     /// Whether the owner issued the grant to itself. It then has no member's share, and may move groups.
     pub fn is_owner(&self) -> bool {
         self.has_caveats() && self.grant.grant_nonce.0[CAVEATS.len()] & OWNER != 0
+    }
+
+    /// Whether a client on the owner's server holds the grant. Members leave no room for it.
+    pub(crate) fn is_of_server(&self) -> bool {
+        self.has_caveats() && self.grant.grant_nonce.0[CAVEATS.len()] & (OWNER | SERVER) != 0
     }
 
     /// The member that the issuer named, or else the holder key.

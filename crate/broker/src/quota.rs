@@ -9,13 +9,15 @@ use remuda_wire::{Bytes32, Canonical};
 use crate::refusal::{Code, Refusal};
 use crate::table::{fixed_keys, Key, Table, Value};
 
+pub(crate) mod writers;
+
 /// (quota, member) -> amount. The row of [`Member::NOBODY`] has the total.
 const USAGE: Table<(u8, Member), u64> = Table::new("usage");
 /// The removed members who still hold something.
 const REMOVED: Table<Member, bool> = Table::new("removed-members");
 /// quota -> what those members held at the last [`count_released`].
 const RELEASED: Table<u8, u64> = Table::new("released-usage");
-/// A member may hold this many times what stays free. One member alone therefore leaves a fifth to the others.
+/// A member may hold this many times what stays free. One member therefore leaves a fifth to the others.
 const SHARE: u64 = 4;
 /// A small limit must still leave room for a few groups and a day of retry entries.
 const BOOKKEEPING_SLACK: u64 = 4 << 20;
@@ -136,7 +138,11 @@ impl Quota {
             return Ok(None);
         }
         let held = self.held(source, member)?.saturating_add(pending);
-        let without = |uncounted: u64| exceeded(limit, used.saturating_sub(uncounted), member, held, amount);
+        let has_share = writers::has_other(source, self, member)?;
+        let without = |uncounted: u64| {
+            let outcome = exceeded(limit, used.saturating_sub(uncounted), member, held, amount);
+            outcome.filter(|it| has_share || *it == Exceeded::Limit)
+        };
         // The data of removed members stays, so at most one more limit of it goes uncounted.
         let mut released = RELEASED.get(source, self.0)?.unwrap_or(0);
         if self == Self::LANES && limit == MOST_LANES {
@@ -169,7 +175,10 @@ pub(crate) fn set_removed(transaction: &Transaction<'_>, members: impl Iterator<
     for row in REMOVED.all(transaction) {
         REMOVED.delete(transaction, row?.0);
     }
-    members.for_each(|member| REMOVED.put(transaction, member, &true));
+    for member in members {
+        REMOVED.put(transaction, member, &true);
+        writers::forget(transaction, member);
+    }
     count_released(transaction)
 }
 
@@ -216,7 +225,7 @@ pub enum Budget {
 }
 
 impl Budget {
-    const fn quota(self) -> Quota {
+    pub(crate) const fn quota(self) -> Quota {
         Quota(match self {
             Self::Records => 0,
             Self::Snapshots => 1,
@@ -291,6 +300,7 @@ impl Budget {
 #[cfg(test)]
 mod tests {
     use remuda_store::Store;
+    use remuda_wire::grant::{Verb, Verbs};
 
     use super::*;
 
@@ -298,6 +308,17 @@ mod tests {
     const ALICE: Member = Member { high: 1, low: 0 };
     const MALLORY: Member = Member { high: 2, low: 0 };
     const TRUDY: Member = Member { high: 3, low: 0 };
+
+    fn join(store: &Store, member: Member, verbs: &[Verb]) {
+        writers::note(store, member, Verbs::of(verbs)).unwrap();
+    }
+
+    /// A stream in which one more member can use every quota.
+    fn shared_store() -> Store {
+        let store = Store::in_memory();
+        join(&store, Member::FIRST, &[Verb::Append, Verb::LaneAdmin, Verb::GroupAdmin]);
+        store
+    }
 
     /// Adds one at a time until the member is refused, and returns how many it added.
     fn fill(store: &Store, quota: Quota, member: Member) -> u64 {
@@ -319,7 +340,7 @@ mod tests {
     #[test]
     fn every_quota_has_a_share_that_a_removal_frees() {
         for quota in Quota::all() {
-            let store = Store::in_memory();
+            let store = shared_store();
             assert_eq!([fill(&store, quota, MALLORY), fill(&store, quota, TRUDY)], [800, 160]);
             remove(&store, &[MALLORY, TRUDY]);
             assert_eq!(fill(&store, quota, ALICE), 800);
@@ -330,8 +351,22 @@ mod tests {
     }
 
     #[test]
+    fn a_share_applies_only_while_another_member_can_use_that_quota() {
+        for quota in Quota::all() {
+            let store = Store::in_memory();
+            join(&store, ALICE, &[Verb::Append, Verb::LaneAdmin, Verb::GroupAdmin]);
+            join(&store, TRUDY, &[Verb::Consume, Verb::Replay]);
+            join(&store, MALLORY, &[Verb::Append, Verb::LaneAdmin]);
+            assert_eq!(fill(&store, quota, ALICE), if quota == Quota::GROUPS { LIMIT } else { 800 });
+            remove(&store, &[MALLORY]);
+            fill(&store, quota, ALICE);
+            assert_eq!(quota.held(&store, ALICE).unwrap(), LIMIT);
+        }
+    }
+
+    #[test]
     fn a_readmitted_member_counts_again_and_one_without_data_is_forgotten() {
-        let (store, quota) = (Store::in_memory(), Budget::Files.quota());
+        let (store, quota) = (shared_store(), Budget::Files.quota());
         fill(&store, quota, MALLORY);
         remove(&store, &[MALLORY]);
         remove(&store, &[]);
@@ -347,7 +382,7 @@ mod tests {
     #[test]
     fn growth_after_admission_delays_only_its_member() {
         for budget in [Budget::Archive, Budget::Bookkeeping] {
-            let store = Store::in_memory();
+            let store = shared_store();
             store.write(|transaction| budget.charge(transaction, MALLORY, 3 * LIMIT)).unwrap();
             assert_eq!([fill(&store, budget.quota(), MALLORY), fill(&store, budget.quota(), ALICE)], [0, 160]);
         }
@@ -355,7 +390,7 @@ mod tests {
 
     #[test]
     fn a_copy_of_more_lanes_than_the_highest_limit_takes_new_ones() {
-        let (store, lanes) = (Store::in_memory(), Quota::LANES);
+        let (store, lanes) = (shared_store(), Quota::LANES);
         let add = |member, amount| {
             let work = |transaction: &Transaction<'_>| {
                 let used = lanes.held(transaction, Member::NOBODY)? + 1;

@@ -156,7 +156,9 @@ impl Tables {
         self.open.retain(|_, session| is_valid(&session.admitted));
         let members = || self.open.values().map(|session| session.admitted.member());
         let held = members().filter(|other| *other == member).count();
-        if exceeded(MAX_SESSIONS, size(self.open.len()), member, size(held), 1).is_none() {
+        // A member alone may take every session, because a second member displaces one.
+        let is_alone = held == self.open.len() && size(held) < MAX_SESSIONS;
+        if is_alone || exceeded(MAX_SESSIONS, size(self.open.len()), member, size(held), 1).is_none() {
             return Ok(());
         }
         let Some((largest, _)) = most_frequent(members()).filter(|(_, count)| *count > held + 1) else {

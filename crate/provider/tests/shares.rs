@@ -79,10 +79,10 @@ async fn flooding_members_lose_sessions_to_the_others_and_a_revocation_frees_all
     let (exchange, grant) = (world.exchange(stream_id), |seed| world.admit(stream_id, seed, &[Verb::Consume]).grant);
     let mut oldest = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
     tokio::time::sleep(Duration::from_millis(1)).await;
-    assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, usize::MAX).await, SHARE - 1);
-    // Beyond 656 sessions, the second member takes the first one's.
+    assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, usize::MAX).await, 4_096 - 1);
+    // A member alone has every session, so the second member takes the first one's.
     assert_eq!(open_sessions(&exchange, &grant(4), 4, 660).await, 660);
-    assert_eq!(exchange.usage().unwrap().sessions, SHARE + 656);
+    assert_eq!(exchange.usage().unwrap().sessions, 4_096);
     assert!(oldest.has_ended());
     assert_eq!(open_sessions(&exchange, &grant(MALLORY), MALLORY, 1).await, 0);
     assert_eq!(open_sessions(&exchange, &grant(ALICE), ALICE, 3).await, 3);
@@ -199,6 +199,7 @@ async fn a_member_has_a_share_of_the_groups_and_a_deletion_returns_one() {
     let stream_id = world.create(1, Standard).await;
     let exchange = world.exchange(stream_id);
     let mut mallory = Peer::connect_as(&world, &exchange, LaneScope::Any, MALLORY).await;
+    let mut alice = Peer::connect(&world, &exchange, LaneScope::Any).await;
     let (first, groups) = (create_group(&mut mallory).await, &exchange.groups);
     let (config, member) = (groups.row(&first).unwrap().unwrap().config, world.admit(stream_id, MALLORY, &[]).member());
     let another = || GroupConfig { group_id: random32().unwrap(), ..config.clone() };
@@ -210,7 +211,7 @@ async fn a_member_has_a_share_of_the_groups_and_a_deletion_returns_one() {
     assert!(refusal(mallory.try_ask(creation()).await).contains("share of the stream's groups"));
     exchange.env.write(|transaction| groups.delete(transaction, &first, member)).unwrap().unwrap();
     mallory.ask(creation()).await;
-    Peer::connect(&world, &exchange, LaneScope::Any).await.ask(creation()).await;
+    alice.ask(creation()).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,7 +15,7 @@ use super::{Exchange, Staged};
 use crate::lane_book;
 use crate::lane_index::LaneState;
 use crate::log::check_generation;
-use crate::quota::{exceeded, Budget, Exceeded, Member};
+use crate::quota::{exceeded, writers, Budget, Exceeded, Member};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::retries;
@@ -50,8 +50,10 @@ impl Exchange {
 
     pub(super) async fn append(&self, body: AppendRequest, session: &Session) -> anyhow::Result<Staged> {
         let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
-        let admitted =
-            self.check_append(&body, session).and_then(|class| self.spend_rate(session, bytes).map(|()| class));
+        let admitted = match self.check_append(&body, session) {
+            Ok(class) => self.spend_rate(session, bytes)?.map(|()| class),
+            refused => refused,
+        };
         match admitted {
             Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
             Ok(DeliveryClass::Standard) => {
@@ -143,7 +145,7 @@ impl Exchange {
     }
 
     /// The stream's bytes per second and the grant's, by whole seconds. All sessions of a member count together.
-    fn spend_rate(&self, session: &Session, bytes: u64) -> Result<(), Refusal> {
+    fn spend_rate(&self, session: &Session, bytes: u64) -> anyhow::Result<Result<(), Refusal>> {
         let (second, member) = (self.env.now_ms() / 1_000, session.admitted.member());
         let limit = self.env.chain.records().stream.config.max_append_bytes_per_sec;
         let mut window = self.append_window.lock().unwrap_or_else(PoisonError::into_inner);
@@ -156,13 +158,15 @@ impl Exchange {
             _ if spent.saturating_add(bytes) > session.admitted.grant.max_append_bytes_per_sec => {
                 "the grant's append rate"
             }
-            Some(Exceeded::Share) => "this member's share of the stream's append rate",
-            None => {
+            Some(Exceeded::Share) if writers::has_other(&*self.env.store, Budget::Records.quota(), member)? => {
+                "this member's share of the stream's append rate"
+            }
+            _ => {
                 window.total += bytes;
                 window.by_member.insert(member, spent + bytes);
-                return Ok(());
+                return Ok(Ok(()));
             }
         };
-        Err(Refusal::new(Code::RateLimited, format!("{rate} is used up for this second")))
+        Ok(Err(Refusal::new(Code::RateLimited, format!("{rate} is used up for this second"))))
     }
 }
