@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use remuda_broker::table::{Raw, Table};
 use remuda_store::Store;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 const CERTIFICATES: Table<String, Raw> = Table::new("certificates");
 const ID_DIGITS: usize = 32;
+/// A copy lists every lane that its device could ever write, in 134 digits each.
+pub(super) const MAX_BODY_BYTES: usize = 7 << 20;
 
 /// The copies to store and to read, by id.
 #[derive(Default, Deserialize)]
@@ -16,6 +18,16 @@ const ID_DIGITS: usize = 32;
 pub(super) struct Request {
     put: BTreeMap<String, String>,
     get: Vec<String>,
+}
+
+/// The requested copies that exist, by id.
+#[derive(Default, Serialize)]
+pub(super) struct Answer {
+    #[serde(flatten)]
+    copies: BTreeMap<String, String>,
+    /// The ids that were not read, because the answer had reached [`MAX_BODY_BYTES`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unread: Vec<String>,
 }
 
 impl Request {
@@ -28,8 +40,7 @@ impl Request {
         Ok(request)
     }
 
-    /// Returns the requested copies that exist.
-    pub fn apply(self, store: &Store) -> Result<BTreeMap<String, String>> {
+    pub fn apply(self, store: &Store) -> Result<Answer> {
         if !self.put.is_empty() {
             store.write(|transaction| {
                 for (id, copy) in &self.put {
@@ -38,12 +49,28 @@ impl Request {
                 anyhow::Ok(())
             })?;
         }
-        let mut found = BTreeMap::new();
+        let (mut answer, mut bytes) = (Answer::default(), 0);
         for id in self.get {
-            if let Some(Raw(copy)) = CERTIFICATES.get(store, id.clone())? {
-                found.insert(id, String::from_utf8(copy)?);
+            if bytes >= MAX_BODY_BYTES {
+                answer.unread.push(id);
+            } else if let Some(Raw(copy)) = CERTIFICATES.get(store, id.clone())? {
+                bytes += copy.len();
+                answer.copies.insert(id, String::from_utf8(copy)?);
             }
         }
-        Ok(found)
+        Ok(answer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_answer_names_the_copies_that_it_lacks() {
+        let (store, ids) = (Store::in_memory(), ["a", "b", "c"].map(|digit| digit.repeat(ID_DIGITS)));
+        let put = ids.iter().map(|id| (id.clone(), "0".repeat(MAX_BODY_BYTES / 2))).collect();
+        let answer = Request { put, get: ids.to_vec() }.apply(&store).unwrap();
+        assert_eq!((answer.copies.len(), answer.unread), (2, vec![ids[2].clone()]));
     }
 }

@@ -119,11 +119,14 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         .route("/admin/streams/{id}", get(report).delete(delete))
         .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
-        .route("/admin/streams/{id}/certificates", post(exchange_certificates))
         .route("/admin/streams/{id}/compact", post(compact))
         .route("/admin/backups", post(back_up))
         .layer(DefaultBodyLimit::max(32 << 10))
         .route("/admin/streams/{id}/removed-members", post(set_removed).layer(DefaultBodyLimit::max(1 << 20)))
+        .route(
+            "/admin/streams/{id}/certificates",
+            post(exchange_certificates).layer(DefaultBodyLimit::max(certificates::MAX_BODY_BYTES)),
+        )
 }
 
 fn bad_request(message: impl Into<String>) -> Problem {
