@@ -237,6 +237,8 @@ pub struct Engine {
     last_failure: Option<Failure>,
     /// The nonces of the lanes that are created on first use, by lane id.
     lane_nonces: BTreeMap<Bytes32, Bytes32>,
+    /// The last refusal to create such a lane, if a rate limit was its cause.
+    lane_rate_refusal: Option<remuda_session::ProviderError>,
     /// The only provider key that chain reads may name.
     pinned_key: Option<Bytes32>,
     /// The last version byte other than 1 that a peer sent.
@@ -293,6 +295,7 @@ impl Engine {
             fenced: false,
             last_failure: None,
             lane_nonces: BTreeMap::new(),
+            lane_rate_refusal: None,
             pinned_key: None,
             peer_version: None,
             ranges: RangeSupport::default(),

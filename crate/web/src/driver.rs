@@ -54,6 +54,7 @@ pub struct Addresses {
     plain: PlainLoopback,
     provider_key: Option<Bytes32>,
     owner_facts: Option<OwnerFacts>,
+    device_ahead_ms: u64,
     reads_early: bool,
 }
 
@@ -71,7 +72,15 @@ impl Addresses {
                 long_poll => long_poll,
             }?;
         }
-        Ok(Self { nodes, endpoints, plain, provider_key: None, owner_facts: None, reads_early: false })
+        Ok(Self {
+            nodes,
+            endpoints,
+            plain,
+            provider_key: None,
+            owner_facts: None,
+            device_ahead_ms: 0,
+            reads_early: false,
+        })
     }
 
     /// Accepts only a stream whose record names this provider key.
@@ -84,6 +93,12 @@ impl Addresses {
     #[must_use]
     pub fn trusting(self, owner_facts: Option<OwnerFacts>) -> Self {
         Self { owner_facts, ..self }
+    }
+
+    /// Says how far this device's clock is ahead of the owner's, which dates the grants.
+    #[must_use]
+    pub fn with_device_ahead(self, device_ahead_ms: u64) -> Self {
+        Self { device_ahead_ms, ..self }
     }
 
     /// Whether the owner is the trust root.
@@ -327,6 +342,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         let mut engine = Engine::new(config).map_err(StartError::Misuse)?;
         engine.pin_provider_key(self.addresses.provider_key);
         engine.trust_owner(self.addresses.owner_facts.clone());
+        engine.set_device_ahead(self.addresses.device_ahead_ms);
         if self.is_catalogued {
             engine.enable_range_reads();
         }

@@ -52,6 +52,8 @@ pub(super) struct GrantRenewal {
     runs_out_at_ms: Option<u64>,
     /// That time has come, so nothing is written or read.
     pub(super) has_run_out: bool,
+    /// How far the device's clock is ahead of the dates in the owner's grants.
+    device_ahead_ms: u64,
 }
 
 impl GrantRenewal {
@@ -83,15 +85,22 @@ impl Engine {
         self.config.grant.expires_at_ms.saturating_sub(self.config.grant.not_before_ms)
     }
 
+    /// A stored grant ends at its date. A device whose clock is fast would take every such grant for expired,
+    /// so the application passes the difference that it has measured against the owner's clock.
+    pub const fn set_device_ahead(&mut self, ahead_ms: u64) {
+        self.renewal.device_ahead_ms = ahead_ms;
+    }
+
     /// False once the owner's grant has run out. It then ends the session, as an honest provider does, and asks for another.
     /// A provider that blocks renewals could otherwise make this client use an old key and old rights for ever.
     ///
-    /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the device's clock.
+    /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the owner's clock.
     pub(super) fn is_granted(&mut self, now_ms: u64) -> bool {
         if !self.config.renews_grant || self.keys.owner.is_none() {
             return true;
         }
-        let left_ms = self.config.grant.expires_at_ms.saturating_sub(self.clock.device_ms(now_ms));
+        let owner_ms = self.clock.device_ms(now_ms).saturating_sub(self.renewal.device_ahead_ms);
+        let left_ms = self.config.grant.expires_at_ms.saturating_sub(owner_ms);
         let latest_ms = now_ms.saturating_add(left_ms.min(self.grant_life_ms()));
         if *self.renewal.runs_out_at_ms.get_or_insert(latest_ms) <= now_ms && !self.renewal.has_run_out {
             self.renewal.has_run_out = true;

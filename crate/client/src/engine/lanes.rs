@@ -17,11 +17,7 @@ impl Engine {
 
     /// Asks for the lane that `refused` lacked, once for a whole window of appends. Returns whether the lane is on its way.
     pub(super) fn create_missing_lane(&mut self, refused: &PendingRequest, error: &ProviderError, now_ms: u64) -> bool {
-        let lane = match &refused.request {
-            RequestBody::Append(append) => append.lane_id,
-            RequestBody::CreateGroup(group) => group.config.lane_id,
-            _ => return false,
-        };
+        let Some(lane) = lane_of(refused) else { return false };
         let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.has_awaited_lane;
         let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
         if self.requests.values().any(|request| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
@@ -45,6 +41,23 @@ impl Engine {
         if !error.kind().may_pass() {
             self.lane_nonces.remove(lane);
         }
+        self.lane_rate_refusal = (error.kind() == ErrorKind::RateLimited).then(|| error.clone());
         self.fail(None, Failure::from(error));
+    }
+
+    /// A request that lacks its lane because of the rate of new lanes can be repeated, so it fails with that cause.
+    pub(super) fn refusal_of(&self, refused: &PendingRequest, error: &ProviderError) -> Failure {
+        let awaits_lane = error.kind() == ErrorKind::LaneNotFound
+            && lane_of(refused).is_some_and(|lane| self.lane_nonces.contains_key(&lane));
+        Failure::from(self.lane_rate_refusal.as_ref().filter(|_| awaits_lane).unwrap_or(error))
+    }
+}
+
+/// The lane that a request creates if it is missing.
+const fn lane_of(request: &PendingRequest) -> Option<Bytes32> {
+    match &request.request {
+        RequestBody::Append(append) => Some(append.lane_id),
+        RequestBody::CreateGroup(group) => Some(group.config.lane_id),
+        _ => None,
     }
 }

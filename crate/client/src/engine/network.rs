@@ -456,7 +456,7 @@ impl Engine {
                 }
                 // The peer has seen this very counter: a copy of ours was faster, and its answer is lost.
                 (Err(error), asker) if error.kind() == ErrorKind::RequestReplay => self.settle_unknown(asker, now_ms),
-                (Err(error), asker) => self.settle_refused(asker, Failure::from(&error), now_ms),
+                (Err(error), asker) => self.settle_refused(asker, self.refusal_of(&request, &error), now_ms),
             }
         } else if let Some((key, subscription_id)) = self.opening.remove(&handle) {
             // One that has left meanwhile, or is being opened anew under another id, is not concerned.

@@ -116,10 +116,12 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
             bad_argument("Pass at least one `node`. `quorum` must be more than half of the nodes, and at most all.")
         })?,
     };
+    let facts = optional(options, "facts");
     let addresses = Addresses::new(nodes, texts(options, "endpoints")?, plain(options))
         .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?
         .reading_early(flag(options, "readsEarly"))
-        .trusting(optional(options, "facts").as_ref().map(owner_facts).transpose()?);
+        .with_device_ahead(facts.as_ref().and_then(|it| member(it, "deviceAheadMs").as_f64()).map_or(0, whole_ms))
+        .trusting(facts.as_ref().map(owner_facts).transpose()?);
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
 }
 
