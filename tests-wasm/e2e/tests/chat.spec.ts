@@ -10,7 +10,12 @@ async function submit(page: Page, label: string, text: string): Promise<void> {
 
 const lines = (page: Page, list = "messages") => page.getByTestId(list).locator("p");
 
-test("two people chat through an outage, a reload and a removal", async ({ page: alice, browser, provide, watch }) => {
+test("two people chat through an outage, a reload and a removal", { tag: "@quick" }, async ({
+  page: alice,
+  browser,
+  provide,
+  watch,
+}) => {
   const provider = await provide({ writer: 0 });
   const phone = await browser.newContext({ viewport: { width: 375, height: 740 } });
   watch(phone);
@@ -42,7 +47,7 @@ test("two people chat through an outage, a reload and a removal", async ({ page:
   await expect(alice.getByTestId("state")).toHaveText("Offline");
   await alice.screenshot({ path: join(SCREENS, "chat-desktop.png") });
   await provider.start();
-  await expect(lines(alice)).toHaveText(texts, { timeout: 60_000 });
+  await expect(lines(alice)).toHaveText(texts);
   await expect(lines(alice, "queued")).toHaveCount(0);
 
   await bob.goto(`${provider.url}/chat.html?name=Bob`);
