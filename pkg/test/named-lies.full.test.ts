@@ -34,6 +34,17 @@ test("a lie for another stream is refused at the start", async () => {
   await expect(startProvider({ lie: "fib" as Lie })).rejects.toMatchObject({ code: "client/invalid-argument" });
 });
 
+test("a test passes if one of its lies was told, or if it has ended them", async () => {
+  const provider = await startProvider({ lie: ["forge-lane-id", "forge-lease", "withhold-batch"], lieAfter: 0 });
+  const remuda = await connect(provider.url);
+  await expect(remuda.createLane()).rejects.toThrow();
+  await remuda.close();
+  await expect(provider.close()).resolves.toBeUndefined();
+  const honest = await startProvider({ lie: "wrong-key" });
+  await honest.lie([]);
+  await expect(honest.close()).resolves.toBeUndefined();
+});
+
 test("a lie that was told before a crash counts", async () => {
   const provider = await startProvider({ lie: "forge-lane-id", lieAfter: 0 });
   const remuda = await connect(provider.url);

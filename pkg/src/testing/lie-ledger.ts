@@ -1,4 +1,4 @@
-/** Fails a test that names a lie which the provider never tells. */
+/** Fails a test in which the provider tells none of the named lies, because that test has checked nothing. */
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { Lie } from "./lies.js";
@@ -57,27 +57,30 @@ const CONDITIONS: Record<Lie, Condition> = {
   "foreign-batch": RANGE,
 };
 
-/** Throws `client/invalid-argument` for a lie that does not exist, or that no client of this stream can meet. */
+/** Throws `client/invalid-argument` for a lie that does not exist, or if no client of this stream can meet any of them. */
 export function checkLies(lies: readonly Lie[], stream: Stream): void {
   const { class: kind = "fast", encrypted = false } = stream;
-  for (const lie of lies) {
-    if (!Object.hasOwn(CONDITIONS, lie)) throw invalid("lie", "a key of `LIES`", lie);
-    const [streams] = CONDITIONS[lie];
-    if (streams.some((it) => (it.class ?? kind) === kind && (it.encrypted ?? encrypted) === encrypted)) continue;
-    const needed = streams[0]?.class ? `class: "${streams[0].class}"` : "encrypted: true";
-    throw RemudaError.client("client/invalid-argument", `the lie "${lie}" needs a provider with \`${needed}\``);
-  }
+  for (const lie of lies) if (!Object.hasOwn(CONDITIONS, lie)) throw invalid("lie", "a key of `LIES`", lie);
+  const fits = (it: Stream): boolean => (it.class ?? kind) === kind && (it.encrypted ?? encrypted) === encrypted;
+  const [first] = lies;
+  if (!first || lies.some((lie) => CONDITIONS[lie][0].some(fits))) return;
+  const [[wanted]] = CONDITIONS[first];
+  const needed = wanted?.class ? `class: "${wanted.class}"` : "encrypted: true";
+  throw RemudaError.client("client/invalid-argument", `the lie "${first}" needs a provider with \`${needed}\``);
 }
 
 /** Collects a provider's records across its restarts. */
 export class LieLedger {
   readonly #told = new Map<Lie, boolean>();
+  /** The test has ended the lies, so it does not expect them any more. */
+  #isWithdrawn = false;
 
   get hasUntold(): boolean {
     return [...this.#told.values()].includes(false);
   }
 
   name(lies: readonly Lie[]): void {
+    this.#isWithdrawn = lies.length === 0;
     this.add(Object.fromEntries(lies.map((lie) => [lie, false])));
   }
 
@@ -86,12 +89,15 @@ export class LieLedger {
       this.#told.set(lie, isTold || (this.#told.get(lie) ?? false));
   }
 
-  /** Throws once if a named lie was not told. */
+  /** Throws once if none of the named lies was told. One lie can end a subscription before the next, so the others only cause a warning. */
   settle(): void {
     const untold = [...this.#told].filter(([, isTold]) => !isTold).map(([lie]) => lie);
+    const mayPass = this.#isWithdrawn || untold.length < this.#told.size;
     this.#told.clear();
     if (untold.length === 0) return;
     const lines = untold.map((lie) => `The provider never told the lie "${lie}". It needs ${CONDITIONS[lie][1]}.`);
-    throw new Error(`${lines.join("\n")}\nLies reach only the provider's own stream, not those of \`createStream\`.`);
+    const message = `${lines.join("\n")}\nLies reach only the provider's own stream, not those of \`createStream\`.`;
+    if (!mayPass) throw new Error(message);
+    console.warn(message);
   }
 }

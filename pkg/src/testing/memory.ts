@@ -54,7 +54,7 @@ export class MemoryProvider extends Provider {
     this.start();
   }
 
-  /** Ends it for good. Then throws if it never told a lie that was named. */
+  /** Ends it for good. Then throws if it has told none of the lies that were named. */
   close(): void {
     this.kill();
     this.#network.close();

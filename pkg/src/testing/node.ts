@@ -118,7 +118,7 @@ export class ProviderProcess extends Provider {
     await this.start();
   }
 
-  /** Ends it for good, with its data. Then throws if it never told a lie that was named. */
+  /** Ends it for good, with its data. Then throws if it has told none of the lies that were named. */
   async close(): Promise<void> {
     this.#access.close();
     await this.#collectLies().finally(() => this.#run.dispose());

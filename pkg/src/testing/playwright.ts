@@ -15,7 +15,7 @@ export interface ProviderFixtures {
 
 /**
  * Playwright's `test` with a `provider` fixture. Each test that uses the fixture gets its own provider process.
- * The provider and its data are removed after the test. A lie that was named and never told fails the test.
+ * The provider and its data are removed after the test. A test fails if none of its lies was told.
  */
 export const test: ReturnType<typeof base.extend<ProviderFixtures>> = base.extend<ProviderFixtures>({
   providerOptions: [{}, { option: true }],

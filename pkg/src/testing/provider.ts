@@ -69,7 +69,7 @@ export class Provider {
 
   /**
    * Tells these lies from now on, to each holder after so many honest frames. An empty list ends the lies.
-   * Throws `client/invalid-argument` for a lie that this stream cannot tell. The provider's `close` throws if one was never told.
+   * Throws `client/invalid-argument` if this stream can tell none of them. The provider's `close` throws if none was told.
    */
   async lie(lies: Lie | readonly Lie[], after = 0): Promise<void> {
     const named = [lies].flat();
