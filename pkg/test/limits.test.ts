@@ -51,7 +51,10 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
   "A record": [[setting("maxMessageBytes")], [WORLD, "a record"]],
   Appends: [[setting("maxAppendBytesPerSec")], [SHARES, "the append rate of a"], [WORLD, "maxAppendBytesPerSec"]],
   Lanes: [[setting("maxLanes")], [SHARES, "lanes of a"], [WORLD, "maxLanes"]],
-  "New lanes": [[constant("pkg/src/admin/grants.ts", "maxLaneCreatesPerMin \\?\\? ")], [WORLD, "new lanes"]],
+  "New lanes": [
+    [constant("pkg/src/admin/grants.ts", "maxLaneCreatesPerMin \\?\\? ")],
+    [WORLD, "the limit of new lanes"],
+  ],
   "A snapshot": [[named("crate/wire/src/archive.rs", "MAX_SNAPSHOT_BYTES")], [OWN, "a client seals a snapshot"]],
   "A file": [[broker("files", "MAX_FILE_BYTES")], [native("limits"), "a_file_of_256_mib"]],
   Sessions: [[broker("session", "MAX_SESSIONS")], [native("shares"), "flooding_members_lose_sessions"]],
@@ -61,11 +64,7 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [native("shares"), "the_sessions_of_a_member_share"],
   ],
   Groups: [[broker("groups/admin", "MAX_GROUPS")], [native("shares"), "a_member_has_a_share_of_the_groups"]],
-  "New devices": [
-    ["NEW_WRITERS_PER_HOUR", "NEW_VIEWERS_PER_HOUR"].map((name) => named("pkg/src/admin/authors.ts", name)),
-    [OWN, "a server certifies"],
-    [SHARES, "a viewer's new devices add"],
-  ],
+  "New devices": [[named("pkg/src/admin/authors.ts", "NEW_VIEWERS_PER_HOUR")], [SHARES, "a viewer's new devices add"]],
   "Unsent appends": [
     ["MAX_OPEN_ENTRIES", "MAX_OPEN_BYTES"].map((name) => named("crate/position/src/outbox.rs", name)),
     [WORLD, "unsent appends"],
@@ -149,17 +148,12 @@ test("the cache takes a file of its own size, and no larger one", async () => {
   expect([await isCached(false, 16 * MIB), await isCached(false, 16 * MIB + 1)]).toEqual([true, false]);
 });
 
-test("a server certifies 4,096 new devices of an editor in an hour", async ({ onTestFinished }) => {
-  vi.useFakeTimers({ toFake: ["Date"] });
-  onTestFinished(() => void vi.useRealTimers());
+test("a server certifies any number of an editor's new devices", async () => {
   const { privateKey } = (await crypto.subtle.generateKey("Ed25519", false, ["sign"])) as CryptoKeyPair;
   const [key, state] = ["00".repeat(32), { isStrict: true, removals: [] }];
   const entries = { entry: async () => null, changeEntry: async () => ({ user: "", key, tenure: 0 }) };
   const certificates = new Certificates({ streamId: key, state: entries } as never, { publicKey: key, privateKey });
   const admit = (user: string) => certificates.answer(state, { user, key, grant: "", stream: {} as never }, []);
-  await Promise.all(Array.from({ length: 4_096 }, () => admit("mallory")));
-  await expect(admit("mallory")).rejects.toMatchObject({ code: "admin/too-many-devices" });
-  await admit("alice");
-  vi.advanceTimersByTime(3_600_000);
-  await admit("mallory");
+  await Promise.all(Array.from({ length: 4_096 }, () => admit("bot")));
+  expect((await admit("bot")).certificates).toHaveLength(1);
 });

@@ -1,6 +1,7 @@
 /** A provider recovers from a failed start and from failed storage, and says what it waits for. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
+import { RateQueue } from "../src/cbqs/rate-queue.js";
 import type { Remuda } from "../src/cbqs/remuda.js";
 import { type ClientCode, RemudaError } from "../src/common/error.js";
 import { restartable } from "../src/common/restart.js";
@@ -185,7 +186,9 @@ describe("new lanes above the rate limit", () => {
       throw { code: "provider/rate-limited" };
     };
     const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-    return { creator: new LaneCreator({ createLane, wait } as never, onCreated), refusals: () => refusals };
+    const creations = new RateQueue(wait);
+    const remuda = { creations, createLane: () => creations.run(createLane) };
+    return { creator: new LaneCreator(remuda as never, onCreated), refusals: () => refusals };
   }
 
   test("wait for their turn, and only the first of them asks", async () => {
@@ -193,9 +196,11 @@ describe("new lanes above the rate limit", () => {
     let progress = 0;
     const { creator, refusals } = limited(256, () => void progress++);
     const all = Promise.all(Array.from({ length: 600 }, (_, nonce) => creator.create(`${nonce}`)));
-    await pass(130_000);
+    await pass(30_000);
+    expect([creator.isWaiting("0"), creator.isWaiting("599")]).toEqual([false, true]);
+    await pass(100_000);
     await all;
-    expect([creator.waiting.size, refusals() < 600, progress]).toEqual([0, true, 600]);
+    expect([creator.isWaiting("599"), refusals() < 600, progress]).toEqual([false, true, 600]);
   });
 
   test("fail if the limit never lifts", async () => {

@@ -3,19 +3,12 @@
 import { rightsOf } from "../cbqs/access.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { unpack } from "../documents/content.js";
-import { encode, Joiner, UPDATE } from "../documents/message.js";
+import { Joiner } from "../documents/message.js";
 import { rescued } from "../documents/rescued-edits.js";
-import { documentChannel, type Row, RowStore, rowId } from "../documents/row-store.js";
+import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { shareEdits } from "./held-rows.js";
 import { DERIVED, laneId } from "./lineage.js";
 import type { AccessAnswer } from "./types.js";
-
-/** An open tab would otherwise get stored edits from their copy in the outbox, take them for a stranger's, and call them saved. */
-export function shareEdits(remuda: Remuda, lane: string, rows: Row[]): void {
-  const tabs = documentChannel(remuda, lane);
-  for (const { bytes, isPainted, isCarried, isLost } of rows)
-    if (!isPainted && !isCarried && !isLost) tabs?.postMessage(encode(UPDATE, [], bytes));
-  tabs?.close();
-}
 
 export class StoredDocuments {
   readonly #old: RowStore;

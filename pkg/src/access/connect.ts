@@ -4,7 +4,6 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { newHold } from "../cbqs/session.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
-import { invalid } from "../common/arguments.js";
 import { notLoaded, RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
@@ -15,15 +14,15 @@ import { generateHolderKey, holderKey } from "../keys/holder-key.js";
 import { isDurable, UserStore } from "../keys/user-store.js";
 import type { Endpoint } from "./authors.js";
 import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
-import { credentialOf, digest } from "./credential.js";
-import { requestAccess } from "./endpoint.js";
-import type { HeldChanges } from "./held-changes.js";
-import { dataKeysOf, Renewal, requireNoRollback, storeAnswer } from "./renewal.js";
+import { digest } from "./credential.js";
+import { contest, requireAuthor, type Settling, sendAllLeft, watchClosedPages } from "./disputes.js";
+import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import { firstAnswer, ownership } from "./first-answer.js";
+import { HeldChanges } from "./held-changes.js";
+import { heldPages, isSetAside } from "./held-rows.js";
+import { dataKeysOf, Renewal, storeAnswer } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
 
-const TIMEOUT_MS = 30_000;
-/** How long a start waits for the endpoint before it uses the cached answer. */
-const CACHED_TIMEOUT_MS = 3_000;
 /** The hexadecimal digits of a grant that hold its stream, generation and nonce. */
 const RENEWS = [82, 226];
 /** Those that hold its keys, verbs and scopes. */
@@ -61,7 +60,9 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const userOf = (answer: AccessAnswer): string => options.user ?? answer.user ?? keyName;
   const urlId = await digest(url.href);
   const partition = `\n${urlId}`;
+  // An offline start has only the modules that an earlier visit has loaded. These two load before an answer that needs them is stored.
   const loadFollow = () => import("./follow.js").catch(notLoaded);
+  const loadAuthors = () => import("./authors.js").catch(notLoaded);
   const optionsOf = (answer: AccessAnswer): ConnectOptions => ({
     ...streamOptions(url, answer, options),
     signer: holder.privateKey,
@@ -74,8 +75,15 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     isHeld: boolean,
     endpoint?: Endpoint,
   ): Promise<Remuda> => {
-    const authors = answer.authors && (await import("./authors.js").catch(notLoaded));
-    const hold = isHeld ? newHold(true) : undefined;
+    const authors = answer.authors && (await loadAuthors());
+    const cache = cacheOf(userOf(answer));
+    const left = isHeld && (await heldPages(cache));
+    const hold = left
+      ? newHold(
+          true,
+          left.flatMap(([name, row]) => (isSetAside(row) ? [name] : [])),
+        )
+      : undefined;
     const base = { ...optionsOf(answer), hold, ...more };
     const partitions = partitionsOf(storeOf(userOf(answer)));
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
@@ -91,16 +99,14 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     const remuda = await (isApart ? openApart() : isDurable(options) && endpoint ? openShared() : api.connect(base));
     authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
     if (hold) {
-      const settling = { remuda, answer, cache: cacheOf(userOf(answer)), openOffline, report: reporter(remuda) };
       // A function may have given no token.
       const isKnown = options.token ? options.user || profile || !answer.user : !hidesUser(answer);
-      // It loads only now, because the preview of a stored document waits for the client.
-      held = await loadFollow()
-        .then(({ HeldChanges }) => HeldChanges.open(settling, hold, isKnown ? undefined : start))
-        .catch(async (thrown) => {
+      held = await HeldChanges.open(settlingOf(remuda, answer, cache), hold, isKnown ? undefined : start).catch(
+        async (thrown) => {
           await remuda.close();
           throw RemudaError.from(thrown);
-        });
+        },
+      );
       if (endpoint) endpoint.renewal.held = held;
     }
     return remuda;
@@ -109,8 +115,13 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   // These may open after `connect` has resolved, so its signal does not apply.
   const background = { isBackground: true, signal: new AbortController().signal };
   const openOffline = (answer: AccessAnswer): Promise<Remuda> => open(answer, { ...background, readChain }, false);
+  const settlingOf = (remuda: Remuda, answer: AccessAnswer, cache: AccessCache): Settling => ({
+    ...{ remuda, answer, cache, options, openOffline },
+    report: reporter(remuda),
+  });
   // Only a cookie hides from the page who is signed in. Node has none.
   const usesCookie = !options.token && !options.user && !profile && options.credentials !== "omit";
+  start.mayBeForeign ??= usesCookie && globalThis.navigator?.onLine !== false;
   // An endpoint that names no user, such as that of `remuda dev`, has only one.
   const hidesUser = ({ user }: AccessAnswer): boolean => usesCookie && user !== undefined;
 
@@ -128,9 +139,10 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         renewGrant: () => remuda.renew().then(() => remuda.session.grant),
       } as ConnectOptions);
     try {
-      const left = [cache?.get("previous"), cache?.get("disputed"), cache?.pages.names().then(([page]) => page)];
-      if ((await Promise.all(left.map((it) => it?.catch(report)))).some(Boolean) || answer.redirection)
-        await (await loadFollow()).follow({ remuda, answer, cache, held, openOffline, openReader, report });
+      if (answer.redirection || (await cache?.get("previous").catch(report)))
+        await (await loadFollow()).follow({ remuda, answer, cache, options, held, openOffline, openReader, report });
+      else if (cache && held) held.carried();
+      else if (cache) await sendAllLeft(settlingOf(remuda, answer, cache)).catch(report);
       return remuda;
     } catch (thrown) {
       await remuda.close();
@@ -151,20 +163,28 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     },
   );
   if (isRetry && isConfirmed && hidesUser(answer) && !start.isAnonymous && page.earlyEditors.size > 0)
-    await (await loadFollow()).requireAuthor(start, answer, options);
+    await requireAuthor(start, answer, options);
   // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
     requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs);
 
   const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
-  const renewal = new Renewal(answer, request, cache);
+  const asksUser = Boolean(options.onDisputed || answer.cookies?.[0]?.isSession);
+  const requestRenewal = async (timeoutMs?: number): Promise<AccessAnswer> => {
+    const next = await request(timeoutMs);
+    // The stream has got authors since this page started.
+    if (next.authors && !answer.authors) await loadAuthors().catch(reporter(await opening));
+    return next;
+  };
+  const renewal = new Renewal(answer, requestRenewal, cache);
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
     hexToBytes((await renewal.renew(await opening))[name] ?? "");
   const opening: Promise<Remuda> = open(
     answer,
     {
       renewGrant: renewed("grant"),
-      askUser: (changes) => options.onDisputed?.(changes),
+      answeredAtMs: Date.now(),
+      ...(asksUser && { askUser: (changes) => options.onDisputed?.(changes) }),
       ...(answer.keyGrant &&
         !answer.hasAllKeys && {
           keyStream: { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") },
@@ -187,16 +207,24 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     remuda.addEventListener("failure", keep);
     renewal.attach(remuda);
     if (cache && answer !== cached) {
-      if (cached && cached.user !== answer.user)
-        await loadFollow()
-          .then(({ setAside }) => setAside(cached, cacheOf(cached.user ?? keyName), openOffline))
-          .catch(report);
+      if (cached && cached.user !== answer.user) {
+        const other = cacheOf(cached.user ?? keyName);
+        await contest(other).catch(report);
+        if (cached.unconfirmed)
+          await loadFollow()
+            .then(({ setAside }) => setAside(cached, other, openOffline))
+            .catch(report);
+      }
+      if (answer.redirection || (cached && cached.streamId !== answer.streamId)) await loadFollow().catch(report);
       await setLastUser(storeOf(keyName), userOf(answer))
         .then(() => remember(cache, answer))
         .catch(report);
       if (remuda.role === "follower") remuda.shareAccess().catch(report);
     }
-    return follow(remuda, answer, cache);
+    await follow(remuda, answer, cache);
+    // The user is asked only at a start.
+    if (cache && !asksUser) watchClosedPages(settlingOf(remuda, answer, cache), () => renewal.renew(remuda));
+    return remuda;
   });
   const confirmed =
     answer === cached &&
@@ -210,48 +238,6 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
   return remuda;
-}
-
-/** Whose a cached answer is. With `user`, the application has said that any token is that user's. */
-async function ownership(
-  { credential }: AccessAnswer,
-  token: string | null | undefined,
-  { user }: AccessOptions,
-): Promise<"own" | "unconfirmed" | "foreign"> {
-  const now = await credentialOf(token);
-  // Earlier releases stored no credential.
-  if (!now || !credential) return now && user ? "own" : "unconfirmed";
-  if (now[0] === credential[0]) return "own";
-  return now[1] === credential[1] || user ? "unconfirmed" : "foreign";
-}
-
-/** The endpoint's answer, or else the cached one. The flag says whether it is known to be this user's. */
-async function firstAnswer(
-  url: URL,
-  keys: object,
-  options: AccessOptions,
-  cached: AccessAnswer | null,
-): Promise<[AccessAnswer, isConfirmed: boolean]> {
-  const { unconfirmed = options.user ? "show" : "offline" } = options;
-  if (!/^(offline|show|hide)$/.test(unconfirmed)) throw invalid("unconfirmed", "offline, show or hide", unconfirmed);
-  let token: string | null | undefined;
-  // webpack 5.114 minifies this wrongly if the callback has a variable of its own.
-  const asked = requestAccess(url, keys, options, TIMEOUT_MS, (sent) => {
-    token = sent;
-    options.onToken?.(sent);
-  }).then((now): [AccessAnswer, boolean] => [requireNoRollback(cached, now), true]);
-  if (!cached) return asked;
-  const cachedOrAsked = async (mayShow: boolean): Promise<[AccessAnswer, boolean]> => {
-    const owner = await ownership(cached, token, options);
-    return owner === "own" || (owner === "unconfirmed" && mayShow) ? [cached, owner === "own"] : asked;
-  };
-  const signal = AbortSignal.timeout(CACHED_TIMEOUT_MS);
-  const isEnded = await abortable({ signal }, () => Promise.allSettled([asked])).catch(() => false);
-  return (isEnded ? asked : cachedOrAsked(unconfirmed === "show")).catch(({ code }: RemudaError) =>
-    code === "client/access-denied" || code === "client/stream-deleted" || code === "client/invalid-argument"
-      ? asked
-      : cachedOrAsked(unconfirmed !== "hide"),
-  );
 }
 
 /** A failure is emitted only after `connect` has resolved, so that the caller has added its listeners. */

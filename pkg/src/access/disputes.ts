@@ -1,30 +1,28 @@
-/** Changes of pages that closed before the endpoint had confirmed their user. They are sent only once their author is known. */
+/** Changes of pages that closed before the endpoint had confirmed their user. They are sent once it names that user. */
 
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
 import { RemudaError } from "../common/error.js";
-import { bytesToHex } from "../common/hex.js";
 import { page as thisPage } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
-import { type Rescued, rescued } from "../documents/rescued-edits.js";
-import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
-import { unsentAppends, withdraw } from "./carry-appends.js";
-import { shareEdits } from "./carry-documents.js";
 import {
   FIRST_HELD_ENTRY,
   type HeldAppend,
   type HeldPage,
   HeldRows,
+  heldPages,
   heldRecord,
+  isSetAside,
   pageLock,
   recordOf,
+  shareEdits,
 } from "./held-rows.js";
-import { isSameSignIn, startCredentials } from "./sign-in.js";
+import { isSameSignIn, needsSameSignIn, startCredentials } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer, PageStart } from "./types.js";
 
 /** The format of release 0.4.0: the answer under which the changes were made, and the appends. The edits stay among their documents' rows. */
-interface Dispute extends AccessAnswer {
+export interface Dispute extends AccessAnswer {
   unconfirmedAtMs: number;
   appends: HeldAppend[];
   lanes: string[];
@@ -32,62 +30,26 @@ interface Dispute extends AccessAnswer {
   before: Dispute | null;
 }
 
-type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
-
-/**
- * Another user has signed in. Release 0.4.0 stored unconfirmed changes among the last user's own, so this takes them out.
- * An interrupted run is repeated at the next start.
- */
-export async function setAside(cached: AccessAnswer, cache: AccessCache, openOffline: OpenOffline): Promise<void> {
-  const { unconfirmed, ...confirmed } = cached;
-  await forgetCookies(cache);
-  if (!unconfirmed) return;
-  const [unconfirmedAtMs, lastEntry] = unconfirmed;
-  const source = await openOffline(confirmed);
-  try {
-    const entries = (await unsentAppends(source)).filter((it) => it.payload && it.entry > lastEntry);
-    const store = RowStore.confirmed(source);
-    const edits = await editsSince(store, unconfirmedAtMs);
-    if (entries.length + edits.length > 0) {
-      const appends = entries.map(({ lane, payload, messageId, expiresAtMs }) => ({
-        ...{ lane, messageId },
-        payload: bytesToHex(payload as Uint8Array),
-        expiresAtMs: String(expiresAtMs),
-      }));
-      const [lanes, before] = [edits.map(({ lane }) => lane), (await cache.get("disputed")) as Dispute | null];
-      const dispute: Dispute = { ...confirmed, unconfirmedAtMs, appends, lanes, before };
-      await cache.put("disputed", dispute);
-    }
-    for (const { lane, rows, unloaded } of edits) {
-      const copies = unloaded.map(({ bytes }): Row => ({ id: rowId(), kind: "edit", bytes }));
-      await store.write(lane, ofKind([...rows, ...copies], "disputed"), rows);
-      for (const { remove } of unloaded) remove();
-    }
-    await withdraw(source, new Set(entries.map(({ entry }) => entry)));
-    await cache.put("current", confirmed);
-  } finally {
-    await source.close();
-  }
+/** The endpoint has named another user than the cached one. */
+export async function contest(cache: AccessCache): Promise<void> {
+  for (const [page, held] of await heldPages(cache)) await cache.pages.put(page, { ...held, isContested: true });
 }
 
-/** Another user is signed in. If the last user's cookies return after this, they say nothing about the time between. */
-export async function forgetCookies({ pages }: AccessCache): Promise<void> {
-  for (const page of await pages.names()) {
-    const held = await pages.get<HeldPage>(page);
-    if (held) await pages.put(page, { ...held, credentials: { ...held.credentials, confirmed: [] } });
-  }
-}
-
-/** Whether the user of a fresh answer is known to have made a page's changes. */
-export async function isAuthor(held: HeldPage, answer: AccessAnswer): Promise<boolean> {
-  return held.user === answer.user && (held.isKnown || isSameSignIn(held.credentials, answer));
+/** Whether the user of a fresh answer counts as the author of a page's changes. */
+export async function isAuthor(held: HeldPage, { answer, options }: Settling): Promise<boolean> {
+  const { user, isKnown, isContested, credentials } = held;
+  if (user !== answer.user) return false;
+  if (isKnown || !(isSetAside(held) || needsSameSignIn(credentials, answer, options))) return true;
+  // If the last user's cookies return after another user's visit, they say nothing about the time between.
+  return isSameSignIn(isContested ? { ...credentials, confirmed: [] } : credentials, answer);
 }
 
 export interface Settling {
   remuda: Remuda;
   answer: AccessAnswer;
   cache: AccessCache;
-  openOffline: OpenOffline;
+  options: Pick<AccessOptions, "onDisputed">;
+  openOffline(answer: AccessAnswer): Promise<Remuda>;
   report(thrown: unknown): void;
 }
 
@@ -150,6 +112,36 @@ export function sendLeft(settling: Settling): Promise<void> {
   });
 }
 
+/** Both steps, for a client that has no appends of an earlier stream. Most starts find nothing, and take no lock. */
+export async function sendAllLeft(settling: Settling): Promise<void> {
+  const { cache, remuda, report } = settling;
+  const [dispute, pages] = await Promise.all([cache.get("disputed"), cache.pages.names()]);
+  if (!dispute && pages.length === 0) return;
+  await settle(settling).catch(report);
+  if (!remuda.ended) await sendLeft(settling);
+}
+
+/**
+ * A tab can stay open through an outage in which another tab starts, takes changes and closes.
+ * It sends those changes once it is connected again, and `renew` has shown that the user is still the same.
+ */
+export function watchClosedPages(settling: Settling, renew: () => Promise<AccessAnswer>): void {
+  const { remuda, cache, report } = settling;
+  const check = async (): Promise<void> => {
+    const [closed, all] = [await closedPages(remuda, cache), await cache.pages.names()];
+    // An open page that holds changes sends those of closed pages itself, in their order.
+    if (closed.length < all.length || closed.every(([, held]) => isSetAside(held))) return;
+    await sendAllLeft({ ...settling, answer: await renew() });
+  };
+  const run = (): void => void check().catch(report);
+  let wasCut = false;
+  remuda.addEventListener("grant", run);
+  remuda.addEventListener("status", ({ detail: { connection } }) => {
+    if (connection === "open" && wasCut) run();
+    wasCut = connection === "waiting" || (wasCut && connection !== "open");
+  });
+}
+
 async function exclusively({ remuda, cache }: Settling, task: () => Promise<void>): Promise<void> {
   await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, task);
 }
@@ -168,7 +160,7 @@ async function closedPages(remuda: Remuda, { pages }: AccessCache): Promise<[pag
 
 /** Throws unless the user of `answer` has made the edits that a page took while its attempts to connect failed. */
 export async function requireAuthor(start: PageStart, answer: AccessAnswer, options: AccessOptions): Promise<void> {
-  if (await isSameSignIn(await startCredentials(start), answer)) return;
+  if (!needsSameSignIn(start, answer, options) || (await isSameSignIn(await startCredentials(start), answer))) return;
   requireClaim(await options.onDisputed?.({ sinceMs: start.atMs, appends: 0, documents: thisPage.earlyEditors.size }));
 }
 
@@ -207,7 +199,8 @@ export async function findUnknown(settling: Settling, all: Left[]): Promise<Unkn
 }
 
 /** Oldest first. */
-async function findLeft({ remuda, answer, cache }: Settling): Promise<Left[]> {
+async function findLeft(settling: Settling): Promise<Left[]> {
+  const { remuda, answer, cache } = settling;
   const all: Left[] = [];
   for (let it = (await cache.get("disputed")) as Dispute | null; it; it = it.before)
     all.push({ answer: it, appends: it.appends, sinceMs: it.unconfirmedAtMs, isKnown: false });
@@ -215,7 +208,7 @@ async function findLeft({ remuda, answer, cache }: Settling): Promise<Left[]> {
   for (let it: FormerAnswer | null | undefined = await cache.get("previous"); it; it = it.before) answers.push(it);
   for (const [page, held] of await closedPages(remuda, cache)) {
     const own = answers.find(({ streamId }) => streamId === held.streamId);
-    if (own) all.push({ sinceMs: held.sinceMs, answer: own, page, isKnown: await isAuthor(held, answer) });
+    if (own) all.push({ sinceMs: held.sinceMs, answer: own, page, isKnown: await isAuthor(held, settling) });
   }
   return all.sort((one, other) => one.sinceMs - other.sinceMs);
 }
@@ -247,26 +240,4 @@ async function release(client: Remuda, rows: HeldRows, { appends = [] }: Partial
       if (!queued.has(record.messageId)) await client.append(record);
   }
   if (held.length > 0) await rows.writeAppends([], held);
-}
-
-/** A row's id starts with its time. `unloaded` are the edits that a closing page could not store in a row. */
-async function editsSince(
-  store: RowStore,
-  sinceMs: number,
-): Promise<{ lane: string; rows: Row[]; unloaded: Rescued[] }[]> {
-  const keys = await store.table.keys([store.owner]);
-  const lanes = new Set(keys.map(([, kind, lane = "", named = ""]) => (kind === "name" ? named : lane)));
-  const isRecent = ({ id }: Row): boolean => Number(id.slice(0, String(sinceMs).length)) >= sinceMs;
-  const edits = await Promise.all(
-    [...lanes].map(async (lane) => ({
-      lane,
-      rows: (await store.read(lane, "edit")).filter(isRecent),
-      unloaded: rescued(store.owner + lane),
-    })),
-  );
-  return edits.filter(({ rows, unloaded }) => rows.length + unloaded.length > 0);
-}
-
-function ofKind(rows: Row[], kind: Row["kind"]): Row[] {
-  return rows.map((row) => ({ ...row, kind }));
 }

@@ -4,10 +4,15 @@ import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isLoopback, isRedirect, jsonObject, readBounded } from "../common/http.js";
 import { credentialOf } from "./credential.js";
+import { withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
-/** Above a grant of 16,384 lanes in hexadecimal. */
-const MAX_ANSWER_BYTES = 4 << 20;
+export const TIMEOUT_MS = 30_000;
+/** A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each. */
+const MAX_ANSWER_BYTES = 64 << 20;
+/** The hexadecimal digits of a grant that hold the owner's time when it was issued. */
+const ISSUED = [-200, -184];
+const SIGN_IN_ADDRESS = /\b(log.?[io]n|sign.?[io]n|o?auth2?|authorize|sso|saml)\b/i;
 const ID = /^[0-9a-f]{64}$/;
 const HEX = /^[0-9a-f]+$/;
 const REQUIRED = {
@@ -19,6 +24,18 @@ const REQUIRED = {
   node: /./,
   grant: HEX,
 };
+
+/** The pause that a refusal asks for, or zero. */
+export function retryAfterMs({ cause }: RemudaError): number {
+  return Math.min(Number((cause as Partial<Response> | undefined)?.headers?.get("retry-after")) * 1_000 || 0, 300_000);
+}
+
+/** Whether the page at the end of a redirect asks for a sign-in. Any other, such as a maintenance page, says nothing about the user. */
+export function isSignInPage(endpoint: URL, { status, url, headers }: Response, bytes: Uint8Array | null): boolean {
+  const address = (headers.get("location") ?? url).replace(endpoint.origin, "").replace(/\?.*/, "");
+  const hasPassword = /type=.?password/i.test(new TextDecoder().decode(bytes ?? undefined));
+  return status === 401 || (status < 500 && (hasPassword || SIGN_IN_ADDRESS.test(address)));
+}
 
 /** An HTTP refusal has its `Response` as `cause`. */
 export async function requestAccess(
@@ -33,15 +50,17 @@ export async function requestAccess(
   // The query may hold a secret.
   const place = url.origin + url.pathname;
   let response: Response;
-  let body: Record<string, unknown> | null;
+  let bytes: Uint8Array | null;
   let sent: string | null | undefined;
   let redirect: Response | undefined;
-  const signIn = (): RemudaError =>
-    RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, redirect);
+  let readable: string | undefined;
+  const signIn = (cause?: Response): RemudaError =>
+    RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, cause);
   try {
     sent = typeof token === "function" ? await abortable({ signal }, token) : token;
     const headers = { "content-type": "application/json", ...bearer(sent) };
     onToken?.(sent);
+    readable = globalThis.document?.cookie;
     const init = { method: "POST", headers, body: JSON.stringify({ ...keys, envelopes: false }), credentials, signal };
     // A page that follows a redirect to another site sees only a network error.
     response = await fetch(url.href, { ...init, redirect: "manual" });
@@ -50,15 +69,18 @@ export async function requestAccess(
       await response.body?.cancel();
       response = await fetch(url.href, init);
     }
-    body = jsonObject(await readBounded(response, MAX_ANSWER_BYTES));
+    bytes = await readBounded(response, MAX_ANSWER_BYTES);
   } catch (thrown) {
     if (RemudaError.is(thrown)) throw thrown;
-    if (redirect && !signal.aborted) throw signIn();
+    if (redirect && !signal.aborted) throw signIn(redirect);
     throw RemudaError.client("client/access-unreachable", `${place}: ${describe(thrown)}`, thrown);
   }
-  const { status, ok, headers } = response;
+  const [{ status, ok, headers }, body] = [response, jsonObject(bytes)];
   // An endpoint that has moved still answers with a grant or a code.
-  if (redirect && status < 500 && !body?.grant && !body?.code) throw signIn();
+  if (redirect && !body?.grant && !body?.code)
+    throw isSignInPage(url, response, bytes)
+      ? signIn()
+      : RemudaError.client("client/access-unreachable", `${place} redirects to another page`, response);
   if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))
     throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
   const details = `${place}: HTTP ${status}${typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : ""}`;
@@ -73,11 +95,12 @@ export async function requestAccess(
   const dataKeys = body?.dataKeys ?? [];
   const hasValidKeys =
     Array.isArray(dataKeys) && dataKeys.every((it) => /^\d+$/.test(it?.generation) && ID.test(it.key));
-  if (ok && !wrong && hasValidKeys)
-    return { ...(body as unknown as AccessAnswer), credential: await credentialOf(sent) };
-  throw RemudaError.client(
-    "client/access-invalid",
-    ok ? `${details} without a valid \`${wrong ?? "dataKeys"}\`` : details,
-    response,
-  );
+  if (!ok || wrong || !hasValidKeys) {
+    const cause = ok ? `${details} without a valid \`${wrong ?? "dataKeys"}\`` : details;
+    throw RemudaError.client("client/access-invalid", cause, response);
+  }
+  const answer = body as unknown as AccessAnswer;
+  if (answer.facts) answer.facts.deviceAheadMs = Date.now() - Number(`0x${answer.grant.slice(...ISSUED)}`);
+  answer.cookies &&= await withReadable(answer.cookies, readable);
+  return { ...answer, credential: await credentialOf(sent) };
 }

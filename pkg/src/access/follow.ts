@@ -1,4 +1,4 @@
-/** What `connect(url)` does after its endpoint has changed streams, or has not confirmed a user. It is loaded only then. */
+/** What `connect(url)` does after its endpoint has changed streams. It is loaded only then. */
 
 import { newHold } from "../cbqs/session.js";
 import { abortable } from "../common/abort.js";
@@ -17,8 +17,7 @@ import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
-export { requireAuthor, setAside } from "./disputes.js";
-export { HeldChanges };
+export { setAside } from "./set-aside.js";
 
 /** A tab that is still open on the old stream can append until its grant ends, which takes at most a day. */
 const LONGEST_GRANT_MS = 86_400_000;

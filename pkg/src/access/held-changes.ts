@@ -15,8 +15,8 @@ import type { Row } from "../documents/row-store.js";
 import { hold as holdLock, type Locks, untilAborted } from "../runtime/locks.js";
 import type { Layer, Link } from "../runtime/supervisor.js";
 import {
+  contest,
   findUnknown,
-  forgetCookies,
   isAuthor,
   type Left,
   requireClaim,
@@ -71,7 +71,15 @@ export class HeldChanges implements Layer, Confirmation {
   static async open(settling: Settling, hold: Hold, start?: PageStart): Promise<HeldChanges> {
     const { remuda, cache, answer } = settling;
     const credentials = start ? await startCredentials(start) : { readable: [], confirmed: [] };
-    const page = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), isKnown: !start, credentials };
+    const { streamId, user } = answer;
+    const page = {
+      streamId,
+      user,
+      sinceMs: Date.now(),
+      isKnown: !start,
+      mayBeForeign: start?.mayBeForeign,
+      credentials,
+    };
     const held = new HeldChanges(settling, hold, page);
     const locks = remuda.session.store.profile.navigator.locks as unknown as Locks;
     await holdLock(locks, pageLock(hold.page), {}, untilAborted(held.#ended.signal));
@@ -115,7 +123,7 @@ export class HeldChanges implements Layer, Confirmation {
     const doubted: Left[] = [];
     for (const page of new Set([hold.page, ...hold.shown])) {
       const held = await cache.pages.get<HeldPage>(page);
-      if (held && !(await isAuthor(held, answer))) doubted.push({ ...held, isKnown: false, answer, page });
+      if (held && !(await isAuthor(held, settling))) doubted.push({ ...held, isKnown: false, answer, page });
     }
     const { changes } = await findUnknown(settling, doubted);
     // Another page may have deleted the edits that this one still shows.
@@ -127,7 +135,10 @@ export class HeldChanges implements Layer, Confirmation {
   /** The changes are probably another user's. */
   async takeBack(): Promise<void> {
     if (!this.hold.isActive) return;
-    await forgetCookies(this.settling.cache);
+    const { cache } = this.settling;
+    // Another open page may show these edits, and must not send them.
+    await cache.pages.put(this.hold.page, { version: 1, ...this.page, mayBeForeign: true });
+    await contest(cache);
     await Promise.allSettled([...this.hold.writes, this.#turn]);
     await this.#rows.writeAppends([], this.#appends.splice(0));
     await this.#rows.settleEdits(false);

@@ -7,8 +7,10 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { jsonObject } from "../common/http.js";
+import { encode, UPDATE } from "../documents/message.js";
 import { rescued } from "../documents/rescued-edits.js";
-import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { documentChannel, type Row, RowStore, rowId } from "../documents/row-store.js";
+import type { AccessCache } from "./cache.js";
 import type { StartCredentials } from "./sign-in.js";
 
 /** The row of one page. */
@@ -20,6 +22,33 @@ export interface HeldPage {
   /** Whether the application or a confirmation has established that the changes are that user's. */
   isKnown: boolean;
   credentials: StartCredentials;
+  /** The page had a cookie and a network, so another user may have signed in just before it started. */
+  mayBeForeign?: boolean | undefined;
+  /** The endpoint has named another user since the page started. */
+  isContested?: boolean;
+}
+
+/** The changes of such a page are probably another user's. They are neither shown nor sent until the user claims them. */
+export function isSetAside({ isKnown, mayBeForeign, isContested }: HeldPage): boolean {
+  return Boolean(!isKnown && mayBeForeign && isContested);
+}
+
+/** Every row of `AccessCache.pages`. */
+export async function heldPages({ pages }: AccessCache): Promise<[page: string, HeldPage][]> {
+  const all: [string, HeldPage][] = [];
+  for (const page of await pages.names()) {
+    const held = await pages.get<HeldPage>(page);
+    if (held) all.push([page, held]);
+  }
+  return all;
+}
+
+/** An open tab would otherwise get stored edits from their copy in the outbox, take them for a stranger's, and call them saved. */
+export function shareEdits(remuda: Remuda, lane: string, rows: Row[]): void {
+  const tabs = documentChannel(remuda, lane);
+  for (const { bytes, isPainted, isCarried, isLost } of rows)
+    if (!isPainted && !isCarried && !isLost) tabs?.postMessage(encode(UPDATE, [], bytes));
+  tabs?.close();
 }
 
 /** An append as JSON. */

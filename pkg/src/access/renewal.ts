@@ -5,6 +5,7 @@ import type { DataKey } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
+import { retryAfterMs } from "./endpoint.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
@@ -120,8 +121,7 @@ export class Renewal {
         // After a 401 the user can still sign in again, for instance in another tab.
         if (isFinal(error)) throw await this.#halt(remuda, error);
         remuda.report(error);
-        const retryAfter = (error.cause as Partial<Response> | undefined)?.headers?.get("retry-after");
-        await remuda.wait(Math.min(Number(retryAfter) * 1_000 || 0, 300_000) + delayMs * Math.random());
+        await remuda.wait(retryAfterMs(error) + delayMs * Math.random());
       }
     }
   }

@@ -1,6 +1,6 @@
 /** Decides whether the token or cookies with which a page started belong to the user whom the endpoint names later. */
 import { credentialOf, digest } from "./credential.js";
-import type { AccessAnswer, CookieDigest, PageStart } from "./types.js";
+import type { AccessAnswer, AccessOptions, CookieDigest, PageStart } from "./types.js";
 
 /** What a page knew about its credentials when it started. */
 export interface StartCredentials {
@@ -18,6 +18,24 @@ function digestsOf(cookies = ""): Promise<string[]> {
 
 export async function startCredentials({ token, cookie, confirmed = [] }: PageStart): Promise<StartCredentials> {
   return { subject: (await credentialOf(token))?.[1], readable: await digestsOf(cookie), confirmed };
+}
+
+/** Only the owner can compute the digests of an answer. The page replaces those of the cookies that it can read by its own. */
+export async function withReadable(cookies: CookieDigest[], readable = ""): Promise<CookieDigest[]> {
+  const [names, digests] = [await digestsOf(readable.replace(/=[^;]*/g, "")), await digestsOf(readable)];
+  return cookies.map((it) => ({ ...it, digest: digests[names.indexOf(`${it.name}`)] ?? it.digest }));
+}
+
+/**
+ * Cookies and tokens change in ordinary use, so by default the endpoint's word on the user decides.
+ * An application asks for the same sign-in too by passing `onDisputed`, or by returning a `sessionId` before and after.
+ */
+export function needsSameSignIn(
+  { confirmed = [] }: Pick<PageStart, "confirmed">,
+  { cookies }: AccessAnswer,
+  { onDisputed }: Pick<AccessOptions, "onDisputed">,
+): boolean {
+  return Boolean(onDisputed) || confirmed.some(({ isSession, name }) => isSession && name === cookies?.[0]?.name);
 }
 
 /**

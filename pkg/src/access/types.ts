@@ -23,8 +23,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
    */
   unconfirmed?: "offline" | "show" | "hide";
   /**
-   * Called if changes were set aside: a page made them before the endpoint had confirmed its user, and its token or cookies do not identify that user.
-   * Ask the user. True restores and sends them, false deletes them, and any other result leaves them for the next start.
+   * Makes the client ask before it sends offline changes whose page had another token or other cookies. Without it, they are
+   * sent once the endpoint names the same user. Return true to send them, false to delete them, or anything else to decide at the next start.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
   /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
@@ -48,14 +48,19 @@ export interface PageStart {
   cookie?: string;
   /** The cookies of the cached answer. The first attempt sets it. */
   confirmed?: CookieDigest[];
+  /** The page signs in by cookie and had a network, so the cached user may have been replaced. */
+  mayBeForeign?: boolean;
   /** Nobody was signed in, so the page's edits belong to the user who signs in. */
   isAnonymous?: boolean;
 }
 
-/** @internal One cookie of an access request. */
+/** @internal The cookies of one name in an access request, or its `sessionId`. */
 export interface CookieDigest {
-  /** SHA-256 of `name=value`. */
+  /** SHA-256 of the cookie's name. For a `sessionId` it identifies the owner's key. Release 0.5.0 gave none. */
+  name?: string;
+  /** Keyed by the owner, so that no script can test a guess. */
   digest: string;
+  isSession?: true;
   /** Whether another sign-in of this user may set the same value. */
   mayRecur: boolean;
 }

@@ -4,6 +4,7 @@ import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
+import { isSignInPage } from "./endpoint.js";
 import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "./read-marks.js";
 import type { AccessOptions } from "./types.js";
 
@@ -28,20 +29,22 @@ async function post(url: URL, marks: ReadMark[], options: UnreadOptions): Promis
   // The query may hold a secret.
   const [place, signal] = [url.origin + url.pathname, AbortSignal.timeout(TIMEOUT_MS)];
   let response: Response;
-  let body: Record<string, unknown> | null;
+  let bytes: Uint8Array | null;
   try {
     const sent = typeof token === "function" ? await abortable({ signal }, token) : token;
     const headers = { "content-type": "application/json", ...bearer(sent) };
     response = await fetch(url.href, { method: "POST", headers, body: JSON.stringify({ marks }), credentials, signal });
-    body = jsonObject(await readBounded(response, 2 * MAX_BODY_BYTES));
+    bytes = await readBounded(response, 2 * MAX_BODY_BYTES);
   } catch (thrown) {
     if (RemudaError.is(thrown)) throw thrown;
     throw RemudaError.client("client/access-unreachable", `${place}: ${describe(thrown)}`, thrown);
   }
-  const { status, ok } = response;
+  const [{ status, ok }, body] = [response, jsonObject(bytes)];
   if (ok && Array.isArray(body?.states)) return body.states;
-  if (response.redirected && status < 500 && !body?.code)
-    throw RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, response);
+  if (response.redirected && !body?.code)
+    throw isSignInPage(url, response, bytes)
+      ? RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, response)
+      : RemudaError.client("client/access-unreachable", `${place} redirects to another page`, response);
   const details = `${place}: HTTP ${status}${typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : ""}`;
   if (status === 401 || status === 403) throw RemudaError.client("client/access-denied", details, response);
   if (status >= 500 || status === 408 || status === 429)

@@ -80,8 +80,6 @@ export function jsonEndpoint(
       if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
       if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
       if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
-      if (code === "admin/too-many-devices")
-        return refusal(429, "too-many-devices", "You have too many new devices. Try again later.");
       onError(thrown);
       return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
     });
@@ -131,7 +129,10 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     signal: request.signal,
   });
   served.set(answer.streamId, new WeakRef(admin));
-  return [200, { ...answer, cookies: await cookieDigests(request, admission) }];
+  // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
+  const { node } = admin.owner.chain;
+  if (new URL(node).origin === request.headers.get("origin")) answer.node = node;
+  return [200, { ...answer, cookies: await cookieDigests(admin.owner, request, admission) }];
 }
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */

@@ -30,8 +30,8 @@ export interface Admission extends Permissions {
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
   /**
-   * Identifies this sign-in, and differs after the next. A page that started offline sends its changes if it is unchanged.
-   * The default is all of the request's cookies.
+   * Identifies this sign-in, and differs after the next. With it, a page that started offline sends its changes only if it is unchanged.
+   * Otherwise that page calls `onDisputed`.
    */
   sessionId?: string | undefined;
 }

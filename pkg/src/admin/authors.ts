@@ -16,7 +16,6 @@ import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import type { PlaceKey } from "../common/place.js";
 import { CertificateCopies, type StoredCertificate } from "./certificate-copies.js";
-import { adminError } from "./error.js";
 import { HourlyLimit } from "./hourly-limit.js";
 import type { Owner } from "./owner.js";
 import { headPlace } from "./removal-place.js";
@@ -68,13 +67,10 @@ export async function inheritAuthors(source: AuthorsState | undefined, target: S
 
 /** The new devices of one member that get a stored certificate although they cannot write. */
 const NEW_VIEWERS_PER_HOUR = 256;
-/** The new devices of one member that may write. A certificate is never deleted, because records name it. */
-const NEW_WRITERS_PER_HOUR = 4_096;
 
 export class Certificates {
   readonly #copies: CertificateCopies;
   readonly #newViewers = new HourlyLimit(NEW_VIEWERS_PER_HOUR);
-  readonly #newWriters = new HourlyLimit(NEW_WRITERS_PER_HOUR);
 
   constructor(
     private readonly owner: Owner,
@@ -147,8 +143,6 @@ export class Certificates {
     // Only its presence needs a viewer's certificate, so a flood of devices is served without growing the state.
     if (!known && granted.lanes.length === 0 && !this.#newViewers.take(statement.user))
       return { ...statement, rights: { spans: [], generation: granted.generation } };
-    if (!known && granted.lanes.length > 0 && !this.#newWriters.take(statement.user))
-      throw adminError("admin/too-many-devices");
     // The copy has the rights that a lost or restored state lacks. It can add nothing to those of a new editor.
     const [copy] = known || granted.lanes !== "all" ? await this.#copies.find([id]) : [];
     let head: Promise<PlaceKey> | undefined;

@@ -17,7 +17,7 @@ export interface StoredCertificate extends Statement {
 const IV_BYTES = 12;
 /** Hides the length of the user's id. */
 const PADDING = 128;
-/** An earlier provider lacks the route, and a server may lack the token. The state alone has the certificates then. */
+/** A provider may lack the route or refuse a large copy, and a server may lack the token. The state alone has the certificate then. */
 const nullIfUnavailable = nullFor("admin/refused", "admin/operator-token");
 
 export class CertificateCopies {
@@ -40,8 +40,11 @@ export class CertificateCopies {
       const text = await crypto.subtle.decrypt(algorithm(id, bytes.slice(0, IV_BYTES)), key, bytes.slice(IV_BYTES));
       return JSON.parse(new TextDecoder().decode(text));
     };
-    const results = await Promise.allSettled(ids.map(open));
-    return results.map((result) => (result.status === "fulfilled" ? result.value : null));
+    // The provider leaves out the last ids once its answer is full.
+    const count = Math.max(1, ids.length - (Array.isArray(copies?.unread) ? copies.unread.length : 0));
+    const results = await Promise.allSettled(ids.slice(0, count).map(open));
+    const found = results.map((result) => (result.status === "fulfilled" ? result.value : null));
+    return [...found, ...(await this.find(ids.slice(count)))];
   }
 
   async #exchange(request: object): Promise<Record<string, unknown> | null> {

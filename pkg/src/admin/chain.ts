@@ -214,6 +214,7 @@ export class Chain {
   #refusal(status: number, body: Uint8Array): RemudaError {
     const { code, message } = jsonObject(body) ?? {};
     if (code === "stream-quarantined") return adminError("admin/stream-quarantined", String(message));
+    if (status === 413) return adminError("admin/refused", `${this.node} answers HTTP 413: the request is too large`);
     if (typeof message !== "string" || status === 429 || status >= 500)
       return this.#unreachable(message ?? `HTTP ${status}`);
     return adminError(status === 401 ? "admin/operator-token" : "admin/refused", message);

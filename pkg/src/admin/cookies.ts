@@ -3,24 +3,34 @@ import { digest } from "../access/credential.js";
 import type { CookieDigest } from "../access/types.js";
 import { invalid } from "../common/arguments.js";
 import type { Admission } from "./access.js";
+import type { Owner } from "./owner.js";
 
 /** Undefined if the request has other credentials. */
 export async function cookieDigests(
+  owner: Owner,
   { headers }: Request,
   { user, sessionId }: Admission,
 ): Promise<CookieDigest[] | undefined> {
+  const keyed = (...parts: string[]): Promise<string> =>
+    owner.keyedDigest(`remuda/cookie-digest/v1\n${JSON.stringify([user, ...parts])}`);
   if (sessionId !== undefined) {
     // The value may be a secret, so only its type is shown.
     if (typeof sessionId !== "string" || !sessionId) throw invalid("sessionId", "a non-empty string", typeof sessionId);
-    return [{ digest: await digest(`session\n${sessionId}`), mayRecur: false }];
+    return [{ name: await keyed(), digest: await keyed("session", sessionId), mayRecur: false, isSession: true }];
   }
   if (headers.has("authorization")) return undefined;
-  const pairs = headers.get("cookie")?.split(/; */) ?? [];
-  const describe = async (pair: string): Promise<CookieDigest> => ({
-    digest: await digest(pair),
-    mayRecur: namesUser(pair.slice(pair.indexOf("=") + 1), user),
+  // A script can add its guess as a second cookie of the same name. One digest for both tells it nothing.
+  const byName = new Map<string, string[]>();
+  for (const pair of headers.get("cookie")?.split(/; */).filter(Boolean) ?? []) {
+    const [name = "", value = name] = pair.split(/=(.*)/s);
+    byName.set(name, [...(byName.get(name) ?? []), value]);
+  }
+  const describe = async ([name, values]: [string, string[]]): Promise<CookieDigest> => ({
+    name: await digest(name),
+    digest: await keyed("cookie", name, ...values),
+    mayRecur: values.some((value) => namesUser(value, user)),
   });
-  return Promise.all(pairs.filter(Boolean).map(describe));
+  return Promise.all([...byName].map(describe));
 }
 
 /** A cookie that holds the user's id, as text or in Base64, can have the same value after another sign-in. */

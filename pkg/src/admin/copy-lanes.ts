@@ -28,8 +28,7 @@ export async function copyLanes(source: Remuda, target: Remuda | null): Promise<
 export async function createMissing(target: Remuda, copies: LaneCopy[]): Promise<void> {
   const existing = new Set<string>([DEFAULT_LANE]);
   for await (const { lane } of target.lanes()) existing.add(lane);
-  for (const { to, creation } of copies)
-    if (!existing.has(to)) await withinRate(target, () => target.createLane(creation));
+  for (const { to, creation } of copies) if (!existing.has(to)) await target.createLane(creation);
 }
 
 /** The id that each lane of `source` has in `target`, whether it exists there or not. */
@@ -75,17 +74,6 @@ export function closeOnce(remuda: Remuda, lane: string): Promise<LaneMutation | 
     if (RemudaError.from(thrown).code !== "provider/lane-closed") throw thrown;
     return null;
   });
-}
-
-export async function withinRate<T>(remuda: Remuda, request: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await request();
-    } catch (thrown) {
-      if (RemudaError.from(thrown).code !== "provider/rate-limited") throw thrown;
-      await remuda.wait(1_000);
-    }
-  }
 }
 
 export function isEqual(a: Uint8Array, b: Uint8Array | undefined): boolean {

@@ -10,7 +10,7 @@ import { RemudaError } from "../common/error.js";
 import { randomId } from "../common/hex.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
 import { type Copy, requireChecked, signatureOf } from "./copy-authors.js";
-import { isEqual, type LaneCopy, requireListedAsCreated, withinRate } from "./copy-lanes.js";
+import { isEqual, type LaneCopy, requireListedAsCreated } from "./copy-lanes.js";
 import type { Splitter } from "./copy-parts.js";
 import type { AnyRecord, PlaceRecorder } from "./copy-places.js";
 import type { Progress } from "./copy-progress.js";
@@ -219,7 +219,7 @@ async function* pairs(
 ): AsyncGenerator<[original: Readable | null, copy: Readable]> {
   const copied = new Set(lanes.values());
   let count = 0;
-  for await (const item of readToEnd(target, await withinRate(target, () => markEnd(target, deliveryClass)))) {
+  for await (const item of readToEnd(target, await markEnd(target, deliveryClass))) {
     if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
     const original = await originals.peek();
     count += 1;

@@ -5,7 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { copyFast } from "./copy-fast.js";
 import { copyFiles, type Side } from "./copy-files.js";
 import { copyGroups } from "./copy-groups.js";
-import { copyLanes, finishLanes, withinRate } from "./copy-lanes.js";
+import { copyLanes, finishLanes } from "./copy-lanes.js";
 import { Splitter } from "./copy-parts.js";
 import { PlaceRecorder, type Places } from "./copy-places.js";
 import { type CopyProgress, Progress } from "./copy-progress.js";
@@ -76,7 +76,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const lanes = (await copyLanes(source, target)).map((lane) =>
     lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane,
   );
-  const end = target && (await withinRate(source, () => markEnd(source, deliveryClass)));
+  const end = target && (await markEnd(source, deliveryClass));
   const places = new PlaceRecorder();
   // A recovery has no `copy` option that could read them instead.
   const skipsUnreadable = purpose === "recovery" || deliveryClass === "fast";

@@ -17,8 +17,12 @@ import { rediscover } from "./successor-link.js";
  */
 export type Selection = "id" | "name" | "tenant";
 
+/** The streams that this process has recovered. Its code has the successor's handle too, so the earlier handle means the old stream. */
+export const replacedHere: Set<string> = new Set();
+
 /** `name` is stored if the state lacks it, as that of release 0.4.0 does. */
-export async function deleteSelected(owner: Owner, selection: Selection, name?: string): Promise<void> {
+export async function deleteSelected(found: Owner, selection: Selection, name?: string): Promise<void> {
+  let owner = found;
   // A wrong token or provider must not leave a decision behind.
   await owner.chain.registry();
   const state = await owner.state.load();
@@ -33,7 +37,7 @@ export async function deleteSelected(owner: Owner, selection: Selection, name?: 
     if (successor) return deleteSelected(successor, selection, name);
     // This reports a mistyped name as a missing stream.
     if (!stream && isBlank(state)) return deleteStream(owner);
-    await owner.requireKnown();
+    owner = await owner.withAnyState();
     if (name !== undefined && state.name === undefined) await owner.directory.names.add(name);
     const isStored = await owner.state.change((stored) => {
       if (stored.successor) return false;

@@ -1,7 +1,6 @@
 /** Makes the provider, and every later stream of the tenant, apply the deletions of documents that the state has. */
 import { derivedNonce, laneId } from "../access/lineage.js";
 import { laneNonce } from "../yjs/lanes.js";
-import { withinRate } from "./copy-lanes.js";
 import { nullFor } from "./error.js";
 import { deleteLanes, readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
@@ -91,7 +90,7 @@ async function createLanes(owner: Owner, nonces: string[]): Promise<void> {
     for await (const { lane } of remuda.lanes()) missing.delete(lane);
     // In a stream without room for the lane, no member can create it either.
     for (const laneNonce of missing.values())
-      await withinRate(remuda, () => remuda.createLane({ laneNonce })).catch(nullFor("provider/lane-limit-exceeded"));
+      await remuda.createLane({ laneNonce }).catch(nullFor("provider/lane-limit-exceeded"));
   });
 }
 

@@ -62,7 +62,7 @@ const CODES = {
   ],
   "admin/too-many-devices": [
     "retry",
-    "This user has added too many devices within an hour. Reuse a client or its stored keys, or give each bot its own user.",
+    "A server of release 0.5.0 has refused a user's new device. Upgrade that server, or try again in an hour.",
   ],
   "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
   "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],

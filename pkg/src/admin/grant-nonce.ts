@@ -4,7 +4,7 @@
  * | Bytes | Content |
  * |---|---|
  * | 0-6 | "remuda" and the version 1 |
- * | 7 | Flags. Bit 0 forbids closing lanes. Bit 1 marks the owner, who has no member's share and may move groups. |
+ * | 7 | Flags. Bit 0 forbids closing lanes. Bit 1 marks the owner, who has no member's share and may move groups. Bit 2 marks another client on the owner's server, for which members leave no room. |
  * | 8-19 | The member tag, or zeros for a member who is known by the holder key |
  * | 20-31 | Random |
  */
@@ -12,9 +12,13 @@ import { deriveSecret, randomHex } from "./keys.js";
 
 const PREFIX = "72656d75646101";
 const TAG_BYTES = 12;
+const FLAGS = { member: 0, owner: 2, server: 4 };
 
-export function grantNonce(closeLanes: boolean, isOwner: boolean, tag = "00".repeat(TAG_BYTES)): string {
-  return `${PREFIX}0${(closeLanes ? 0 : 1) + (isOwner ? 2 : 0)}${tag}${randomHex(12)}`;
+/** The kind of client that holds a grant. */
+export type Holder = keyof typeof FLAGS;
+
+export function grantNonce(closeLanes: boolean, holder: Holder, tag = "00".repeat(TAG_BYTES)): string {
+  return `${PREFIX}0${(closeLanes ? 0 : 1) + FLAGS[holder]}${tag}${randomHex(12)}`;
 }
 
 /** The same for all devices of a user in one stream. Without `secret`, a guessed user id cannot be tested against it. */

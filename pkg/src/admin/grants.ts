@@ -3,7 +3,7 @@ import { derivedNonce } from "../access/lineage.js";
 import type { Predecessor } from "../access/types.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 import { laneNonce } from "../yjs/lanes.js";
-import { grantNonce, memberTag } from "./grant-nonce.js";
+import { grantNonce, type Holder, memberTag } from "./grant-nonce.js";
 import { checkSecret, publicKeyHex } from "./keys.js";
 import type { Platform } from "./platform.js";
 import type { StreamRecord, Verb, Whole } from "./types.js";
@@ -64,7 +64,7 @@ export function issueGrant(
   request: GrantRequest,
   providerLagMs = 0,
   predecessors: readonly Predecessor[] = [],
-  isOwner = false,
+  holder: Holder = "member",
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
@@ -90,7 +90,7 @@ export function issueGrant(
       context,
       streamId,
       authorizationGeneration: stream.authorizationGeneration,
-      grantNonce: grantNonce(closeLanes, isOwner, tag),
+      grantNonce: grantNonce(closeLanes, holder, tag),
       holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
       holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
       verbs: request.verbs ?? DEFAULT_VERBS,

@@ -4,16 +4,17 @@ import { storeClient } from "../cbqs/store/client.js";
 import type { DurableAppend } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { placeKey } from "../common/place.js";
+import { earlier, type PlaceKey, placeKey } from "../common/place.js";
 import { isTable } from "../documents/author-table.js";
 import { documentError } from "../documents/error.js";
-import { encode, UPDATE } from "../documents/message.js";
+import { encode, Joiner, UPDATE } from "../documents/message.js";
+import { readMarks } from "../documents/proof-mark.js";
 import { type Lanes, laneNonce, lanesOf } from "../yjs/lanes.js";
 import type { Room } from "../yjs/types.js";
-import { LaneStore } from "./archive.js";
+import { LaneStore, type Snapshot } from "./archive.js";
 import { TIMEOUT_MS } from "./chain.js";
 import { type Copy, copiesOf } from "./copy-authors.js";
-import { closeOnce, withinRate } from "./copy-lanes.js";
+import { closeOnce } from "./copy-lanes.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
 import { markEnd } from "./end-place.js";
 import { adminError } from "./error.js";
@@ -48,7 +49,7 @@ export interface MovedDocument {
 
 /**
  * Copies a document, verifies the copy, calls `redirect`, and closes the original. After any failure, call it again.
- * Members of the old stream can still read the text up to the move. The copy has every kept edit, also of deleted text.
+ * Members of the old stream can still read the text up to the move. The copy lacks the text that was deleted before the last snapshot.
  * Throws `admin/no-document`, and `client/history-missing` if part of the document is lost and `include` is not given.
  */
 export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocument> {
@@ -70,10 +71,12 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       const { hasAuthors } = target.client;
       const base = await snapshotRecords(snapshot?.entries ?? [], hasAuthors);
       const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
-      const records = copiesOf(recordsOf(source, batches)).map(({ messageId: _, ...record }) => record);
+      const hidden = hiddenBy(snapshot);
+      const kept = batches.filter(({ end }) => end.place > hidden);
+      const records = copiesOf(recordsOf(source, kept)).map(({ messageId: _, ...record }) => record);
 
       const nonce = await laneNonce(as, "document");
-      if (nonce && !(await hasLane(to, lane))) await withinRate(to, () => to.createLane({ laneNonce: nonce }));
+      if (nonce && !(await hasLane(to, lane))) await to.createLane({ laneNonce: nonce });
       // The provider then keeps the records beyond retention, until a member's snapshot has them with their authors.
       await target.client.heads({ lanes: [], documents: [lane] });
       // A member cannot sign for others, and can only vouch for them in a snapshot.
@@ -84,20 +87,35 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
         await appendLacking(to, target, [{ payload: EMPTY_UPDATE, signAs: null }]);
         await ensureSnapshot(target, [], marks, () => firstBatch(target.client, [lane]));
       }
-      // The first record with some content names its author. Only the snapshot knows the authors of expired content.
-      await appendLacking(to, target, [...(floor ? [...base, ...records] : [...records, ...base]), ...included]);
+      // The first record with some content names its author. Only the snapshot knows the authors of the records that are left out.
+      await appendLacking(to, target, [
+        ...(floor || hidden ? [...base, ...records] : [...records, ...base]),
+        ...included,
+      ]);
     };
     await copy("");
     signal?.throwIfAborted();
     await redirect?.({ lane });
     const oldNonce = await laneNonce(document, "document");
     // A document gets its lane at the first edit. Without a closed lane, that edit would start a second original.
-    if (!exists && oldNonce) await withinRate(from, () => from.createLane({ laneNonce: oldNonce }));
+    if (!exists && oldNonce) await from.createLane({ laneNonce: oldNonce });
     const closed = await closeOnce(from, oldLane);
     // Members may have written until the lane was closed.
     await copy(closed?.place);
     return { lane };
   });
+}
+
+/**
+ * The place through which a snapshot stands in for the records. They would show its deleted text to the new readers.
+ * A snapshot that has deleted nothing stands in for none, so that the copy keeps their signatures and any edit that it lacks.
+ */
+function hiddenBy(snapshot: Snapshot | null): PlaceKey {
+  const joiner = new Joiner();
+  // A Yjs update ends with its deletions. Its last byte is zero only if it has none.
+  if (!snapshot?.entries.some((entry) => joiner.take(...entry)?.at(-1))) return "";
+  const { unproven } = readMarks(snapshot.entries);
+  return unproven ? earlier(snapshot.end.place, unproven.after?.place ?? "") : snapshot.end.place;
 }
 
 /**
@@ -112,7 +130,7 @@ async function endOf(
   closedAt: string | undefined,
 ): Promise<{ goal: Goal | null; isSigned: boolean }> {
   const { lanes, canAppend } = await source.client.permissions();
-  if (!lanes) return { goal: (await withinRate(from, () => markEnd(from, "fast"))).goal ?? null, isSigned: true };
+  if (!lanes) return { goal: (await markEnd(from, "fast")).goal ?? null, isSigned: true };
   for await (const { lane, status } of canAppend && !closedAt ? from.lanes() : []) {
     if (status === "closed" || !lanes.includes(lane) || ![document, awareness].includes(lane)) continue;
     const [{ brokerEpoch, sequence, evidence }] = (await appendAll(from, lane, [{ payload: EMPTY_UPDATE }])) as [

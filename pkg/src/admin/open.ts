@@ -157,6 +157,7 @@ function opening(
   return {
     isByName: !("streamId" in { ...options }),
     needsOwnState: authors || code?.set !== undefined,
+    takesOver: code !== undefined && !authors && !code.set,
     guard: code?.set?.guard,
     async record(owner, stream) {
       await pinExpiry(owner, stream);

@@ -11,14 +11,14 @@ import { Directory } from "./directory.js";
 import { adminError } from "./error.js";
 import { expiredBeforeMs, type PinnedFacts, pin, requireFacts } from "./facts.js";
 import { isClosed } from "./generation.js";
-import { memberTag } from "./grant-nonce.js";
+import { type Holder, memberTag } from "./grant-nonce.js";
 import type { GrantRequest } from "./grants.js";
 import { issueGrant } from "./grants.js";
 import type { OwnerKeys } from "./keys.js";
 import { checkSecret, deriveSecret, signingKey } from "./keys.js";
 import { whenOpen } from "./session.js";
 import { unknownStream } from "./standing.js";
-import { isBlank, type StateFile, type StateStore, type StreamState, toStore } from "./state.js";
+import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "./state.js";
 import type { BrokerState, Instruction, StreamRecord, Verb } from "./types.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
@@ -30,6 +30,8 @@ export interface Opening {
   isByName: boolean;
   /** Certificates and the removals of a stream set are only in the state, so no second state may admit members. */
   needsOwnState: boolean;
+  /** The application describes the stream in its code, so its first change makes a state without a record the stream's own. */
+  takesOver: boolean;
   /** Throws for a user whom a stream set has removed. */
   guard: ((user: string) => Promise<void>) | undefined;
   /** Stores the name and the options in the state. */
@@ -83,10 +85,29 @@ export class Owner {
     return true;
   }
 
-  /** Throws `admin/state-stale` for a state that has never had the stream. A change would not reach the state that does. */
+  async #isKnown(): Promise<boolean> {
+    if (this.#isRegistered || !this.state.isDurable || !isBlank(await this.state.load())) return true;
+    if (this.opening?.takesOver) await this.register((await this.read()).stream);
+    return this.#isRegistered;
+  }
+
+  /** Throws `admin/state-stale` for a state that has never had the stream. A change of members would lock out those of the state that does. */
   async requireKnown(): Promise<void> {
-    if (!this.#isRegistered && this.state.isDurable && isBlank(await this.state.load()))
-      throw unknownStream(this.streamId);
+    if (!(await this.#isKnown())) throw unknownStream(this.streamId);
+  }
+
+  /**
+   * The owner for a change that harms no other state. A state that has never had the stream does not store it,
+   * because it would then pass for the stream's own.
+   */
+  async withAnyState(): Promise<Owner> {
+    if (!this.store || (await this.#isKnown())) return this;
+    console.warn(
+      `remuda: \`state\` has no record of ${this.streamId}. The change is made, but a recovery with your servers' state can undo it.`,
+    );
+    const owner = new Owner(this.chain, this.streamId, this.#keys, scratchStore(this.chain.platform, this.store));
+    owner.#isRegistered = true;
+    return owner;
   }
 
   /** Throws `admin/wrong-key` unless the keys are those that the stream names. */
@@ -197,7 +218,7 @@ export class Owner {
     });
   }
 
-  async grant(stream: StreamRecord, request: GrantRequest, isOwner = false): Promise<Uint8Array> {
+  async grant(stream: StreamRecord, request: GrantRequest, holder: Holder = "member"): Promise<Uint8Array> {
     if (isClosed(stream)) throw adminError("admin/stream-closed", this.streamId);
     return issueGrant(
       this.chain.platform,
@@ -205,17 +226,25 @@ export class Owner {
       request,
       this.chain.providerLagMs,
       request.documents && (await this.predecessors()),
-      isOwner,
+      holder,
     );
   }
 
   /** The tag by which the provider knows a user of this stream. */
   memberTag(user: string): Promise<string> {
-    const { root, adminSeed } = this.#keys;
-    const secret = checkSecret(root ?? adminSeed, root ? "root" : "adminSeed");
-    const tag = this.#tags.get(user) ?? memberTag(secret, this.streamId, user);
+    const tag = this.#tags.get(user) ?? memberTag(this.#secret, this.streamId, user);
     this.#tags.set(user, tag);
     return tag;
+  }
+
+  /** A digest that only the owner can compute. Unlike `derive`, it needs no root. */
+  keyedDigest(text: string): Promise<string> {
+    return deriveSecret(this.#secret, text);
+  }
+
+  get #secret(): string {
+    const { root, adminSeed } = this.#keys;
+    return checkSecret(root ?? adminSeed, root ? "root" : "adminSeed");
   }
 
   async readKeyStream(): Promise<StreamRecord> {
@@ -245,10 +274,11 @@ export class Owner {
       follower?.memberKey ?? client.generateMemberKey(),
     ]);
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
+    const kind = isOwner ? "owner" : "server";
     // A record that the application appends during a copy could miss it.
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
       const isLocked = onlyReads || (!isOwner && !follower && (await this.state.load()).migration);
-      return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, isOwner);
+      return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
     };
     const endpoint = chain.ownEndpoint(state);
     const own = await this.state.load();
@@ -286,7 +316,7 @@ export class Owner {
       ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
       ...(state.stream.encrypted && { dataKeys: await keysFor(state.stream) }),
       ...(follower && {
-        keyStream: { ...follower, grant: await this.grant(await this.readKeyStream(), request) },
+        keyStream: { ...follower, grant: await this.grant(await this.readKeyStream(), request, "server") },
       }),
     });
     if (authors) certificates?.attach(await connecting, authors);

@@ -6,6 +6,7 @@ import { withCopyLease } from "./copy-lease.js";
 import { ALL_LOST } from "./copy-places.js";
 import { type CopyOptions, copyStream, countStream } from "./copy-stream.js";
 import { type Creation, create } from "./create.js";
+import { replacedHere } from "./delete-stream.js";
 import { deleteBeforeCopy } from "./deleted-documents.js";
 import { adminError, nullFor } from "./error.js";
 import { isClosed, isStale } from "./generation.js";
@@ -132,9 +133,11 @@ export async function recoverStream(platform: Platform, options: RecoverOptions)
   if ((await options.confirm(prepared.plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
   const recovery = await prepared.begin();
-  return withCopyLease(prepared.current.state, options, (signal) =>
+  const result = await withCopyLease(prepared.current.state, options, (signal) =>
     runSteps(prepared, recovery, { ...options, signal }),
   );
+  for (const { streamId } of await result.stream.owner.predecessors()) replacedHere.add(streamId);
+  return result;
 }
 
 async function runSteps(

@@ -32,6 +32,14 @@ export async function configure(owner: Owner, changes: ConfigChanges = {}): Prom
   throw adminError("admin/not-finalized");
 }
 
+/** Readers accept a shorter retention only if their owner's state has it. Any state can make another change. */
+export async function ownerToConfigure(owner: Owner, changes: ConfigChanges = {}): Promise<Owner> {
+  const { retentionMs } = changes;
+  if (retentionMs !== undefined && retentionMs < (await owner.read()).stream.config.retentionMs)
+    await owner.requireKnown();
+  return owner.withAnyState();
+}
+
 export function submitConfig(owner: Owner, config: Loose<StreamConfig>): Promise<void> {
   return owner.submit({ type: "UpdateStream", streamId: owner.streamId, config, bumpAuthorizationGeneration: false });
 }
@@ -63,9 +71,11 @@ export async function applyDeclared(
   if (declared && Object.keys(changed).length === 0) return;
   const actual = { ...toNumbers(stream.config), ...stored };
   const differences = differing(changed, actual);
-  // Without a record of the earlier code, only a default is known not to come from `configure`.
+  // Releases up to 0.4.0 stored no record of the code, so their first start cannot tell whether the code has changed.
+  // A state in memory never has one. There, a field that has its default is known not to come from `configure`.
   const defaults = toNumbers(defaultConfig(stream.deliveryClass));
-  const isFromCode = (field: string): boolean => Boolean(declared ?? awaits) || actual[field] === defaults[field];
+  const isFromCode = (field: string): boolean =>
+    Boolean(declared ?? awaits) || (!owner.state.isDurable && actual[field] === defaults[field]);
   const applied = pick(differences, isFromCode);
   for (const field of Object.keys(differing(differences, applied)))
     console.warn(

@@ -21,7 +21,7 @@ export async function storeRequest(
   const access = {
     nodes: [owner.chain.node],
     streamId: owner.streamId,
-    grant: () => owner.grant(stream, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, true),
+    grant: () => owner.grant(stream, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, "owner"),
     sign: async (digest: Uint8Array) =>
       new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
     nowMs: () => Date.now() + (remuda?.status.clockOffsetMs ?? -owner.chain.providerLagMs),

@@ -14,7 +14,7 @@ import type { AdminKeyRotation } from "./admin-key.js";
 import { rotateAdminKey } from "./admin-key.js";
 import type { ConfigChanges } from "./config.js";
 import { toNumbers } from "./config.js";
-import { deleteSelected } from "./delete-stream.js";
+import { deleteSelected, replacedHere } from "./delete-stream.js";
 import { enrolDevice } from "./devices.js";
 import type { DeletedDocument, DocumentName } from "./documents.js";
 import { deleteDocument } from "./documents.js";
@@ -29,7 +29,7 @@ import type { StreamUsage } from "./operator.js";
 import { readUsage } from "./operator.js";
 import type { Owner } from "./owner.js";
 import { effectsOf, revoke, settle, submitAccounted } from "./revocation.js";
-import { configure } from "./settings.js";
+import { configure, ownerToConfigure } from "./settings.js";
 import { sharedRead } from "./shared-read.js";
 import { freeShares } from "./shares.js";
 import { requireArrived, requireInCharge, requireNotDeleted } from "./standing.js";
@@ -40,7 +40,7 @@ import type { BrokerState, Instruction } from "./types.js";
  * Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`.
  * After a recovery, its methods act on the successor, so a running server needs no restart.
  * For a stream that was opened by its id, only the methods for grants and members do.
- * A method that changes the stream throws `admin/state-stale` if `state` has no record of it.
+ * A method that changes members or keys, or deletes records early, throws `admin/state-stale` if `state` has no record of the stream.
  */
 export class StreamAdmin {
   readonly streamId: string;
@@ -211,7 +211,10 @@ export class StreamAdmin {
    * It first reads each document's snapshot, and publishes it again if only the outgoing key vouches for it. `now` skips that.
    */
   rotateAdminKey(options: { now?: boolean } & Abortable = {}): Promise<AdminKeyRotation> {
-    return this.#changeStream(options, (owner) => rotateAdminKey(owner, owner.state, options));
+    return this.#changeStream(options, async (owner) => {
+      await owner.requireKnown();
+      return rotateAdminKey(owner, owner.state, options);
+    });
   }
 
   /**
@@ -219,7 +222,8 @@ export class StreamAdmin {
    * Without `retentionMs`, it throws `admin/registry-mismatch` if the provider names another one than the state.
    */
   configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
-    return this.#changeStream(options, async (owner) => {
+    return this.#changeStream(options, async (found) => {
+      const owner = await ownerToConfigure(found, changes);
       await configure(owner, changes);
       // A migration that has finished meanwhile has taken the earlier configuration.
       const state = await owner.state.load();
@@ -229,7 +233,8 @@ export class StreamAdmin {
 
   /** Closes the stream for good. Nobody can read or append afterwards. */
   closeStream(options: Abortable = {}): Promise<void> {
-    return this.#changeStream(options, async (owner) => {
+    return this.#changeStream(options, async (found) => {
+      const owner = await found.withAnyState();
       const { stream } = await owner.read();
       await owner.state.change((state) => {
         state.isClosed = true;
@@ -250,12 +255,20 @@ export class StreamAdmin {
 
   /**
    * Stops an active, closed or quarantined stream, and deletes it and the streams that it has replaced from Remuda's provider.
-   * Its name cannot be used again, even after a restore. After a migration, it deletes only the old streams. Backups, `state` and the copies of members remain. It needs the operator token.
+   * Its name cannot be used again, even after a restore. After a migration, it deletes only the old streams.
+   * After `recoverStream` in this process, an earlier result of `createStream` or `openStream` deletes only its own stream.
+   * Backups, `state` and the copies of members remain. It needs the operator token.
    */
   deleteStream(options: Abortable = {}): Promise<void> {
     const { isByName, guard } = { ...this.owner.opening };
     const isTenant = guard !== undefined && !this.isMigrationSource;
-    return abortable(options, () => deleteSelected(this.owner, isTenant ? "tenant" : isByName ? "name" : "id"));
+    const isReplaced = isByName && !isTenant && replacedHere.has(this.streamId);
+    if (isReplaced)
+      console.warn(
+        `remuda: Only the recovered stream ${this.streamId} is deleted. Open its name again to delete the successor.`,
+      );
+    const selection = isTenant ? "tenant" : isByName && !isReplaced ? "name" : "id";
+    return abortable(options, () => deleteSelected(this.owner, selection));
   }
 
   /**
@@ -265,20 +278,25 @@ export class StreamAdmin {
    * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
-    return this.#changeStream(options, (owner) => deleteDocument(owner, document, options));
+    return this.#changeStream(options, async (owner) => {
+      // Readers accept an early deletion of records only if their owner's state has it.
+      if (options.now) await owner.requireKnown();
+      return deleteDocument(await owner.withAnyState(), document, options);
+    });
   }
 
   /** Encodes any instruction and submits it as the owner. */
   async submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
     const { voidsGrants, activatesKey } = effectsOf(instruction);
-    await this.owner.requireKnown();
     const config = instruction.type === "UpdateStream" && instruction.streamId === this.streamId && instruction.config;
+    if (voidsGrants || activatesKey) await this.owner.requireKnown();
+    const { state: file } = config ? await ownerToConfigure(this.owner, config) : this.owner;
     // The provider may prune by a shorter retention before the state has it.
-    if (config) await this.state.change((state) => allowExpiry(state, Number(config.retentionMs)));
+    if (config) await file.change((state) => allowExpiry(state, Number(config.retentionMs)));
     await (voidsGrants || activatesKey
       ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
       : abortable(options, () => this.owner.submit(instruction)));
-    if (config) await this.state.change((state) => storeConfig(state, toNumbers(config)));
+    if (config) await file.change((state) => storeConfig(state, toNumbers(config)));
   }
 
   /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */
@@ -314,6 +332,7 @@ export class StreamAdmin {
 
   #changeMembers(options: Abortable, task: (owner: Owner, change: Change) => Promise<void>): Promise<void> {
     const run = async (owner: Owner): Promise<void> => {
+      await owner.requireKnown();
       await owner.state.exclusive((change) => task(owner, change));
       await owner.directory.indexMembers(owner.state, await owner.state.load());
     };
@@ -324,7 +343,6 @@ export class StreamAdmin {
   #changeStream<T>(options: Abortable, task: (owner: Owner) => Promise<T>, find = () => this.selected()): Promise<T> {
     return abortable(options, async () => {
       for (let stream = await find(); ; ) {
-        await stream.owner.requireKnown();
         requireNotDeleted(await stream.state.load());
         const [result, next] = [await task(stream.owner), await find()];
         if (next === stream) return result;

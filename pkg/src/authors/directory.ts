@@ -39,6 +39,8 @@ export class Directory {
   /** When each missing certificate was last asked for. */
   readonly #unknown = new Map<string, number>();
   #turn: Promise<unknown> = Promise.resolve();
+  /** The certificates that one request asks for. Large ones may not arrive in time together, so a failure halves it. */
+  #batch = MAX_LOOKUP;
 
   constructor(
     private readonly remuda: Remuda,
@@ -90,8 +92,12 @@ export class Directory {
     }
     const rest = missing();
     while (fetch && rest.length > 0) {
-      const asked = rest.splice(0, MAX_LOOKUP);
-      const answer = await fetch(asked);
+      const asked = rest.splice(0, this.#batch);
+      const answer = await fetch(asked).catch((thrown: unknown) => {
+        this.#batch = Math.ceil(asked.length / 2);
+        throw thrown;
+      });
+      this.#batch = Math.min(2 * this.#batch, MAX_LOOKUP);
       const found = await this.#take({ ...answer, authority: current.authority }, asked, through);
       for (const id of asked) {
         if (found.includes(id)) this.#unknown.delete(id);

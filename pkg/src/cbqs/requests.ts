@@ -15,6 +15,7 @@ import type {
   Redriven,
 } from "./group-types.js";
 import type { StreamMethods } from "./methods.js";
+import { RateQueue } from "./rate-queue.js";
 import type { Setup } from "./setup.js";
 import type { Place } from "./snapshots.js";
 import type {
@@ -34,13 +35,18 @@ import type {
 const OUTBOX_PAGE_BYTES = 1 << 20;
 /** How many lanes are asked for at a time. */
 const LANES_A_PAGE = 256;
+/** The append rate is counted by the second, and a later record may supersede one that waits. */
+const LONGEST_SEND_MS = 5_000;
 
-/** The methods of `Remuda` that only ask its worker. They keep no state in the page. */
+/** The methods of `Remuda` that only ask its worker. Only their wait for a rate limit is in the page. */
 export abstract class Requests<Events> extends TypedEventTarget<Events> {
   /** @internal */
   abstract readonly setup: Setup;
   /** @internal */
   abstract readonly worker: Supervisor<StreamMethods>;
+  /** @internal The requests that create a lane. */
+  readonly creations: RateQueue = new RateQueue((ms, signal) => this.worker.call("wait", [ms], signal));
+  readonly #sends = new RateQueue((ms, signal) => this.worker.call("wait", [ms], signal), LONGEST_SEND_MS);
 
   /**
    * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.
@@ -50,7 +56,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
     group: NewGroup | (GroupName & Partial<NewGroup>),
     options: { signal?: AbortSignal } = {},
   ): Promise<GroupMutation> {
-    return this.worker.call("createGroup", [{ ...DEFAULT_GROUP, ...group }], options.signal);
+    const [settings, { signal }] = [{ ...DEFAULT_GROUP, ...group }, options];
+    return this.creations.run(() => this.worker.call("createGroup", [settings], signal), signal);
   }
 
   /**
@@ -117,7 +124,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   /**
    * Appends a record once, without the outbox. The client neither stores nor resends it.
    * Use it for data that the next record supersedes, such as cursors and presence, preferably with `expiresAtMs`.
-   * Resolves to the record's place after the provider accepts it.
+   * Resolves to the record's place after the provider accepts it. It waits up to five seconds for a rate limit.
    *
    * Throws:
    * - `client/no-session` while there is no connection. The record was not sent.
@@ -129,7 +136,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
    * - The reason of `signal`. The request may still take effect.
    */
   async send(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<Place> {
-    return this.worker.call("send", [this.setup.record(record)], options.signal);
+    const [checked, { signal }] = [this.setup.record(record), options];
+    return this.#sends.run(() => this.worker.call("send", [checked], signal), signal);
   }
 
   /** What waits to be appended, then the newest of what has ended, ascending. Throws a `store/…`, `client/closed`, the reason of `signal`. */
@@ -148,7 +156,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   }
 
   /**
-   * Creates a lane; its event arrives as an item of the default lane.
+   * Creates a lane; its event arrives as an item of the default lane. It waits while the rate of new lanes is used up.
    *
    * Throws `RemudaError`:
    * - a `provider/…` code that the provider refused it with;
@@ -160,7 +168,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   async createLane(lane: NewLane = {}, options: { signal?: AbortSignal } = {}): Promise<LaneMutation> {
     const [given, { laneNonce }] = [toOptions(lane ?? {}, "lane"), this.setup.session];
     const copy = laneNonce && given.laneNonce && { laneNonce: await laneNonce(given.laneNonce, false) };
-    return this.worker.call("createLane", [{ ...given, ...copy }], options.signal);
+    const { signal } = options;
+    return this.creations.run(() => this.worker.call("createLane", [{ ...given, ...copy }], signal), signal);
   }
 
   /** The id of the lane that {@link createLane} makes of this nonce, whether it is there or not. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */

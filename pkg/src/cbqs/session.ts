@@ -16,12 +16,14 @@ export interface Hold {
   readonly rows: Set<string>;
   /** The pages whose held edits this page shows. */
   readonly shown: Set<string>;
+  /** The pages whose held edits are set aside, and are not shown. */
+  readonly hidden: readonly string[];
   /** The writes of held rows that have not ended. */
   readonly writes: Set<Promise<unknown>>;
 }
 
-export function newHold(isActive: boolean): Hold {
-  return { page: crypto.randomUUID(), isActive, rows: new Set(), shown: new Set(), writes: new Set() };
+export function newHold(isActive: boolean, hidden: readonly string[] = []): Hold {
+  return { page: crypto.randomUUID(), isActive, hidden, rows: new Set(), shown: new Set(), writes: new Set() };
 }
 
 /** Changes that were set aside, because nobody knows who made them. */
@@ -47,8 +49,10 @@ export class Session {
   readonly hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
-  /** Asks the user whether changes are theirs. Only a client of an access endpoint has it. */
+  /** Asks the user whether changes are theirs. Only an application with `onDisputed` or a `sessionId` has it. */
   readonly askUser: ((changes: Changes) => unknown) | undefined;
+  /** When the access endpoint named the user at the start. Undefined without an endpoint. */
+  readonly answeredAtMs: number | undefined;
   /** Signs and checks payloads, on a stream with authors. */
   authors: object | undefined;
   /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
@@ -80,6 +84,7 @@ export class Session {
     this.followsKeyStream = options.keyStream !== null;
     this.hold = given.hold;
     this.askUser = given.askUser;
+    this.answeredAtMs = given.answeredAtMs;
   }
 
   get facts(): OwnerFacts | undefined {

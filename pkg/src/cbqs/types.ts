@@ -481,6 +481,8 @@ export interface ConnectOptions {
   isBackground?: boolean;
   /** @internal See `Session`. */
   askUser?(changes: Changes): unknown;
+  /** @internal */
+  answeredAtMs?: number;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** @internal The worker starts once the result has resolved. */
@@ -553,4 +555,6 @@ export interface OwnerFacts {
   hasPredecessors?: boolean;
   /** The floors of a standard stream through this sequence are from before 0.5.0, and lack those receipts. */
   undatedFloor?: number;
+  /** @internal How far this device's clock was ahead of the owner's. The client adds it to the answer. */
+  deviceAheadMs?: number;
 }

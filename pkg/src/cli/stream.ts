@@ -2,6 +2,8 @@
 import { parseArgs } from "node:util";
 import { each } from "../admin/each.js";
 import { isClosed, requireCurrent } from "../admin/generation.js";
+import { unknownStream } from "../admin/standing.js";
+import { isBlank } from "../admin/state.js";
 import type {
   ChainOptions,
   ConfigChanges,
@@ -272,7 +274,7 @@ async function create(values: Values, name: string): Promise<number> {
   const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
   const admin = await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false });
   // An existing stream has not got --set or --authors if the state is another one.
-  if (values.set || values.authors) await admin.owner.requireKnown();
+  if ((values.set || values.authors) && isBlank(await admin.state.load())) throw unknownStream(admin.streamId);
   return confirm(values, name, admin, `has the id ${admin.streamId}`);
 }
 
@@ -352,12 +354,12 @@ function open(values: Values, name: string): Promise<StreamAdmin> {
   return openCurrent(isName(name) ? { name } : { streamId: name }, values);
 }
 
-/** A change with an outdated or foreign state would not reach the servers' state, and could lock their members out. */
+/** A change with an outdated state would not reach the servers' state, and could lock their members out. */
 async function openCurrent(which: { name: string } | { streamId: string }, values: Values): Promise<StreamAdmin> {
   const admin = await openStream({ ...(await readOwner(values)), ...which });
-  await admin.owner.requireKnown();
-  const { stream } = await admin.read();
-  if (!isClosed(stream)) requireCurrent(await admin.state.load(), stream);
+  const [{ stream }, state] = [await admin.read(), await admin.state.load()];
+  // Each method decides whether a state without a record of the stream may call it.
+  if (!isClosed(stream) && !isBlank(state)) requireCurrent(state, stream);
   return admin;
 }
 

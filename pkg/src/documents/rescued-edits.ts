@@ -8,6 +8,8 @@ export interface Rescued {
   bytes: Uint8Array;
   /** What follows the name that was looked for. */
   name: string;
+  /** When its page closed. Release 0.5.0 stored no time, which gives zero. */
+  atMs: number;
   remove(): Promise<void> | void;
 }
 
@@ -15,7 +17,7 @@ export interface Rescued {
 export function rescue(name: string, update: Uint8Array): void {
   if (update.length > MAX_BYTES) return;
   const text = Array.from(update, (byte) => String.fromCharCode(byte)).join("");
-  localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}`, text);
+  localStorage.setItem(`${PREFIX}${name}${crypto.randomUUID()}@${Date.now()}`, text);
 }
 
 /** The keys in localStorage of the rescued updates whose name starts with `name`. */
@@ -28,6 +30,7 @@ export function rescued(name: string): Rescued[] {
   return rescuedKeys(name).map((key) => ({
     bytes: Uint8Array.from(localStorage.getItem(key) ?? "", (character) => character.charCodeAt(0)),
     name: key.slice(PREFIX.length + name.length),
+    atMs: Number(key.split("@").pop()) || 0,
     remove: () => localStorage.removeItem(key),
   }));
 }

@@ -130,7 +130,7 @@ export class RowStore {
     const rows = await this.read(lane, "edit", "state", ...(hold ? (["disputed"] as const) : []));
     const edits = rows.filter(({ kind }) => kind === "edit");
     for (const { page, ...row } of rows) {
-      if (!page || !(page === hold?.page || (holder && this.holder))) continue;
+      if (!page || !(page === hold?.page || (holder && this.holder)) || hold?.hidden.includes(page)) continue;
       hold?.shown.add(page);
       edits.push({ ...row, kind: "edit" });
     }

@@ -51,6 +51,10 @@ const ATTEMPTS = new Map([
 ]);
 const CONNECT_TIMEOUT_S = 10;
 
+export function isLocalHost(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|::1)$|^\//i.test(host);
+}
+
 /** The ways to connect, in the order in which to try them. No error has the password. */
 export function connectionsOf(url: string, environment: Parameters = process.env): Connection[] {
   const values = parse(url, environment);
@@ -61,7 +65,7 @@ export function connectionsOf(url: string, environment: Parameters = process.env
     throw new Error("give each host one port and at most one hostaddr");
   if (ports.some((port) => !/^\d{0,5}$/.test(port) || Number(port) > 65_535))
     throw new Error("a port is not a number; use postgres://USER@HOST:PORT/DATABASE");
-  const isLocal = [...hosts, ...addresses].every((host) => /^(localhost|127(\.\d+){3}|::1)$|^\//i.test(host));
+  const isLocal = [...hosts, ...addresses].every(isLocalHost);
   const mode = values.sslmode ?? (isLocal && !values.sslrootcert ? "allow" : "verify-full");
   const attempts = ATTEMPTS.get(mode);
   if (!attempts) throw new Error(`sslmode is allow, prefer, require, verify-ca, verify-full or disable, not ${mode}`);

@@ -218,9 +218,9 @@ export class Members {
   }
 
   get #isWorthLane(): boolean {
-    const { provided, lanes } = this.hub;
+    const { provided, remuda } = this.hub;
     if (provided.size <= FEW_DOCUMENTS) return true;
-    return Object.keys(this.awareness.getLocalState() ?? {}).length > 0 && lanes.waiting.size === 0;
+    return Object.keys(this.awareness.getLocalState() ?? {}).length > 0 && remuda.creations.length === 0;
   }
 
   async #renew(): Promise<void> {

@@ -107,21 +107,29 @@ export class SafetyNet {
       if ((await table.keys([])).some(isRival)) continue;
       const rows = await new RowStore(table, UNCLAIMED, true, this.document.hub?.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();
-      for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `))))
-        early.push({ id: row.id, bytes: row.bytes, remove: () => unclaimed.write(name, [], [row]) });
+      for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `)))) {
+        const { id, bytes } = row;
+        early.push({
+          id,
+          bytes,
+          atMs: Number(id.split(" ")[1]?.slice(0, 13)),
+          remove: () => unclaimed.write(name, [], [row]),
+        });
+      }
       found.push(...(name === this.#anonymous ? await this.#claimed(store, early) : early));
     }
     return found;
   }
 
-  /** Of the edits without a typist, those that this page has made or that the user confirms. */
+  /** Of the edits without a typist, those that count as this user's. */
   async #claimed(store: RowStore, all: Found[]): Promise<Found[]> {
     const { hub, lane } = this.document;
-    const { askUser, disputedLanes } = hub?.remuda.session ?? {};
+    const { askUser, disputedLanes, answeredAtMs = Infinity } = hub?.remuda.session ?? {};
     const unknown = all.filter(({ id }) => !id?.startsWith(PAGE));
-    // Without an access endpoint, the application has named the user of everything on this device.
-    if (!askUser || unknown.length === 0) return all;
-    const sinceMs = Math.min(...unknown.map(({ id }) => Number(id?.split(" ")[1]?.slice(0, 13)) || Date.now()));
+    // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
+    const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
+    if (!askUser || unknown.length === 0) return all.filter((it) => !unknown.includes(it) || !isLater(it));
+    const sinceMs = Math.min(...unknown.map(({ atMs }) => atMs || Date.now()));
     const isOwn = store.holder ? null : await askUser({ sinceMs, appends: 0, documents: 1 });
     if (isOwn === false) await Promise.all(unknown.map(({ remove }) => remove()));
     else if (isOwn !== true && !store.holder) {

@@ -63,7 +63,7 @@ export class Sender {
 
   /** Whether the lane is not created yet because of the grant's rate limit. */
   get isWaitingForTurn(): boolean {
-    return Boolean(this.document.hub?.lanes.waiting.has(this.document.edits.laneNonce));
+    return Boolean(this.document.hub?.lanes.isWaiting(this.document.edits.laneNonce));
   }
 
   /** Forgets the last failure and tries now. */

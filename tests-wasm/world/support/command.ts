@@ -48,9 +48,11 @@ export async function runCommand(
   // Nobody sends this process a signal.
   const own = { stdin: {}, stdout, stderr, once: (): void => undefined };
   Object.defineProperties(scope.process, Object.getOwnPropertyDescriptors(own));
+  const printError = (...values: unknown[]): boolean => stderr.write(`${format(...values)}\n`);
   scope.console = {
     log: (...values: unknown[]) => stdout.write(`${format(...values)}\n`),
-    error: (...values: unknown[]) => stderr.write(`${format(...values)}\n`),
+    error: printError,
+    warn: printError,
   };
   const command = commands(child.realm)[name]();
   try {

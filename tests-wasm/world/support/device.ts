@@ -16,6 +16,8 @@ export class Device {
   /** Whether scripts can read it. */
   isCookieReadable = false;
   skewMs = 0;
+  /** With false, a page that cannot reach its origin has only the modules that the device has imported before. */
+  hasEveryModule = true;
   readonly tabs = new Set<Tab>();
   /** The running workers, each with the page that started it. */
   readonly workers = new Map<Realm, Realm>();
@@ -24,6 +26,7 @@ export class Device {
   readonly #databases: Databases;
   readonly #channels = new Channels();
   readonly #locks = new Locks();
+  readonly #modules = new Set<string>();
   #isOnline = true;
 
   constructor(
@@ -66,6 +69,11 @@ export class Device {
       location: new URL(url),
       navigator: Object.defineProperty(navigator, "onLine", { get: () => this.#isOnline }),
       BroadcastChannel: this.#channels.classFor(realm),
+      refuseImport: (file: string): Promise<never> | undefined => {
+        if (this.link.reaches(this.origin)) this.#modules.add(file);
+        if (this.hasEveryModule || this.#modules.has(file)) return undefined;
+        return Promise.reject(new TypeError(`Failed to fetch dynamically imported module: ${file}`));
+      },
       reportError: (error: unknown) => void Promise.reject(error),
       Worker: class extends Worker {
         constructor(script: URL | string) {

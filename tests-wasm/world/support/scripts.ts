@@ -88,7 +88,13 @@ export async function script<Exports>(
         },
         load: (id) => (id === entry ? source : null),
         transform: (code, id) =>
-          code.replaceAll("import.meta.url", `(__scope.packageUrl + ${JSON.stringify(relative(PACKAGE, id))})`),
+          code
+            .replaceAll("import.meta.url", `(__scope.packageUrl + ${JSON.stringify(relative(PACKAGE, id))})`)
+            // Everything is in one script, but a device may refuse an `import()` as if its file were missing.
+            .replace(/\bimport\("(\.[^"]+)"\)/g, (call, path) => {
+              const file = JSON.stringify(relative(PACKAGE, join(id, "..", path)));
+              return `(__scope.refuseImport?.(${file}) ?? ${call})`;
+            }),
       },
     ],
   });

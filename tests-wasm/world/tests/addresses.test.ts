@@ -36,6 +36,29 @@ test("a public page that is sent to a private address names the missing flag", a
   expect(await refusal(connect("/access"))).toMatch(/^client\/access-invalid.*127\.0\.0\.1.*--url/);
 });
 
+test("a page keeps a `node` of its own origin, whatever the provider's public address is", async (world) => {
+  const team = await startTeam(world);
+  world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      const response = await server.fetch(request, from);
+      response.headers.set("remuda-url", "https://provider.example");
+      return response;
+    },
+  }));
+  const { generateHolderKey, generateMemberKey } = team.node.imports.remuda;
+  const hex = ({ publicKey }) => Buffer.from(publicKey).toString("hex");
+  const body = JSON.stringify({ holderKey: hex(await generateHolderKey()), memberKey: hex(await generateMemberKey()) });
+  const nodeFor = async (origin: string) => {
+    const headers = { "content-type": "application/json", authorization: "Bearer alice", origin };
+    return (await (await team.node.realm.scope.fetch(`${team.url}/access`, { method: "POST", headers, body })).json())
+      .node;
+  };
+  expect([await nodeFor(team.provider.url), await nodeFor(team.url)]).toEqual([
+    team.provider.url,
+    "https://provider.example",
+  ]);
+});
+
 test("`origins` takes a wildcard for subdomains", async (world) => {
   const team = await startTeam(world);
   const handler = (origin: string) =>

@@ -4,7 +4,7 @@ import { rmSync } from "node:fs";
 import type { Remuda } from "remuda";
 import { blocks } from "../../../pkg/test/blocks.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
-import { type Page, put, refusal } from "../support/team.js";
+import { follow, type Page, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -303,4 +303,29 @@ test("a second tab learns of a removal, and a reload without a network still has
   team.portal = 503;
   const reloaded = await tab();
   await world.eventually(() => expect(reloaded).toEqual(["bob", "removed"]));
+});
+
+test("a move leaves out the text that a snapshot has deleted, and keeps the authors of the rest", async (world) => {
+  const team = await startOwned(world, { authors: true });
+  const { createStream, moveDocument } = team.server.imports.admin;
+  const dave = await team.load(await team.join("dave"));
+  await dave.type("d, the salary").whenDurable();
+  dave.doc.getText().delete(1, dave.text.length - 1);
+  await dave.whenArchived();
+  await dave.remuda.close();
+  const alice = await withoutSnapshots(team, "alice");
+  await alice.whenSynced;
+  await alice.type("a").whenDurable();
+  await alice.remuda.close();
+  const from = await team.admin.connect();
+  team.admin = await createStream({ ...team.owner, authors: true, name: "public" });
+  await moveDocument({ from, to: await team.admin.connect(), document: "plan" });
+  const carol = await team.load(await team.join("carol"));
+  await carol.whenSynced;
+  expect([carol.text, ...authors(team, carol)]).toEqual(["da", "(dave)", "alice"]);
+  const { texts } = follow(carol.remuda, (await team.node.imports.yjs.lanesOf(carol.remuda, "plan")).document, {
+    from: "start",
+  });
+  await world.sleep(5_000);
+  expect([texts.length > 0, texts.join().includes("salary")]).toEqual([true, false]);
 });

@@ -34,16 +34,6 @@ const LIMITS: [name: string, limit: number, refused: RegExp, attempt: Attempt, k
     /maxAppendBytesPerSec/,
     (maxAppendBytesPerSec, _, { admin }) => admin.configure({ maxAppendBytesPerSec }),
   ],
-  [
-    "new lanes",
-    256,
-    /^provider\/rate-limited/,
-    async (count, remuda) => {
-      await remuda.lanes().next();
-      for (let made = 0; made < count; made++) await remuda.createLane();
-    },
-    "standard",
-  ],
   ["unsent appends", 1_024, /^store\/outbox-full/, (count, remuda, team) => queue(team, remuda, Array(count).fill(0))],
   [
     "unsent bytes",
@@ -111,3 +101,17 @@ for (const [kind, days] of [
     expect([await storedAfter(days * DAY_MS - 180_000), await storedAfter(60_000)]).toEqual([true, false]);
   });
 }
+
+test("the limit of new lanes is 256 a minute, and further ones wait", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const alice = await team.join("alice");
+  await alice.lanes().next();
+  let made = 0;
+  const create = async (): Promise<void> => {
+    for (let count = 0; count < 60; count++) await alice.createLane().then(() => made++);
+  };
+  const all = Promise.all(times(10, create));
+  await world.sleep(50_000);
+  expect(made).toBe(256);
+  await all;
+});

@@ -21,6 +21,12 @@ async function fill(team: Team, user: string, action: (client: Remuda) => Promis
   }
 }
 
+/** A share leaves room for the other members who have connected. */
+async function introduce(team: Team, user = "bystander"): Promise<void> {
+  await using client = await team.join(user);
+  await client.lanes().next();
+}
+
 async function startQueue(world: World, settings = {}) {
   const team = await startTeam(world, { class: "standard" });
   team.rights = { admin: { role: "admin" }, victor: { role: "viewer" } };
@@ -99,6 +105,7 @@ test("a worker who settles nothing leaves a share of the leases while another me
 for (const kind of ["fast", "standard"] as const) {
   test(`lanes of a ${kind} stream have shares, which outlast a restart and end with a removal`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { maxLanes: 26 } });
+    await introduce(team);
     const create = (user: string) => fill(team, user, (client) => client.createLane());
     const share = expect.stringMatching(/^provider\/lane-limit-exceeded.*member's share/);
     expect([await create("mallory"), await create("trudy")]).toEqual([
@@ -115,6 +122,7 @@ for (const kind of ["fast", "standard"] as const) {
 
   test(`records of a ${kind} stream have shares, which a removal frees`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { retainedBytesLimit: 1_000 * KIB } });
+    await introduce(team);
     await put(await team.join("alice"), "the lane exists");
     const payload = new Uint8Array(48 * KIB);
     const write = (user: string) =>
@@ -133,27 +141,77 @@ for (const kind of ["fast", "standard"] as const) {
     team.rights.slow = { maxAppendBytesPerSec: 10 * KIB };
     const clients = await Promise.all(["mallory", "mallory", "alice", "slow", "slow"].map((user) => team.join(user)));
     for (const client of clients) await put(client, "");
-    const send = (client: Remuda, kib: number) => refusal(client.send({ ...CHAT, payload: new Uint8Array(kib * KIB) }));
-    await world.sleep(1_000 - (world.now % 1_000));
     const outcomes = [];
-    for (const [index, kib] of [70, 20, 10, 6, 6].entries()) outcomes.push(await send(clients[index], kib));
-    const refused = (cause: RegExp) => expect.stringMatching(cause);
-    expect(outcomes).toEqual(["accepted", refused(/member's share/), "accepted", "accepted", refused(/grant's/)]);
+    for (const sizes of [
+      [70, 20, 0, 0, 0],
+      [70, 0, 10, 6, 0],
+      [0, 0, 0, 6, 6],
+    ]) {
+      await world.sleep(1_000 - (world.now % 1_000));
+      const startMs = world.now;
+      for (const [index, kib] of sizes.entries())
+        await clients[index].send({ ...CHAT, payload: new Uint8Array(kib * KIB) });
+      outcomes.push(world.now - startMs < 1_000 ? "at once" : "waits");
+    }
+    expect(outcomes).toEqual(["waits", "at once", "waits"]);
+    const tooLarge = clients[3].send({ ...CHAT, payload: new Uint8Array(11 * KIB) });
+    expect(await refusal(tooLarge)).toMatch(/^provider\/rate-limited.*grant's/);
   });
 }
 
 test("a member's devices share one rate of new lanes", async (world) => {
   const team = await startTeam(world);
   team.rights.mallory = { maxLaneCreatesPerMin: 5 };
-  const create = () => fill(team, "mallory", (client) => client.createLane());
-  expect(await create()).toEqual([5, expect.stringMatching(/^provider\/rate-limited/)]);
+  const devices = [await team.join("mallory"), await team.join("mallory")];
+  let made = 0;
+  const all = Promise.all(Array.from({ length: 12 }, (_, index) => devices[index % 2].createLane().then(() => made++)));
   await put(await team.join("alice"), "a new lane");
-  await world.sleep(60_000);
-  expect((await create())[0]).toBe(5);
+  await world.sleep(30_000);
+  expect(made).toBe(5);
+  await all;
+});
+
+test("a group on a new lane waits for the rate of new lanes", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  team.rights.admin = { role: "admin", maxLaneCreatesPerMin: 1 };
+  const admin = await team.join("admin");
+  await admin.createLane();
+  expect((await admin.createGroup(QUEUE)).config.lane).toBe(await admin.lane(QUEUE.lane));
+});
+
+test("a stream's only writer may use all lanes and bytes, beside viewers and the owner's server", async (world) => {
+  const team = await startTeam(world, { encrypted: true, config: { maxLanes: 26, retainedBytesLimit: 1_000 * KIB } });
+  team.rights.victor = { role: "viewer" };
+  await introduce(team, "victor");
+  await introduce(team, "leaver");
+  await team.admin.removeMember("leaver");
+  await put(await team.admin.connect(), "from the server");
+  const full = expect.not.stringContaining("member's share of the stream");
+  const upload = (client: Remuda) => team.node.imports.files.putFile(client, new Uint8Array(48 * KIB), CHAT);
+  expect(await fill(team, "alice", (client) => client.createLane())).toEqual([24, full]);
+  expect(await fill(team, "alice", upload)).toEqual([20, full]);
+});
+
+test("an editor's device is admitted however many documents it has had", async (world) => {
+  const team = await startTeam(world, { authors: true });
+  const names = (week: number): string[] => Array.from({ length: 120 }, (_, index) => `week ${week} report ${index}`);
+  team.rights.ada = { role: "editor", documents: names(0) };
+  const [ada, older] = [await team.join("ada"), new Map(team.owner.state.rows)];
+  for (let week = 1; week < 5; week++) {
+    team.rights.ada = { role: "editor", documents: names(week) };
+    await ada.renew();
+  }
+  await team.open(ada, names(4)[0]).type("done").whenDurable();
+  // Only the provider's copy of the certificate has the later rights now.
+  team.owner.state.rows = older;
+  const page = team.open(await team.join("bob"), names(4)[0]);
+  await page.whenSynced;
+  expect([page.text, team.errors]).toEqual(["done", []]);
 });
 
 test("files have shares, and a removal deletes unfinished uploads but keeps files", async (world) => {
   const team = await startTeam(world, { config: { retainedBytesLimit: 1_000 * KIB } });
+  await introduce(team);
   const [{ files }, network] = [team.node.imports, intercept(team)];
   const upload = (user: string) => fill(team, user, (client) => files.putFile(client, new Uint8Array(48 * KIB), CHAT));
   const mallory = await team.join("mallory");
@@ -177,6 +235,7 @@ test("files have shares, and a removal deletes unfinished uploads but keeps file
 
 test("snapshots have shares, which a removal frees", async (world) => {
   const team = await startTeam(world, { config: { retainedBytesLimit: 200 * KIB, retentionMs: 1_000 } });
+  await introduce(team);
   let documents = 0;
   const publish = (user: string) =>
     fill(team, user, async (client) => {

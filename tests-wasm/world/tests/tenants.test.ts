@@ -256,7 +256,7 @@ test("two spellings share no stream, and only the owner's link leads to a succes
   expect((await (await open()).read()).stream.status).toBe("closed");
 });
 
-test("a foreign state admits nobody and changes nothing, even if both servers start at once", async (world) => {
+test("a foreign state admits nobody and changes no member, even if both servers start at once", async (world) => {
   const site = startSite(world, { authors: true });
   const states = [site.owner.state, new MemoryState()];
   await Promise.all(states.map((state) => site.admin.createStream({ ...site.owner, state, name: "acme" })));
@@ -270,8 +270,13 @@ test("a foreign state admits nobody and changes nothing, even if both servers st
   writeFileSync(join(world.folder, ".remuda-keys.json"), JSON.stringify(site.owner.keys));
   const record = async () => (await (await site.streams.get("acme")).read()).stream;
   const before = await record();
-  const lines = ["remove-member acme bob", "add-member acme bob", "revoke acme", "configure acme --set maxLanes=9"];
-  for (const line of [...lines, "delete acme --yes", "close acme --yes", "recover acme --yes", "recover --all --yes"])
+  const lines = [
+    "remove-member acme bob",
+    "add-member acme bob",
+    "revoke acme",
+    "configure acme --set retentionMs=60000",
+  ];
+  for (const line of [...lines, "recover acme --yes", "recover --all --yes"])
     expect(await runCommand(world, ["stream", ...line.split(" ")], { REMUDA_URL: site.provider.url })).toMatchObject({
       code: 3,
       stderr: expect.stringMatching(/admin\/state-stale.*REMUDA_STATE/),
@@ -360,4 +365,55 @@ test("a removal costs the same with more tenants and after more removals", async
   for (let index = 0; index < 6; index++) await cost(`leaver-${index}`);
   expect([small.bytes > 0, await cost("last")]).toEqual([true, small]);
   expect((await site.admin.listTenants(site.owner)).length).toBe(71);
+});
+
+test("a script with another state changes limits, closes and deletes, with a warning", async (world) => {
+  const site = startSite(world, { authors: true });
+  const page = await site.page("acme");
+  await page.type("must go").whenDurable();
+  await page.remuda.close();
+  writeFileSync(join(world.folder, ".remuda-keys.json"), JSON.stringify(site.owner.keys));
+  const run = (line: string) => runCommand(world, ["stream", ...line.split(" ")], { REMUDA_URL: site.provider.url });
+  const warned = { code: 0, stderr: expect.stringContaining("has no record") };
+  for (const line of ["configure acme --set maxLanes=9", "delete-document acme plan --yes"])
+    expect(await run(line), line).toMatchObject(warned);
+  expect([(await site.config("acme")).maxLanes, await site.ask("acme")]).toEqual([9, "accepted"]);
+  expect((await run("revoke acme")).stderr, "that state has not become the stream's own").toMatch(/state-stale/);
+  for (const line of ["close acme --yes", "delete acme --yes"]) expect(await run(line), line).toMatchObject(warned);
+  expect(site.provider.folder.list("streams")).toEqual([]);
+});
+
+test("a server whose stream was created with another state changes members", async (world) => {
+  const { admin, owner } = startSite(world);
+  await admin.createStream({ ...owner, state: new MemoryState(), name: "acme" });
+  const stream = await admin.createStream({ ...owner, name: "acme" });
+  await stream.removeMember("bob");
+  expect(await stream.members()).toMatchObject([{ user: "bob", isRemoved: true }]);
+});
+
+test("a script that recovers a stream deletes only the old one with its earlier handle", async (world) => {
+  const site = startSite(world);
+  await site.write("acme", "kept");
+  const old = await site.admin.openStream({ ...site.owner, name: "acme" });
+  const { stream } = await site.recover("acme");
+  await old.deleteStream();
+  expect((await site.admin.listStreams(site.owner)).map(({ streamId }) => streamId)).toEqual([stream.streamId]);
+  expect(await site.read("acme")).toEqual(["kept"]);
+});
+
+test("the first start after release 0.4.0 applies no `config`, and a later change of it is applied", async (world) => {
+  const site = startSite(world, {});
+  const { streamId } = await site.streams.get("acme");
+  const { rows } = site.owner.state;
+  rows.set(streamId, JSON.stringify({ ...JSON.parse(rows.get(streamId)), declared: undefined }));
+  const deployed = async (retentionMs: number) => {
+    await world.sleep(1_000);
+    site.deploy({ config: { retentionMs } });
+    return (await site.config("acme")).retentionMs;
+  };
+  expect([await deployed(60_000), await deployed(60_000), await deployed(120_000)]).toEqual([
+    86_400_000n,
+    86_400_000n,
+    120_000n,
+  ]);
 });

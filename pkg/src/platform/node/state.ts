@@ -6,7 +6,7 @@ import { folderStore } from "../../admin/folder-store.js";
 import { type PostgresPool, postgresStore } from "../../admin/postgres-store.js";
 import type { StateStore } from "../../admin/state.js";
 import { describe } from "../../common/common-error.js";
-import { type Connection, connectionsOf } from "../../node/postgres-url.js";
+import { type Connection, connectionsOf, isLocalHost } from "../../node/postgres-url.js";
 import { requireBases, requireFrom, resolveFrom } from "../../node/require.js";
 
 type Store = Required<Omit<StateStore, "set">>;
@@ -95,7 +95,13 @@ function openPool({ Pool }: Driver, connections: Connection[]): PostgresPool {
 
 function parseUrl(url: string): Connection[] {
   try {
-    return connectionsOf(url);
+    const connections = connectionsOf(url);
+    if (
+      connections.some(({ host, ssl }) => ssl && !ssl.rejectUnauthorized && !isLocalHost(host)) &&
+      !/no-verify/.test(url)
+    )
+      process.emitWarning("The URL of `state` does not check the certificate of PostgreSQL. Use sslmode=verify-full.");
+    return connections;
   } catch (thrown) {
     throw adminError("admin/state", `its URL cannot be used: ${describe(thrown)}`, thrown);
   }

@@ -1,0 +1,186 @@
+/** A page that passes no option starts without its endpoint, and its changes arrive once the endpoint names the same user. */
+import { createHash } from "node:crypto";
+import { captivePortal } from "../support/middleboxes.js";
+import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const HOUR_MS = 3_600_000;
+
+async function start(world, options = {}) {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const device = Object.assign(team.device("alice"), { hasEveryModule: false });
+  const open = () => {
+    const tab = device.open();
+    const connecting = tab.imports.remuda.connect("/access", options);
+    return Object.assign(openDocument(tab.imports, connecting), { tab, connecting });
+  };
+  const type = async (words, until) => {
+    const page = open();
+    await page.whenLoaded;
+    await page.type(words)[until]();
+    return page;
+  };
+  return {
+    team,
+    device,
+    open,
+    type,
+    visit: async (words) => (await type(words, "whenDurable")).tab.close(),
+    /** What another user reads. */
+    async read() {
+      await using carol = await team.join("carol");
+      await put(carol, "last");
+      const [{ texts }, page] = [follow(carol, "chat", { from: "start" }), team.open(carol)];
+      await page.whenSynced;
+      await world.eventually(() => expect(texts).toContain("last"));
+      return [page.text, ...texts.filter((text) => text !== "last")];
+    },
+  };
+}
+
+/** Each changes the credentials while the page is offline, and keeps the user. */
+const CHANGES = {
+  "a renewed session cookie": ({ team, device }) => Object.assign(device, { cookie: team.signIn("alice") }),
+  "an analytics cookie": ({ device }) =>
+    Object.assign(device, { isCookieReadable: true, cookie: `${device.cookie}; views=${device.clock.now}` }),
+  "a token function that fails offline": () => undefined,
+};
+
+for (const [name, change] of Object.entries(CHANGES))
+  for (const isClosed of [false, true])
+    test(`with ${name}, the offline changes of ${isClosed ? "a closed" : "an open"} page arrive`, async (world) => {
+      const token = async () =>
+        site.device.link.reaches(site.team.url) ? "alice" : Promise.reject(new Error("offline"));
+      const site = await start(world, name.includes("token") ? { token } : {});
+      await site.visit("Online.");
+      site.device.link.cut();
+      await (await site.type(" One.", "whenStored")).tab.close();
+      change(site);
+      let page = await site.type(" Two.", "whenStored");
+      await page.remuda.append({ lane: "chat", payload: "offline" });
+      if (isClosed) await page.tab.close();
+      change(site);
+      site.device.link.restore();
+      if (isClosed) page = await site.type("", "whenDurable");
+      await page.whenDurable();
+      await put(page.remuda, "online");
+      expect([page.error, ...(await site.read())]).toEqual([null, "Online. One. Two.", "offline", "online"]);
+    });
+
+test("the edits of a page with a cookie that never connected go to the browser's only user", async (world) => {
+  const { team, open, visit, read } = await start(world);
+  await visit("");
+  team.delay = new Promise(() => null);
+  const page = open().type("Early.");
+  await world.sleep(1_000);
+  await page.tab.close();
+  team.delay = null;
+  await visit("");
+  expect(await read()).toEqual(["Early."]);
+});
+
+for (const hasNetwork of [true, false])
+  test(`after another user's visit, the changes of a page ${hasNetwork ? "with a network stay aside" : "without a network arrive"}`, async (world) => {
+    const { team, device, type, visit, read } = await start(world);
+    await visit("Online.");
+    team.portal = 503;
+    device.setOnline(hasNetwork);
+    await (await type(" Unknown.", "whenStored")).tab.close();
+    team.portal = 0;
+    device.setOnline(true);
+    device.cookie = team.signIn("bob");
+    await visit("");
+    expect(await read()).toEqual(["Online."]);
+    device.cookie = team.signIn("alice");
+    await visit("");
+
+    // Changes that stay aside do not hold up later ones.
+    device.link.cut();
+    const page = await type(" Later.", "whenStored");
+    device.link.restore();
+    await page.whenDurable();
+    expect(await read()).toEqual([hasNetwork ? "Online. Later." : "Online. Unknown. Later."]);
+  });
+
+test("changes that stay disputed under the strict rule arrive when a page without it starts", async (world) => {
+  const options = { onDisputed: () => undefined };
+  const { team, device, type, visit, read } = await start(world, options);
+  await visit("Online.");
+  device.link.cut();
+  const page = await type(" Offline.", "whenStored");
+  device.cookie = team.signIn("alice");
+  device.link.restore();
+  await world.eventually(() => expect(page.remuda.status.halted?.code).toBe("client/changes-disputed"));
+  await page.tab.close();
+  delete options.onDisputed;
+  await visit("");
+  expect(await read()).toEqual(["Online. Offline."]);
+});
+
+test("a script cannot test a guess of a cookie or a session id against the answer", async (world) => {
+  const team = await startTeam(world);
+  const { generateHolderKey, generateMemberKey } = team.node.imports.remuda;
+  const hex = ({ publicKey }) => Buffer.from(publicKey).toString("hex");
+  const body = JSON.stringify({ holderKey: hex(await generateHolderKey()), memberKey: hex(await generateMemberKey()) });
+  const ask = async (cookie) => {
+    const headers = { "content-type": "application/json", cookie };
+    const response = await team.node.realm.scope.fetch(`${team.url}/access`, { method: "POST", headers, body });
+    return (await response.json()).cookies.map(({ digest }) => digest);
+  };
+  const [, code] = await ask("user=alice; code=42");
+  expect(await ask("user=alice; code=42")).toContain(code);
+  expect(await ask("user=alice; code=42; code=42"), "a second cookie of that name").not.toContain(code);
+  expect(await ask("user=mallory; code=42"), "another account").not.toContain(code);
+  team.rights.alice = { sessionId: "42" };
+  const plain = ["42", "code=42", "session\n42"].map((text) => createHash("sha256").update(text).digest("hex"));
+  for (const digest of [code, ...(await ask("user=alice"))]) expect(plain).not.toContain(digest);
+});
+
+test("a redirect to a maintenance page is an outage", async (world) => {
+  const { team, type, visit, read } = await start(world);
+  await visit("Before.");
+  const portal = captivePortal(world, team.url, 302, { location: "/maintenance.html?back=/login" });
+  const page = await type(" During.", "whenStored");
+  expect(await refusal(team.join("bob"))).toMatch(/^client\/access-unreachable.*redirects/);
+  portal.remove();
+  await page.whenDurable();
+  expect(await read()).toEqual(["Before. During."]);
+});
+
+for (const [clock, beforeMs, afterMs] of [
+  ["is fast", 5 * HOUR_MS, 5 * HOUR_MS],
+  ["is slow", -5 * HOUR_MS, -5 * HOUR_MS],
+  ["was set forward", 0, 5 * HOUR_MS],
+] as const)
+  test(`a device whose clock ${clock} uses its stored grant while the endpoint fails`, async (world) => {
+    const { team, device, visit, read } = await start(world, { token: "alice" });
+    device.skewMs = beforeMs;
+    await visit("Before.");
+    device.skewMs = afterMs;
+    const date = beforeMs === afterMs ? {} : { date: new Date(world.now).toUTCString() };
+    const portal = captivePortal(world, team.url, 502, date);
+    await visit(" During.");
+    portal.remove();
+    expect(await read()).toEqual(["Before. During."]);
+  });
+
+test("a page that has seen its stream get authors starts offline", async (world) => {
+  const team = await startTeam(world);
+  const device = Object.assign(team.device("alice"), { hasEveryModule: false });
+  const tab = device.open();
+  const remuda = await tab.imports.remuda.connect("/access");
+  team.admin = await team.server.imports.admin.createStream({ ...team.owner, authors: true });
+  await remuda.renew();
+  device.link.cut();
+  expect(await refusal((await tab.reload()).imports.remuda.connect("/access"))).toBe("accepted");
+});
+
+test("a first visit waits out the endpoint's rate limit", async (world) => {
+  const team = await startTeam(world);
+  const portal = captivePortal(world, team.url, 429, { "retry-after": "5" });
+  const joining = team.join("alice");
+  await world.sleep(12_000);
+  portal.remove();
+  await put(await joining, "hello");
+  expect(portal.requestsAtMs).toHaveLength(3);
+});
