@@ -26,7 +26,7 @@ pub(crate) fn note(store: &Store, member: Member, verbs: Verbs) -> Result<()> {
         None => WRITERS.count(store)? < MAX_WRITERS,
     };
     if is_new {
-        store.stage(|transaction| {
+        let ((), _next_commit) = store.stage(|transaction| {
             WRITERS.put(transaction, member, &(known.unwrap_or(0) | usable));
             anyhow::Ok(())
         })?;
