@@ -85,7 +85,7 @@ impl Host {
     }
 }
 
-/// Prepares the client's module for wasm-opt: it removes the messages of panics, and names functions by similarity.
+/// Prepares the client's module for each run of wasm-opt: it removes the messages of panics, and names functions by similarity.
 const SHRINKER: &str = "tools/shrink-wasm";
 
 /// The run of wasm-opt after LLVM's link-time optimisation. `-O3` takes three times as long and saves 0.4% of the download.
@@ -106,12 +106,15 @@ const FAST: &[&str] = &[
     "--always-inline-max-function-size=6",
     "--reorder-functions-by-name",
 ];
-/// A second run for the client's module, which every page downloads. It saves 0.4% of that download.
+/// A further run for the client's module, which every page downloads. It runs twice.
 const AGAIN: &[&str] = &[
     "--optimize-level=2",
     "--shrink-level=1",
     "--skip-pass=simplify-locals",
     "--simplify-locals-nostructure",
+    // Rust puts its stack first, so only a stack overflow reaches the lowest kilobyte of memory.
+    "--low-memory-unused",
+    "--optimize-added-constants-propagate",
     "--dae-optimizing",
     "--rse",
     "--precompute-propagate",
@@ -123,7 +126,24 @@ const AGAIN: &[&str] = &[
     "--coalesce-locals",
     "--reorder-locals",
     "--duplicate-function-elimination",
+    "--reorder-functions-by-name",
 ];
+/// The client's last run, after its functions were ordered again by their optimised bodies. With `AGAIN` it saves 1% of the download.
+const LAST: &[&str] = &[
+    "--optimize-level=2",
+    "--shrink-level=2",
+    "--pick-load-signs",
+    "--precompute",
+    "--optimize-instructions",
+    "--dce",
+    "--merge-locals",
+    "--coalesce-locals",
+    "--reorder-locals",
+    "--vacuum",
+    "--reorder-functions-by-name",
+];
+/// Keeps the names of functions, which the shrinker needs.
+const NAMES: &[&str] = &["--debuginfo"];
 /// These end the last run, because each run reads the target features.
 const STRIP: &[&str] = &["--strip-producers", "--strip-target-features"];
 /// Those for size: what is inlined where it is called once is large to compress, what is a few instructions is not; and what
@@ -154,7 +174,9 @@ impl Glue<'_> {
         let runs: &[&[&str]] = match self.build {
             // No page of an application downloads the test provider, and optimising it takes the longest.
             Build::Release if *name == "remuda_testing" => &[&["--strip-debug"]],
-            Build::Release if shrinks => &[FAST, &[AGAIN, STRIP].concat()],
+            Build::Release if shrinks => {
+                &[&[FAST, NAMES].concat(), &[AGAIN, NAMES].concat(), &[AGAIN, NAMES].concat(), &[LAST, STRIP].concat()]
+            }
             Build::Release => &[&[FAST, STRIP].concat()],
             Build::Small => SMALL,
             Build::Dev => &[],
@@ -189,10 +211,10 @@ impl Glue<'_> {
             stamp::write(&staged.join("package.json"), "{ \"type\": \"commonjs\" }\n")?;
         }
         let wasm = staged.join(format!("{}_bg.wasm", self.name));
-        if shrinks {
-            process::run(Command::new("node").arg(shrinker.join("main.mjs")).arg(&wasm))?;
-        }
         for flags in runs {
+            if shrinks {
+                process::run(Command::new("node").arg(shrinker.join("main.mjs")).arg(&wasm))?;
+            }
             // No feature flag: wasm-opt reads `target_features`, and what more it allowed browsers might refuse.
             process::run(node.program("wasm-opt").args(*flags).arg(&wasm).arg("-o").arg(&wasm))?;
         }
