@@ -31,6 +31,7 @@ pub fn run(workspace: &Workspace, request: &Request) -> Result<()> {
     let mutants = || {
         let mut cargo = Command::new("cargo");
         cargo.current_dir(&workspace.root).args(["mutants", "--package=remuda-verify", "--profile=mutants"]);
+        cargo.env("REMUDA_FULL", "1");
         cargo
     };
     let mut quick = mutants();

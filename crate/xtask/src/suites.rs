@@ -54,7 +54,7 @@ impl Selection {
         }
     }
 
-    /// Tells tests in Node.js whether this is `--full`.
+    /// Tells the tests whether this is `--full`.
     pub fn export(&self, command: &mut Command) {
         command.env("REMUDA_FULL", if self.full { "1" } else { "" });
     }
@@ -177,6 +177,7 @@ struct Report {
 
 fn rust(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     let mut run = |cargo: &mut Command| {
+        selection.export(cargo);
         cargo.args(["--no-fail-fast", "--"]).args(&selection.filters);
         process::run_watched(cargo, |line| tally.read(Runner::Cargo, line))
     };

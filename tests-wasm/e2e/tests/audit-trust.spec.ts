@@ -98,23 +98,19 @@ test("only a trust root makes a file or a pasted object green", async ({ page, p
   await picture(page, "forms");
 });
 
-test(
-  "a fork in a damaged file of a folder is shown and exported",
-  { tag: "@quick" },
-  async ({ page, provide }, info) => {
-    await page.goto(`${(await provide({ writer: 0 })).url}/audit.html`);
-    const folder = info.outputPath("recordings");
-    mkdirSync(folder);
-    writeFileSync(join(folder, "a.gz"), Buffer.concat([gzipSync(sample("two-histories")), Buffer.from("\n")]));
-    writeFileSync(join(folder, "notes.txt"), "From Tuesday.");
-    await page.getByTestId("folder").setInputFiles(folder);
-    await shows(page, "violations");
-    await expect(page.getByTestId("notice")).toContainText("notes.txt");
-    expect((await audit(await download(page, "save-evidence"))).evidence).toMatchObject([
-      { code: "evidence/checkpoint-fork" },
-    ]);
-  },
-);
+test("a fork in a damaged file of a folder is shown and exported", async ({ page, provide }, info) => {
+  await page.goto(`${(await provide({ writer: 0 })).url}/audit.html`);
+  const folder = info.outputPath("recordings");
+  mkdirSync(folder);
+  writeFileSync(join(folder, "a.gz"), Buffer.concat([gzipSync(sample("two-histories")), Buffer.from("\n")]));
+  writeFileSync(join(folder, "notes.txt"), "From Tuesday.");
+  await page.getByTestId("folder").setInputFiles(folder);
+  await shows(page, "violations");
+  await expect(page.getByTestId("notice")).toContainText("notes.txt");
+  expect((await audit(await download(page, "save-evidence"))).evidence).toMatchObject([
+    { code: "evidence/checkpoint-fork" },
+  ]);
+});
 
 test("every lie of a fast stream is caught", async ({ page, provide }) => {
   test.slow();

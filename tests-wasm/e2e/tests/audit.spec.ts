@@ -89,7 +89,7 @@ test("every sample is judged as it should be, and names its rule", async ({ page
   }
 });
 
-test("a finding has its item's bytes beside what they say, and what came later is not called judged", { tag: "@quick" }, async ({ page, provide }) => {
+test("a finding has its item's bytes beside what they say, and what came later is not called judged", async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await tryOut(page, "withheld-record.audit");
@@ -137,7 +137,7 @@ test("of two signed statements it shows where they differ", async ({ page, provi
   await expect(difference, "both follow one and the same").not.toContainText("previous_checkpoint");
 });
 
-test("files of evidence of feeds and broadcasts are judged by their own rules", { tag: "@quick" }, async ({ page, provide }) => {
+test("files of evidence of feeds and broadcasts are judged by their own rules", async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   await tryOut(page, "feed-equivocation.audit");

@@ -81,7 +81,7 @@ for (const [lie, code] of Object.entries(LIES)) {
   });
 }
 
-test("other topics than the derived ones are not signed for", { tag: "@quick" }, async ({ page, provide }) => {
+test("other topics than the derived ones are not signed for", async ({ page, provide }) => {
   const provider = await provide({ writer: 0, more: ["--bps-lie", "other-topics"] });
   const sockets: WebSocket[] = [];
   const [offers, signed]: unknown[][] = [[], []];

@@ -74,7 +74,7 @@ test("an expired token keeps the queue, and a token function is called once per 
   expect([calls, connect.rows.map(({ envelope }) => textOf(envelope))]).toEqual([4, ["a", "b", "c", "d"]]);
 });
 
-test("HTTP errors have gRPC codes and discard nothing", { tag: "@quick" }, async ({ page, site, connect }) => {
+test("HTTP errors have gRPC codes and discard nothing", async ({ page, site, connect }) => {
   const codes = {
     400: "INTERNAL",
     401: "UNAUTHENTICATED",

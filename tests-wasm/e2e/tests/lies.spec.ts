@@ -12,7 +12,7 @@ const LIES: Record<string, string> = {
   "wrong-key": "verify/signature",
   "void-without-transition": "protocol/epoch-without-transition",
 };
-const QUICK = ["withhold-record", "wrong-key"];
+const QUICK = ["withhold-record"];
 
 for (const [lie, code] of Object.entries(LIES)) {
   test(`${lie} is caught as ${code}, and the position stays`, { tag: QUICK.includes(lie) ? "@quick" : [] }, async ({ page, provide }) => {

@@ -36,7 +36,7 @@ for (const [transport, words] of [["web-socket", "live, WebSocket"], ["long-poll
   });
 }
 
-test("every lane at once, verified as a whole", { tag: "@quick" }, async ({ page, provide }) => {
+test("every lane at once, verified as a whole", async ({ page, provide }) => {
   const lanes = await Lanes.open(page, await provide(), { lanes: "all" });
   await lanes.pass(20);
   await expect(lanes.records.first()).toHaveAttribute("data-assurance", "full-batch");
@@ -68,7 +68,7 @@ test("an append is provisional, then durable", async ({ page, provide }) => {
   await expect(page.locator(`[data-testid=record][data-message="${message}"]`)).toContainText("written by the page");
 });
 
-test("stored rows are shown while the node is away", { tag: "@quick" }, async ({ page, provide }) => {
+test("stored rows are shown while the node is away", async ({ page, provide }) => {
   const pages = await provide({ writer: 0 });
   const node = await provide();
   const lanes = await Lanes.open(page, pages, { node: node.url });

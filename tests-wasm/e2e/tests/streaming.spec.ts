@@ -263,7 +263,7 @@ test("every fault of a stream is told, survived, and loses nothing", async ({ pa
   }
 });
 
-test("what is stored is delivered without a backend", { tag: "@quick" }, async ({ page, site, provide }) => {
+test("what is stored is delivered without a backend", async ({ page, site, provide }) => {
   const provider = await provide({ writer: 0 });
   await publish(provider.url, 1, texts("kept", 3));
   await openTopics(page, site, provider.url, [1]);

@@ -31,7 +31,7 @@ test("two tabs: one connects, both see the same, and the other takes over", { ta
   expect(new Set(items.map(({ messageId }) => messageId)).size).toBe(items.length);
 });
 
-test("a tab that is closed while it follows changes nothing for the owner", { tag: "@quick" }, async ({ context, provide }) => {
+test("a tab that is closed while it follows changes nothing for the owner", async ({ context, provide }) => {
   const provider = await provide();
   const first = await Lanes.open(await context.newPage(), provider);
   await first.pass(10);

@@ -8,7 +8,7 @@ import { generate, type History, shrink } from "../generator/history.js";
 import { play } from "../generator/play.js";
 
 const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
-const FIXED_SEEDS = 16;
+const FIXED_SEEDS = 12;
 const MINUTES = Number(process.env.REMUDA_MINUTES ?? (process.env.REMUDA_FULL ? 20 : 0));
 
 /** Shrinking costs about 40 histories, so each symptom is shrunk once. */

@@ -8,7 +8,11 @@ use remuda_wire::Bytes32;
 
 use super::{Coverage, Floor, LaneReader, Link, Mark, Point, Request, Step, Verdict};
 
-const MAX_BATCHES: u8 = 6;
+/// Six batches take ten times as long as five, so only `cargo xtask test --full` has them.
+fn max_batches() -> u8 {
+    extern crate std;
+    5 + u8::from(std::env::var_os("REMUDA_FULL").is_some_and(|it| it == "1"))
+}
 
 /// Extends `prefix` to `length` batches of one record. The batch `restart` is the first of the second epoch.
 fn history(prefix: &[Link], name: u8, length: u8, restart: u8) -> Vec<Link> {
@@ -24,7 +28,7 @@ fn history(prefix: &[Link], name: u8, length: u8, restart: u8) -> Vec<Link> {
 }
 
 fn histories() -> impl Iterator<Item = Vec<Link>> {
-    (1..=MAX_BATCHES).flat_map(|length| (0..=length).map(move |restart| history(&[], 0x10, length, restart)))
+    (1..=max_batches()).flat_map(|length| (0..=length).map(move |restart| history(&[], 0x10, length, restart)))
 }
 
 /// The batches of each second history after its fork. It may restart at another batch than the first one.
