@@ -3,10 +3,12 @@ use remuda_broker::files::{self, Hashed, UPLOAD_MS};
 use remuda_broker::grant::AdmittedGrant;
 use remuda_wire::chain::DeliveryClass::Fast;
 use remuda_wire::grant::Verb::{Append, GroupAdmin, LaneAdmin, Replay};
+use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 use sha2::{Digest, Sha256};
 use tokio::time::sleep;
 
+use crate::peer::Peer;
 use crate::world::{World, CLASSES, RETENTION};
 
 const CHUNK: usize = 512 << 10;
@@ -128,6 +130,8 @@ async fn a_member_has_a_share_and_only_a_moderator_reaches_the_files_of_others()
     let id = world.create(1, Fast).await;
     let env = &world.exchange(id).env;
     let [alice, bob] = [2, 3].map(|seed| world.admit(id, seed, &[Append, LaneAdmin]));
+    // A share applies once a second member has opened a session.
+    Peer::connect_as(&world, &world.exchange(id), LaneScope::Any, 3).await;
     let (large, more) = (File { size: 14 * CHUNK, fill: "a" }, File { size: 4 * CHUNK, fill: "b" });
     large.begin(&world, &alice).unwrap();
     assert!(matches!(more.begin(&world, &alice), Err(Denied::Full(_))));

@@ -2,10 +2,12 @@ use remuda_broker::documents::{files, Denied};
 use remuda_broker::table::{Cell, Table};
 use remuda_registry::config::FOREVER_MS;
 use remuda_wire::chain::DeliveryClass::Fast;
+use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 use tokio::time::{sleep, Duration};
 
 use crate::author::Author;
+use crate::peer::Peer;
 use crate::world::{World, CLASSES, RETENTION};
 
 const YEAR_MS: i64 = 365 * 86_400_000;
@@ -103,6 +105,8 @@ async fn a_member_who_fills_their_share_leaves_room_for_another() {
     let world = World::new();
     let id = world.create(1, Fast).await;
     let (greedy, other) = (Author::new(&world, id, Bytes32::ZERO, 2), Author::new(&world, id, Bytes32::ZERO, 3));
+    // A share applies once a second member has opened a session.
+    Peer::connect_as(&world, &world.exchange(id), LaneScope::Any, 3).await;
     greedy.publish(4 << 20).await.unwrap();
     greedy.publish(3 << 20).await.unwrap();
     for bytes in [11 << 19, 6 << 20] {
