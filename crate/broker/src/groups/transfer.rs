@@ -134,9 +134,17 @@ impl Groups {
             return Err(malformed(format!("a page has at most {PAGE_JOBS} jobs")));
         }
         let group = GroupId { lane_id: parse_lane(&exported.lane)?, group_id: parse_lane(&exported.group)? };
+        let retention_ms = self.log.env.chain.records().stream.config.retention_ms;
         let settings = |text: &str| {
             let config = GroupConfig::from_bytes(&hex::decode(text).map_err(malformed)?).map_err(malformed)?;
-            Ok::<_, Denied>(GroupConfig { lane_id: group.lane_id, group_id: group.group_id, ..config })
+            // The owner may have shortened the retention since the group was created.
+            let dead_letter_ttl_ms = config.dead_letter_ttl_ms.min(retention_ms);
+            Ok::<_, Denied>(GroupConfig {
+                lane_id: group.lane_id,
+                group_id: group.group_id,
+                dead_letter_ttl_ms,
+                ..config
+            })
         };
         let (created, config) = (settings(&exported.created)?, settings(&exported.config)?);
         let reasons = jobs.iter().map(|job| job.reason.as_deref().map(parse_lane).transpose());
