@@ -11,8 +11,8 @@ export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The release's tests and examples, around today's package. */
 export const FOLDER = join(ROOT, ".cache/promise");
 
-/** Some stories run the programs of the release's own manual. */
-const PATHS = ["examples", "tests-wasm", "webdriver.json", "pkg/docs", "pkg/README.md", "pkg/test"];
+/** Some stories run the programs of the release's own manual, and some read its wire types. */
+const PATHS = ["examples", "tests-wasm", "webdriver.json", "pkg/docs", "pkg/README.md", "pkg/test", "crate/wire/src"];
 
 /** @type {(...args: string[]) => Buffer} */
 export const git = (...args) => execFileSync("git", args, { cwd: ROOT, maxBuffer: 1 << 28 });

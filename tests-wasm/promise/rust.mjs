@@ -24,7 +24,8 @@ function variantsOf(sources) {
 /** A new variant breaks a `match`, and a missing one breaks its use. @type {(crate: string) => Result[]} */
 function compareEnums(crate) {
   /** @type {(...where: string[]) => string[]} */
-  const find = (...where) => `${git("grep", "-l", "-e", "pub ", ...where, "--", `crate/${crate}/src`)}`.trim().split("\n");
+  const find = (...where) =>
+    `${git("grep", "-l", "-e", "pub ", ...where, "--", `crate/${crate}/src`)}`.trim().split("\n");
   const released = variantsOf(find(RELEASE).map((object) => `${git("show", object)}`));
   const todays = variantsOf(find("--untracked").map((path) => readFileSync(join(ROOT, path), "utf8")));
   return [...released].map(([name, variants]) => {
