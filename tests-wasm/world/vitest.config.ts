@@ -11,7 +11,8 @@ class HistoriesFirst extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    include: ["tests/**/*.test.ts"],
+    // With planted faults, every world of a process runs a changed package.
+    include: [process.env.REMUDA_PLANTED ? "planted/*.test.ts" : "tests/**/*.test.ts"],
     // Each world has its own globals, so files can share a process and its compiled code.
     isolate: false,
     // Pages run on Node's `EventTarget`. A browser has no limit on listeners.

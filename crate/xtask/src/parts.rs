@@ -31,6 +31,8 @@ pub enum Part {
     Streams,
     /// The simulated world, with all its seeds.
     Histories,
+    /// The faults that generated histories must catch.
+    Planted,
     /// The latest release's own world stories and examples, against today's package.
     Promise,
 }
@@ -44,6 +46,7 @@ impl Part {
             Self::Pack => &[Suite::Pack],
             Self::Engines => &[Suite::Browser],
             Self::Histories => &[Suite::World],
+            Self::Planted => &[Suite::Planted],
             Self::Promise => &[Suite::Promise],
             Self::Documents | Self::Sources | Self::Hosting | Self::Streams => &[Suite::E2e],
         }
@@ -53,7 +56,13 @@ impl Part {
     pub fn filters(self) -> Vec<String> {
         let files = |names: &str| format!("e2e/tests/({names})");
         match self {
-            Self::Units | Self::Simulate | Self::Pack | Self::Engines | Self::Histories | Self::Promise => Vec::new(),
+            Self::Units
+            | Self::Simulate
+            | Self::Pack
+            | Self::Engines
+            | Self::Histories
+            | Self::Planted
+            | Self::Promise => Vec::new(),
             Self::Documents => vec![files(DOCUMENTS)],
             Self::Sources => vec![files(SOURCES)],
             Self::Hosting => vec![files(HOSTING)],

@@ -94,12 +94,14 @@ pub enum Suite {
     E2e,
     /// 10,000 simulated schedules. Runs by name or with `--full`.
     Simulate,
+    /// Generated histories against a package with planted faults. Runs by name or with `--full`.
+    Planted,
     /// The latest release's own world stories and examples, against today's package. Runs by name or with `--full`.
     Promise,
 }
 
 impl Suite {
-    const FULL_ONLY: [Self; 5] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Promise];
+    const FULL_ONLY: [Self; 6] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Planted, Self::Promise];
 
     fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
         let filters = &selection.filters;
@@ -134,8 +136,9 @@ impl Suite {
                 let mut npm = vitest(workspace, setup, selection, modules, &["pkg", "www"])?;
                 process::run_watched(npm.args(flags), |line| tally.read(Runner::Vitest, line))
             }
-            Self::World => {
+            Self::World | Self::Planted => {
                 let mut npm = vitest(workspace, setup, selection, selection.modules(), &["tests-wasm/world"])?;
+                npm.env("REMUDA_PLANTED", if self == Self::Planted { "1" } else { "" });
                 process::run_watched(&mut npm, |line| tally.read(Runner::Vitest, line))
             }
             Self::Pack => pack::run(workspace, setup, selection, tally),

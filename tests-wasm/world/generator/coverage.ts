@@ -2,7 +2,8 @@
 import { MANNERS } from "./liar.js";
 import { STEPS } from "./steps/index.js";
 
-const count = (counts: Map<string, number>, name: string): unknown => counts.set(name, (counts.get(name) ?? 0) + 1);
+export const count = (counts: Map<string, number>, name: string, more = 1): unknown =>
+  counts.set(name, (counts.get(name) ?? 0) + more);
 const total = (counts: Map<string, number>): number => [...counts.values()].reduce((sum, it) => sum + it, 0);
 const list = (counts: Map<string, number>): string =>
   [...counts]
@@ -16,6 +17,12 @@ export class Coverage {
   readonly pairs = new Map<string, number>();
   /** Answers that a lie has changed, by manner and route. */
   readonly lies = new Map<string, number>();
+  /** By name of excuse: for how many items and pages it has stopped a report. */
+  readonly excuses = new Map<string, number>();
+  /** By outcome at the end of their history. */
+  readonly items = new Map<string, number>();
+  readonly tabs = new Map<string, number>();
+  readonly knownFailures = new Map<string, number>();
   histories = 0;
 
   countStep(kind: string, running: Iterable<string>): void {
@@ -34,12 +41,21 @@ export class Coverage {
     return [...Object.keys(STEPS).filter((kind) => !paired.has(kind)), ...MANNERS.filter((it) => !told.has(it))];
   }
 
+  /** The share of the items and of the tabs that were excused at the end of their history. */
+  get excusedShares(): number[] {
+    return [this.items, this.tabs].map((outcomes) => (outcomes.get("excused") ?? 0) / total(outcomes));
+  }
+
   toString(): string {
     const kinds = Object.keys(STEPS).length;
     return [
       `${this.histories} histories, ${total(this.steps)} steps: ${list(this.steps)}`,
       `${total(this.pairs)} overlaps, in ${this.pairs.size} of ${(kinds * (kinds + 1)) / 2} pairs of kinds`,
       `${total(this.lies)} lies reached a client: ${list(this.lies)}`,
+      `${total(this.items)} items at the end: ${list(this.items)}`,
+      `${total(this.tabs)} tabs at the end: ${list(this.tabs)}`,
+      `${total(this.excuses)} uses of an excuse: ${list(this.excuses)}`,
+      `${total(this.knownFailures)} known failures: ${list(this.knownFailures)}`,
     ].join("\n");
   }
 }

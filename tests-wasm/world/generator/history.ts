@@ -4,7 +4,7 @@ import { ACTORS, STEPS } from "./steps/index.js";
 
 /**
  * `setup` lists the features of the streams and pages. A step is `KIND ARGUMENT… +MS`, and the next one starts MS later,
- * whether or not this one has ended. Any list of steps is valid, because a step that cannot apply does nothing.
+ * whether or not this one has ended. After the step `calm`, each one ends before the next. Any list of steps is valid, because a step that cannot apply does nothing.
  */
 export interface History {
   seed: number;
@@ -12,7 +12,39 @@ export interface History {
   steps: string[];
 }
 
-export type Feature = "fast" | "standard" | "encrypted" | "authors" | "kept" | "tokens" | "slow" | "wiki";
+/** The chance of each feature. Without `tokens` and `asks`, a page passes no option. */
+const FEATURES = {
+  encrypted: 0.6,
+  authors: 0.55,
+  /** The application's code keeps records for ever. */
+  kept: 0.3,
+  /** It keeps them for six hours, unless it has `kept`. */
+  short: 0.5,
+  /** The first tenant is older than its retention. */
+  old: 0.4,
+  tokens: 0.25,
+  /** A page with a cookie passes `onDisputed`. */
+  asks: 0.15,
+  /** Cookies and tokens differ at each use, and the token function fails offline. */
+  rotating: 0.4,
+  /** Bob's grant names single lanes and documents. */
+  assigned: 0.2,
+  /** The device `a` has a slow link. */
+  slow: 0.4,
+  /** A device that is offline has only the modules that it has imported before. */
+  lean: 0.4,
+  /** The provider refuses some reads of `a` and `b`, until shortly after the other faults have ended. */
+  flaky: 0.35,
+  /** A page whose stream has moved may wait for its user to reload it. */
+  patient: 0.6,
+  /** Each page opens more documents. */
+  wiki: 0.25,
+};
+
+export type Feature = "fast" | "standard" | keyof typeof FEATURES;
+
+/** The step at which the faults end. A history without it has it after its last step. */
+export const CALM = "calm";
 
 export function parseStep(step: string): { kind: string; args: string[]; gapMs: number } {
   const [kind, ...args] = step.split(" ");
@@ -38,10 +70,13 @@ export function generate(seed: number): History {
   const several = <T>(min: number, max: number, all: readonly T[]): T[] =>
     Array.from({ length: random.between(min, max) }, () => random.pick(all));
   const streamClass = random.pick<Feature>(["fast", "fast", "standard"]);
-  const options = (["encrypted", "authors", "kept", "tokens", "slow"] as const).filter(() => random.chance(0.55));
+  const features = Object.keys(FEATURES).filter(
+    (it) => random.chance(FEATURES[it]) && (it !== "wiki" || streamClass === "fast"),
+  );
   const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
   const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
-  const enabled = several(3, 12, ACTORS)
+  // With few kinds, each happens several times and in every order.
+  const enabled = several(1, random.pick([2, 6, 12]), ACTORS)
     .flatMap((actor) =>
       several(
         1,
@@ -49,7 +84,7 @@ export function generate(seed: number): History {
         possible.filter((kind) => kind in actor && !everyday.includes(kind)),
       ),
     )
-    .flatMap((kind) => [kind, ...(STEPS[kind].needs ?? [])]);
+    .filter(Boolean);
 
   const values = new Map<readonly string[], string[]>();
   let device = "a";
@@ -59,15 +94,28 @@ export function generate(seed: number): History {
     if (!values.has(domain)) values.set(domain, several(1, 3, domain));
     return random.pick(values.get(domain));
   };
-  const [length, warmUp] = [random.between(24, 44), random.between(2, 8)];
-  const steps = Array.from({ length }, (_, at) => {
+  const stepOf = (kind: string, gapMs = random.between(...random.pick(GAPS_MS))): string =>
+    [kind, ...STEPS[kind].args.map(draw), `+${gapMs}`].join(" ");
+  const [length, warmUp, steps] = [random.between(24, 44), random.between(2, 8), [] as string[]];
+  while (steps.length < length) {
+    const at = steps.length;
     if (random.chance(at < warmUp ? 0.5 : 0.15)) device = device === "a" ? "b" : "a";
     const usable = enabled.filter((kind) => !STEPS[kind].isFinal || at > 0.6 * length);
     const kind = random.pick(at < warmUp || usable.length === 0 || random.chance(0.5) ? everyday : usable);
-    return [kind, ...STEPS[kind].args.map(draw), `+${random.between(...random.pick(GAPS_MS))}`].join(" ");
+    for (const need of STEPS[kind].needs ?? []) if (random.chance(0.6)) steps.push(stepOf(need));
+    steps.push(stepOf(kind));
+  }
+  const probes = several(
+    6,
+    10,
+    possible.filter((kind) => STEPS[kind].isProbe),
+  ).map((kind) => {
+    if (random.chance(0.3)) device = device === "a" ? "b" : "a";
+    return stepOf(kind, 200);
   });
-  const wiki = streamClass === "fast" && random.chance(0.3) ? ["wiki"] : [];
-  return { seed, setup: [streamClass, ...options, ...wiki].join(" "), steps };
+  const last = random.pick(possible.filter((kind) => STEPS[kind].isFinal));
+  if (random.chance(0.25)) probes.push(stepOf(last, 200));
+  return { seed, setup: [streamClass, ...features].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
 }
 
 /** Removes kinds of step, then steps, then features, for as long as the history still fails. */

@@ -2,10 +2,12 @@
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { KINDS, open, routeOf, type Slot } from "../lies/answers.js";
+import { integer } from "../lies/layout.js";
 import type { Link, Peer, Server } from "../support/network.js";
 import type { Provider } from "../support/provider.js";
 import type { Random } from "../support/random.js";
 import type { Coverage } from "./coverage.js";
+import { isRequest, REQUEST } from "./ledger.js";
 import { SECRET } from "./model.js";
 import type { Stage } from "./stage.js";
 
@@ -14,13 +16,22 @@ export const MANNERS = ["fork", "earlier", "foreign", "entries", "field", "refus
 export interface Lie {
   /** A device, or `owner`. */
   victim: string;
-  /** A route, `session` for the WebSocket and long-poll, `reads` for all but those, or `all`. */
+  /** A route, `session` for the WebSocket and long-poll, `reads` for all but those, `all`, or one of `METHODS`. */
   about: string;
   manner: (typeof MANNERS)[number];
   random: Random;
+  /** The share of the requests that it applies to. The default is all. */
+  share?: number;
+  /** It ends when it has been told. */
+  isOnce?: boolean;
   /** The field that it has chosen, and its false value. It keeps to them. */
   choice?: { path: string; kind: string };
 }
+
+/** The requests of a session that a lie can single out. */
+export const METHODS = { append: 1, createLane: 5, listLanes: 7, subscribe: 11 };
+/** `rate-limited` and `backpressure`. Both ask the client to try again. */
+const REFUSALS = [3913, 3914];
 
 /** The start of a presence message, which is JSON. */
 const PRESENCE = Buffer.from("PR");
@@ -72,14 +83,33 @@ export class Liar {
   #active(from: Link, route: string): Lie[] {
     const covers = (about: string): boolean =>
       about === "all" || about === route || (about === "reads" && route !== "session");
-    return [...this.lies].filter(({ victim, about }) => victim === victimOf(from) && covers(about));
+    const applies = ({ victim, about, share, random }: Lie): boolean =>
+      victim === victimOf(from) && covers(about) && (share === undefined || random.chance(share));
+    return [...this.lies].filter(applies);
   }
 
-  #told({ victim, manner }: Lie, route: string): void {
+  #told(lie: Lie, route: string): void {
+    const [{ victim, manner }, { model }] = [lie, this.stage];
     if (victim === "pruner") return;
-    this.stage.model.deceived.add(victim);
-    if (route === "session" && manner === "fork") this.stage.model.split.add(victim);
+    if (lie.isOnce) this.lies.delete(lie);
+    // An answer that is refused or missing says nothing, and so excuses no more than a bad network does.
+    model.note(manner === "refuse" || manner === "withhold" ? "outage" : "lie", victim);
+    if (route === "session" && manner === "fork") model.note("fork", victim);
+    model.happened.add(`${manner} to ${victim.split("-")[0]}`);
     this.coverage.countLie(manner, route);
+  }
+
+  /** Answers one request of a session with an error, or not at all. Returns whether it has. */
+  #deny(frame: Buffer, client: Peer, from: Link): boolean {
+    const method = isRequest(frame) && frame.readUInt16BE(REQUEST.method);
+    const lie = [...this.lies].find(({ victim, about }) => victim === victimOf(from) && METHODS[about] === method);
+    if (!lie) return false;
+    this.#told(lie, lie.about);
+    const id = frame.subarray(REQUEST.id, REQUEST.id + 32);
+    const code = integer(lie.random.pick(REFUSALS), 2);
+    if (lie.manner === "refuse")
+      client.send(Buffer.concat([Buffer.of(1, 7, 1), id, Buffer.of(0), code, Buffer.alloc(8)]));
+    return true;
   }
 
   #overhear(bytes: Uint8Array, from: Link): void {
@@ -121,6 +151,7 @@ export class Liar {
     const fork = this.#forkFor(this.#active(from, "session"), request.url, "session");
     const stream = /[\da-f]{64}/.exec(request.url)?.[0] ?? "";
     const send = (message: Uint8Array): void => {
+      if (fork) this.stage.model.note("lie", victimOf(from));
       const bytes = Buffer.from(message);
       const isPresence = bytes.subarray(0, PRESENCE.length).equals(PRESENCE);
       // A lie about every frame would only end each handshake.
@@ -133,7 +164,7 @@ export class Liar {
     const peer = (fork ?? server).socket(request, { send, close: (code) => client.close(code) }, from);
     const overhear = (message: Uint8Array): void => {
       this.#overhear(message, from);
-      peer.send(message);
+      if (!this.#deny(Buffer.from(message), client, from)) peer.send(message);
     };
     return peer && { send: overhear, close: (code) => peer.close(code) };
   }

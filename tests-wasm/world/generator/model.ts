@@ -1,39 +1,52 @@
-/** What is true in a history: who wrote what, what was promised about it, and what the owner has decided. */
+/** What is true in a history: who wrote what, what the provider has logged, what was promised, and what has happened. */
 import type { Clock } from "../support/clock.js";
+import type { LogRecord } from "./ledger.js";
 
 /** Every text starts with this. The provider of an encrypted stream must never see it. */
 export const SECRET = "secret#";
+export const TEXTS = /secret#\d+\./g;
 export const GRANT_MS = 3_600_000;
+export const DAY_MS = 86_400_000;
 
-/** One message, edit, job or file. */
+/** One message, edit, job, file or packed payload. */
 export interface Item {
   text: string;
-  kind: "message" | "edit" | "job" | "file";
+  kind: "message" | "edit" | "job" | "file" | "packed";
   tenant: Tenant;
   /** The person who made it. */
   user: string;
   device: string;
   madeAtMs: number;
+  /** The records of the honest provider's log that have its text. */
+  readonly records: LogRecord[];
   /** When the page was told that it survives a reload. */
   storedAtMs?: number;
-  /** When any page first showed it as durable. */
+  /** When the provider logged it. Of a file or a reversal, which no record names: when its call succeeded. */
   durableAtMs?: number;
+  /** A page has called it durable. */
+  isConfirmed?: boolean;
+  /** The code with which its page was told that it will not be sent. */
+  refusal?: string;
   /** Of an edit: a checkpoint that covers it. */
   place?: Place;
+  /** Of an edit that deletes a word or brings it back: that word, and which of the two it does. */
+  reversal?: { word: string; isDeletion: boolean };
+  /** Of an edit: a later edit has reversed it. */
+  isReversed?: boolean;
   /** The page that made it. */
-  page?: object;
+  page?: { onStored: (() => unknown) | undefined };
   /** Its page may not have known its user yet, and so may hold it apart from the outbox that tabs share. */
   isHeld?: boolean;
-  /** Its device may never send it: the user has signed out, or has lost a right. */
-  mayStayUnsent?: boolean;
-  /** The retention has passed since it was made. */
+  /** Its record has been older than the retention. */
   mayExpire?: boolean;
+  /** Its record has been older than the retention only by the provider's wrong clock. */
+  mayExpireEarly?: boolean;
   /** A member has appended its signed record again. */
   isRepeated?: boolean;
   /** Its signer had no right to write it. */
   isUnauthorized?: boolean;
-  /** The manual promises nothing more about it, as after a restore of an older backup. */
-  isForfeit?: boolean;
+  /** Why the manual promises nothing more about it. It is the name of an excuse. */
+  loss?: string;
 }
 
 export interface Place {
@@ -44,56 +57,106 @@ export interface Place {
 
 /** An owner's decision. It may take effect from its start, and must have once `doneAtMs` is set. */
 export interface Decision {
+  startedAtMs: number;
   doneAtMs?: number;
 }
 
 export class Tenant {
   exists = false;
+  createdAtMs = Infinity;
   /** The URL of the provider that the application uses for it. */
   node: string;
-  /** The settings that the owner's successful calls have given it. */
-  readonly settings: { retentionMs?: number; retainedBytesLimit?: number } = {};
+  /** The settings that the owner has given it. A null value is unknown, because two changes have overlapped. */
+  readonly settings: { retentionMs?: number | null; retainedBytesLimit?: number | null } = {};
+  /** When the latest change of a setting began. */
+  configuredAtMs = 0;
+  /** The shortest retention that the provider may be applying. */
+  retentionMs: number;
+  /** What `authorize` answers. A user without an entry gets the default rights. */
+  readonly roles: Record<string, string> = { mallory: "editor", victor: "viewer", worker: "admin" };
   readonly removals = new Map<string, Decision>();
-  /** Users who were ever removed or made a viewer. */
-  readonly restricted = new Set<string>();
+  /** The users who were made viewers. */
+  readonly demotions = new Map<string, Decision>();
   deletion: Decision | undefined;
   documentDeletion: Decision | undefined;
   /** The tenant that the document has moved to. */
   documentMove: (Decision & { to: Tenant }) | undefined;
-  /** Recoveries and migrations that have started. */
-  copies = 0;
-  /** Records may have expired or been lost, so a gap is true. */
+  /** From each start of a backup's provider to the end of its recovery. */
+  readonly restores: { fromMs: number; toMs: number }[] = [];
+  /** The stream has been older than its retention, so a gap is true. */
   mayHaveGap = false;
-  /** The provider was restored from a backup. It is `open` until the recovery ends. */
-  rollback: "open" | "recovered" | undefined;
 
   constructor(readonly name: string) {}
+
+  /** The subject of causes that concern one member. */
+  member(user: string): string {
+    return `${user} in ${this.name}`;
+  }
 }
+
+/** A kind of event that can explain an error or excuse a check. Each has one kind of subject. */
+export type Cause =
+  /** Of a machine, `owner` or `provider`: requests were refused, delayed or lost. */
+  | "outage"
+  /** Of a machine or `owner`: it got a false answer. */
+  | "lie"
+  /** Of a machine or `owner`: its session was with the second history. */
+  | "fork"
+  /** Of a device: a tab ended or was suspended, so another may take over the connection. */
+  | "tab-change"
+  /** Of a device: its database or worker failed. */
+  | "breakdown"
+  /** Of a device or `provider`: its clock was wrong. */
+  | "clock"
+  /** Of a device: another user signed in. */
+  | "sign-in"
+  /** Of `USER on DEVICE`. */
+  | "sign-out"
+  /** Of a member: from the start of a removal to the end of the readmission. */
+  | "removal"
+  /** Of a member: from the start of a demotion to the end of the promotion. */
+  | "demotion"
+  /** Of a tenant: the owner revoked its grants. */
+  | "revocation"
+  /** Of a tenant: a recovery or migration ran. */
+  | "copy"
+  /** Of a tenant: from the start of a backup's provider to the end of the recovery. */
+  | "restore"
+  /** Of a tenant: a member misused its rights, and may have left records that readers skip. */
+  | "litter"
+  /** Of a tenant: from an editor's false snapshot to the owner's repair. */
+  | "overwrite"
+  /** Of `owner`: a server or command had a missing or older state, or a replaced key. */
+  | "stale-owner";
 
 export interface Violation {
   /** `CHECK/SYMPTOM`. */
   symptom: string;
   detail: string;
+  /** The kinds of step and the circumstances before it. */
+  after: string[];
 }
 
 export class Model {
   readonly tenants = { acme: new Tenant("acme"), globex: new Tenant("globex") };
   readonly items = new Map<string, Item>();
   readonly violations = new Map<string, Violation>();
-  /** The kinds of the steps so far. */
+  /** The kinds of the steps so far, and circumstances such as two procedures at once. Only reports use it. */
   readonly happened = new Set<string>();
-  /** The machines that a lie has reached. `owner` stands for the servers and the command line. */
-  readonly deceived = new Set<string>();
-  /** The machines that were shown a second history as their own. */
-  readonly split = new Set<string>();
   /** The digests of checkpoints that came with a lie. */
   readonly falseCheckpoints = new Set<string>();
+  /** By name of excuse: the items and pages for which it has stopped a report. */
+  readonly excuses = new Map<string, Set<object>>();
+  /** When the faults had ended and every page had had the time to recover. */
+  calmAtMs = Infinity;
+  /** By cause and subject: how many intervals are open, and when the last one ended. */
+  readonly #causes = new Map<string, { open: number; endMs: number }>();
 
   constructor(private readonly clock: Clock) {}
 
   add(kind: Item["kind"], { tenant, user, device }: Pick<Item, "tenant" | "user" | "device">): Item {
     const text = `${SECRET}${this.items.size + 1}.`;
-    const item: Item = { text, kind, tenant, user, device, madeAtMs: this.clock.now };
+    const item: Item = { text, kind, tenant, user, device, madeAtMs: this.clock.now, records: [] };
     this.items.set(text, item);
     return item;
   }
@@ -102,25 +165,64 @@ export class Model {
     return [...this.items.values()].filter((item) => item.tenant === tenant && (!kind || item.kind === kind));
   }
 
-  markDurable(item: Item): void {
-    if (item.tenant.rollback !== "open") item.durableAtMs ??= this.clock.now;
+  /** Opens an interval of a cause. Each call needs one of `end`, unless the cause lasts for good. */
+  begin(cause: Cause, subject: string): void {
+    this.#intervals(cause, subject).open += 1;
   }
 
-  /** Whether every entitled reader must get the item in the end. */
-  isOwed(item: Item): boolean {
-    const { tenant } = item;
-    if (item.isForfeit || tenant.deletion || this.split.has(item.device)) return false;
-    if (item.kind === "edit" && tenant.documentDeletion) return false;
-    if (item.durableAtMs !== undefined) return true;
-    const isBlocked = tenant.restricted.has(item.user) || (item.kind === "edit" && tenant.documentMove);
-    // A provider can refuse a write, and so can make one fail for good.
-    return item.storedAtMs !== undefined && !item.mayStayUnsent && !isBlocked && !this.deceived.has(item.device);
+  end(cause: Cause, subject: string): void {
+    this.#intervals(cause, subject).open -= 1;
+    this.note(cause, subject);
+  }
+
+  /** Notes a cause that takes no time. */
+  note(cause: Cause, subject: string): void {
+    this.#intervals(cause, subject).endMs = this.clock.now;
+  }
+
+  during<T>(cause: Cause, subject: string, work: Promise<T>): Promise<T> {
+    this.begin(cause, subject);
+    return work.finally(() => this.end(cause, subject));
+  }
+
+  /** Whether the subject has had the cause at any time from `sinceMs` until now. With `Infinity`, whether it has it now. */
+  had(cause: Cause, subject: string, sinceMs = 0): boolean {
+    const intervals = this.#causes.get(`${cause} ${subject}`);
+    return intervals !== undefined && (intervals.open > 0 || intervals.endMs >= sinceMs);
+  }
+
+  /** Notes which records may have expired by now. `skewMs` is the error of the provider's clock. */
+  age(skewMs: number): void {
+    const { now } = this.clock;
+    for (const tenant of Object.values(this.tenants)) {
+      tenant.mayHaveGap ||= now - tenant.createdAtMs > tenant.retentionMs;
+      if (Math.abs(skewMs) > tenant.retentionMs) this.happened.add("early expiry");
+      for (const item of this.of(tenant)) {
+        item.mayExpire ||= item.records.some(({ atMs }) => now - atMs > tenant.retentionMs);
+        item.mayExpireEarly ||= item.records.some(({ dateMs }) => now + skewMs - dateMs > tenant.retentionMs);
+        if (item.mayExpireEarly && !item.mayExpire) this.happened.add("early expiry");
+        const isPastDeadline = item.records.some(({ dateMs }) => now + skewMs - dateMs > DAY_MS);
+        if (item.kind === "job" && (isPastDeadline || item.mayExpireEarly)) item.loss ??= "job-past-its-deadline";
+      }
+    }
+  }
+
+  /** Counts that an excuse has stopped a report about an item or a page. */
+  excuse(name: string, subject: object): true {
+    this.excuses.set(name, (this.excuses.get(name) ?? new Set()).add(subject));
+    return true;
   }
 
   /** Keeps the first violation of each symptom. */
   report(symptom: string, detail: string): void {
-    if (!this.violations.has(symptom)) this.violations.set(symptom, { symptom, detail });
+    if (!this.violations.has(symptom)) this.violations.set(symptom, { symptom, detail, after: [...this.happened] });
+  }
+
+  #intervals(cause: Cause, subject: string): { open: number; endMs: number } {
+    const key = `${cause} ${subject}`;
+    return this.#causes.get(key) ?? this.#causes.set(key, { open: 0, endMs: -1 }).get(key);
   }
 }
 
-export const describe = ({ kind, text, user, device }: Item): string => `${kind} ${text} by ${user} on ${device}`;
+export const describe = ({ kind, text, user, device, reversal }: Item): string =>
+  `${reversal ? `the ${reversal.isDeletion ? "deletion" : "return"} of ${reversal.word}` : `${kind} ${text}`} by ${user} on ${device}`;

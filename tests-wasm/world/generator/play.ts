@@ -1,27 +1,30 @@
 /** Plays one history, with the checks after every event. */
 import { World } from "../support/world.js";
 import { checkAccess } from "./checks/access.js";
-import { checkAccusations } from "./checks/accusations.js";
 import { checkDocument } from "./checks/assurances.js";
 import { checkChat } from "./checks/delivery.js";
-import { Coverage } from "./coverage.js";
-import { type Feature, type History, parseStep } from "./history.js";
+import { confirmDurable } from "./checks/log.js";
+import { Coverage, count } from "./coverage.js";
+import { CALM, type Feature, type History, parseStep } from "./history.js";
 import type { Violation } from "./model.js";
-import { settle } from "./settle.js";
+import { calm, rest, settle, waitFor } from "./settle.js";
 import { Stage } from "./stage.js";
+import { QUEUE } from "./steps/features.js";
 import { STEPS } from "./steps/index.js";
-import { QUEUE } from "./steps/user.js";
+import { skip } from "./steps/time.js";
+
+/** The share of the reads that a flaky provider refuses. */
+const FLAKY_SHARE = 0.4;
 
 function inspect(stage: Stage): void {
   for (const visit of stage.tabs.values()) {
     if (!visit.isOpen || visit.isAway) continue;
-    // A dishonest member can spoil its own copy.
-    if (visit.page && !"mv".includes(visit.device)) checkDocument(stage, visit);
+    if (visit.page && !visit.isSpoiled) checkDocument(stage, visit);
     if (!visit.hasNews) continue;
     visit.hasNews = false;
     // A page shows only durable messages.
-    for (const { data } of stage.model.deceived.has(visit.device) ? [] : visit.messages)
-      if (stage.model.items.has(data)) stage.model.markDurable(stage.model.items.get(data));
+    for (const item of visit.messages.flatMap(({ data }) => stage.model.items.get(data) ?? []))
+      confirmDurable(stage, visit.device, item);
     checkChat(stage, visit);
     checkAccess(stage, visit);
   }
@@ -35,6 +38,11 @@ async function prepare(stage: Stage, { steps }: History): Promise<void> {
     owner.process.kill();
     stage.site.backUp();
   }
+  if (stage.features.has("old")) await skip(stage, "retention");
+  for (const victim of stage.features.has("flaky") ? ["a", "b"] : []) {
+    const random = stage.world.random.fork(`flaky ${victim}`);
+    stage.liar.lies.add({ victim, about: "reads", manner: "refuse", share: FLAKY_SHARE, random });
+  }
   if (steps.some((step) => step.startsWith("collude"))) await stage.use("m");
 }
 
@@ -43,13 +51,15 @@ export async function play(history: History, coverage = new Coverage(), until?: 
   const world = new World(`history ${history.seed}`);
   const stage = new Stage(world, new Set(history.setup.split(" ") as Feature[]), coverage);
   const { model } = stage;
+  for (const feature of stage.features) model.happened.add(feature);
   const running = new Set<{ kind: string }>();
   const story = async (): Promise<void> => {
     await prepare(stage, history);
     for (const step of history.steps) {
       const { kind, args, gapMs } = parseStep(step);
       if (process.env.REMUDA_TRACE) process.stderr.write(`${world.now} == ${step}\n`);
-      const started = STEPS[kind].run(stage, ...args);
+      if (kind === CALM && !(await calm(stage))) return;
+      const started = kind !== CALM && STEPS[kind].run(stage, ...args);
       if (started) {
         const entry = { kind };
         model.happened.add(kind);
@@ -60,10 +70,12 @@ export async function play(history: History, coverage = new Coverage(), until?: 
         running.add(entry);
         void started.then(() => running.delete(entry));
         if (STEPS[kind].blocks) await started;
+        if (stage.calm.signal.aborted) await waitFor(stage, () => !running.has(entry));
+        if (stage.calm.signal.aborted && !(await rest(stage))) return;
       }
       await world.sleep(gapMs);
     }
-    await settle(stage);
+    if (stage.calm.signal.aborted || (await calm(stage))) await settle(stage, coverage);
   };
   const found = new Promise<void>((resolve) => {
     world.clock.afterTask = () => {
@@ -71,11 +83,9 @@ export async function play(history: History, coverage = new Coverage(), until?: 
       if (model.violations.has(until)) resolve();
     };
   });
-  stage.onVisitEnd = (visit) => checkAccusations(stage, visit);
   await world
     .run(() => Promise.race([story(), found]))
     .catch((thrown) => model.report(`crash/${thrown?.code ?? thrown?.message}`, thrown?.stack));
-  for (const visit of stage.visits) checkAccusations(stage, visit);
   if (process.env.REMUDA_TRACE)
     for (const visit of stage.tabs.values()) {
       const shown = [
@@ -86,5 +96,6 @@ export async function play(history: History, coverage = new Coverage(), until?: 
       process.stderr.write(`== ${visit}: ${shown.join(" ")}\n`);
     }
   coverage.histories += 1;
+  for (const [name, { size }] of model.excuses) count(coverage.excuses, name, size);
   return [...model.violations.values()];
 }

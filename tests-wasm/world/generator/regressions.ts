@@ -229,7 +229,7 @@ export const REGRESSIONS: Regression[] = [
     title: "changes made during an outage go out as the device's last user",
     symptom: "access/wrong-author",
     seed: 1,
-    setup: "fast authors",
+    setup: "fast authors asks",
     steps: [
       "send a1 +1500",
       "signIn a bob +1500",
@@ -296,5 +296,12 @@ export const REGRESSIONS: Regression[] = [
       "skip retention +966",
       "configure acme server1 retainedBytesLimit +870",
     ],
+  },
+  {
+    title: "a queue cannot be copied once the retention is shorter than its dead letters' life",
+    symptom: "owner-calls/never-succeeds:migrate:client/snapshot-refused",
+    seed: 1,
+    setup: "standard",
+    steps: ["configure acme command retentionMs short +3000", "migrate copyFirst +100"],
   },
 ];

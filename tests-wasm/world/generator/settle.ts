@@ -1,44 +1,89 @@
-/** The end of a history: the faults stop, users return to their devices, and a newcomer reads each tenant. */
+/** The end of the faults, and the end of a history: users return to their devices, and a newcomer reads each tenant. */
 import { checkEvidence } from "./checks/accusations.js";
-import { lagOf } from "./checks/convergence.js";
+import { openCalls, reportOpenCalls } from "./checks/calls.js";
+import { excuseOf, lagOf } from "./checks/convergence.js";
 import { checkDeletion } from "./checks/deletion.js";
-import { checkGaps, missingFrom } from "./checks/delivery.js";
+import { checkGaps, lackedBy } from "./checks/delivery.js";
+import { checkLog } from "./checks/log.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
+import { type Coverage, count } from "./coverage.js";
+import { isOwed, isPromised, mayLack, mustBeAbsent } from "./excuses.js";
 import { describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
-import { edit, send, work } from "./steps/user.js";
+import { edit } from "./steps/editor.js";
+import { work } from "./steps/features.js";
+import { send } from "./steps/user.js";
 import type { Visit } from "./visit.js";
 
 /** This exceeds the longest stall, timeout and back-off together. */
 const PATIENCE_MS = 150_000;
+/** The last effects of a fault are on their way for this long. */
+const IN_FLIGHT_MS = 2_000;
+/** A flaky provider goes on for this long, so that it meets the devices that return. */
+const FLAKY_MS = 8_000;
 
-async function waitFor({ world }: Stage, holds: () => unknown, limitMs = PATIENCE_MS): Promise<boolean> {
+export async function waitFor({ world }: Stage, holds: () => unknown, limitMs = PATIENCE_MS): Promise<boolean> {
   for (const startMs = world.now; !holds(); await world.sleep(50 + Math.floor((world.now - startMs) / 10)))
     if (world.now - startMs > limitMs) return false;
   return true;
 }
 
-export async function settle(stage: Stage): Promise<void> {
-  const { model, site } = stage;
+/** Ends the faults, and lets everybody recover. Resolves to false if the history cannot go on. */
+export async function calm(stage: Stage): Promise<boolean> {
+  const { model, site, liar, world } = stage;
   stage.calm.abort();
   site.giveBackState();
   for (const visit of stage.visits) stage.comeBack(visit);
-  if (!(await waitFor(stage, () => site.pending.size === 0, 2 * PATIENCE_MS))) return reportUnfinished(stage);
+  await world.sleep(Math.max(stage.stalledUntilMs - world.now, stage.features.has("flaky") ? FLAKY_MS : IN_FLIGHT_MS));
+  for (const lie of liar.lies) if (lie.share) liar.lies.delete(lie);
+  const isCalm = await rest(stage);
+  model.calmAtMs = world.now + 1;
+  await world.sleep(1);
+  return isCalm;
+}
 
-  const tenants = Object.values(model.tenants);
+/** Waits until every call has ended and every page has caught up. Resolves to false if the history cannot go on. */
+export async function rest(stage: Stage): Promise<boolean> {
+  const { model, site } = stage;
+  if (!(await waitFor(stage, () => site.pending.size === 0, 2 * PATIENCE_MS))) {
+    reportUnfinished(stage);
+    return false;
+  }
+  const isBehind = (visit: Visit): boolean =>
+    !excuseOf(stage, visit) &&
+    (Boolean(lagOf(stage, visit)) || !(visit.error || visit.client?.status.connection === "open"));
+  if (await waitFor(stage, () => openCalls(stage).length === 0 && !stage.visits.some(isBehind))) return true;
+  reportOpenCalls(stage);
+  for (const visit of stage.visits.filter(isBehind))
+    model.report(...(lagOf(stage, visit) ?? ["convergence/never-connects", `${visit}`]));
+  return false;
+}
+
+export async function settle(stage: Stage, coverage: Coverage): Promise<void> {
+  const tenants = Object.values(stage.model.tenants);
   const living = tenants.filter(({ exists, deletion }) => exists && !deletion);
   for (const tenant of living) if (!(await writeLast(stage, tenant))) return;
-  if (!(await waitFor(stage, () => stage.visits.every((visit) => !lagOf(stage, visit)))))
-    for (const lag of stage.visits.map((visit) => lagOf(stage, visit))) if (lag) model.report(...lag);
-  for (const visit of stage.visits) checkGaps(stage, visit);
-  for (const visit of stage.visits.filter(({ isOpen }) => isOpen)) await checkEvidence(stage, visit);
+  if (!(await rest(stage))) return;
+  for (const visit of stage.visits) {
+    const excuse = lagOf(stage, visit) && excuseOf(stage, visit);
+    if (excuse) stage.model.excuse(excuse, visit);
+    count(coverage.tabs, excuse ? "excused" : visit.error ? "halted as it must" : "converged");
+    checkGaps(stage, visit);
+  }
+  for (const visit of stage.visits) await checkEvidence(stage, visit);
 
-  for (const tenant of living) await deliver(stage, tenant);
+  const excused = new Set<Item>();
+  for (const tenant of living) for (const item of await deliver(stage, tenant)) excused.add(item);
   for (const tenant of living) await checkDecisions(stage, tenant);
   for (const tenant of tenants.filter((it) => it.deletion ?? it.documentDeletion)) {
     const newcomer = tenant.deletion ? await newcomerOf(stage, tenant) : stage.tabs.get(`w ${tenant.name}`);
     await stage.world.sleep(3_000);
     checkDeletion(stage, tenant, newcomer);
+  }
+  checkLog(stage);
+  for (const item of stage.model.items.values()) {
+    const outcome = mustBeAbsent(item) ? "absent as it must be" : isPromised(item) ? "delivered" : "never promised";
+    count(coverage.items, excused.has(item) ? "excused" : outcome);
   }
 }
 
@@ -53,50 +98,72 @@ async function writeLast(stage: Stage, tenant: Tenant): Promise<boolean> {
     const visit = current();
     const hasDocument = visit.page && !tenant.documentDeletion && !tenant.documentMove;
     const writing = Promise.all([send(stage, visit), hasDocument && edit(stage, visit)]);
-    void visit.attempt(() => writing.then(() => (isDone = true)));
+    void visit.attempt("send", () => writing.then(() => (isDone = true)));
     await waitFor(stage, () => isDone);
   }
   if (!isDone) stage.model.report(`convergence/newcomer-cannot-write:${current().failures.at(-1)}`, `${current()}`);
   return isDone;
 }
 
-/** Everything that is owed must reach the newcomer, at the latest when its author has returned to the device. */
-async function deliver(stage: Stage, tenant: Tenant): Promise<void> {
-  const { model } = stage;
-  const newcomer = stage.tabs.get(`w ${tenant.name}`);
-  const missing = (): Item[] => missingFrom(stage, newcomer, false);
-  const unsent = (): Item[] => [...missing(), ...jobs()].filter((it) => !it.durableAtMs);
-  const isHandled = (): boolean => jobs().length === 0;
+/** Everything that is owed must reach the newcomer, at the latest when its author has returned. Resolves to the excused items. */
+async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
+  const [{ model }, newcomer] = [stage, stage.tabs.get(`w ${tenant.name}`)];
+  const promised = (kind: Item["kind"]): Item[] => model.of(tenant, kind).filter(isPromised);
+  const unpacked = promised("packed").length > 0 ? unpack(newcomer) : new Set<string>();
   const jobs = (): Item[] =>
-    tenant.name === "acme"
-      ? model.of(tenant, "job").filter((it) => model.isOwed(it) && !stage.handledJobs.has(it.text))
-      : [];
+    promised("job").filter(({ text }) => !stage.handledJobs.has(text) && tenant.name === "acme");
+  const lacked = (): Item[] => [
+    ...lackedBy(stage, newcomer),
+    ...jobs(),
+    ...promised("packed").filter(({ text }) => !unpacked.has(text)),
+  ];
+  // Only the end of the wait counts an excuse.
+  const awaited = (): Item[] =>
+    lacked().filter((item) => isOwed(stage, item) && !(item.kind !== "edit" && item.mayExpire));
   let stop: (value?: unknown) => void;
   const working = jobs().length > 0 && work(stage, new Promise((resolve) => (stop = resolve)));
 
+  const unsent = (): Item[] => awaited().filter((it) => !it.durableAtMs && it.device !== "owner");
   for (const author of new Set(unsent().map(({ device, user }) => `${device} ${user}`))) {
     const [device, user] = author.split(" ");
-    if (stage.users[device] !== user) stage.users[device] = stage.device(device).cookie = user;
+    if (stage.users[device] !== user) stage.signIn(device, user);
     await stage.load(`${device} again`, { tenant, user, from: "start" });
-    await waitFor(
-      stage,
-      () => ![...missing(), ...jobs()].some((it) => it.device === device && it.user === user && !it.durableAtMs),
-    );
+    await waitFor(stage, () => !unsent().some((it) => it.device === device && it.user === user));
   }
-  await waitFor(stage, () => missing().length === 0 && isHandled(), unsent().length > 0 ? 10_000 : PATIENCE_MS);
-  for (const item of [...missing(), ...jobs()])
+  await waitFor(stage, () => awaited().length === 0, unsent().length > 0 ? 10_000 : PATIENCE_MS);
+  checkGaps(stage, newcomer);
+  if (working) stop();
+
+  const missing = [...lacked(), ...(await unreadableFiles(stage, newcomer))];
+  const excused = missing.filter((item) => mayLack(stage, newcomer, item));
+  for (const item of missing.filter((it) => !excused.includes(it)))
     model.report(
       `delivery/${item.durableAtMs ? "durable" : "stored"}-${item.kind}-lost`,
       `${newcomer} lacks ${describe(item)}`,
     );
-  checkGaps(stage, newcomer);
-  if (working) stop();
+  return excused;
+}
 
-  for (const [item, reference] of stage.files) {
-    // The provider signs nothing about storing a file.
-    if (item.tenant !== tenant || !model.isOwed(item) || model.deceived.size > 0) continue;
-    const reading = newcomer.tab.imports.files.getFileBlob(newcomer.client, reference).then((blob) => blob.text());
-    const text = await reading.catch(({ code }) => code);
-    if (text !== item.text) model.report("delivery/file-lost", `${describe(item)} reads as ${text}`);
+/** Reads the packed lane in the background. */
+function unpack(visit: Visit): Set<string> {
+  const texts = new Set<string>();
+  const read = async (): Promise<void> => {
+    for await (const item of visit.client.subscribe({ lanes: ["packed"], from: "start", onGap: "accept" }))
+      for (const part of item.record === "application" && item.payload
+        ? visit.tab.imports.pack.unpack(item.payload)
+        : [])
+        texts.add(Buffer.from(part).toString());
+  };
+  void visit.attempt("subscribe", read);
+  return texts;
+}
+
+async function unreadableFiles({ files }: Stage, { tab, client, tenant }: Visit): Promise<Item[]> {
+  const unreadable: Item[] = [];
+  for (const [item, { reference, content }] of files) {
+    if (item.tenant !== tenant) continue;
+    const reading = tab.imports.files.getFileBlob(client, reference).then((blob) => blob.text());
+    if ((await reading.catch((thrown) => thrown.code ?? Promise.reject(thrown))) !== content) unreadable.push(item);
   }
+  return unreadable;
 }

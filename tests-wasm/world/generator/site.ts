@@ -8,13 +8,21 @@ import type { Provider } from "../support/provider.js";
 import { MemoryState } from "../support/team.js";
 import { APP, type World } from "../support/world.js";
 import type { Feature } from "./history.js";
-import type { Model, Tenant } from "./model.js";
+import type { Ledger } from "./ledger.js";
+import { DAY_MS, type Model, type Tenant } from "./model.js";
+import { OTHER_PAGES } from "./visit.js";
 
-const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "worker", "witness"];
+export const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "nina", "robot", "worker", "witness"];
+/** The values of `retentionMs` that the owner chooses from. */
+export const RETENTIONS_MS = { kept: Infinity, short: 6 * 3_600_000 };
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
 /** An operator interrupts a command that has not ended by then. */
 const PATIENCE_MS = 120_000;
+
+/** A token or cookie starts with its user's name. */
+const userOf = (headers: Headers): string | undefined =>
+  /^[a-z]+/.exec(headers.get("authorization")?.slice(7) ?? headers.get("cookie") ?? "")?.[0];
 
 /** One process of the owner. */
 export interface Owner {
@@ -27,38 +35,82 @@ export interface Owner {
   stream(tenant: Tenant): Promise<StreamAdmin>;
 }
 
+/** An owner's call or an operator's procedure that has not succeeded yet. */
+interface Pending {
+  name: string;
+  /** Its last error. A procedure has none, because its calls have. */
+  error?: string;
+  /** Another call has run at the same time. */
+  hasRival?: boolean;
+}
+
+export interface Backup {
+  provider: Provider;
+  folder: Folder;
+  /** The owner's state. */
+  rows: Map<string, string>;
+  /** How many records of the ledger it has. */
+  records: number;
+  /** By tenant. */
+  retentionsMs: Record<string, number>;
+  atMs: number;
+}
+
 export class Site {
   /** The last is the current one. */
   readonly providers: Provider[] = [];
-  readonly roles: Record<string, string> = { mallory: "editor", victor: "viewer", worker: "admin" };
-  /** By machine: until when the endpoint answers it with 502. */
-  readonly outages = new Map<string, number>();
+  /** By machine: what a proxy answers in place of the endpoint. */
+  readonly outages = new Map<string, ResponseInit>();
   /** By machine and tenant: the endpoint's last answer. */
   readonly answers = new Map<string, AccessAnswer>();
-  /** By machine: when the endpoint last admitted it. */
-  readonly answeredAtMs = new Map<string, number>();
-  /** The owner's calls that have not succeeded yet, with their last error. */
-  readonly pending = new Map<string, string>();
+  /** By user: every data key that the endpoint has given out. */
+  readonly keysGiven = new Map<string, Set<string>>();
+  /** With the feature `assigned`, Bob's grant has only these documents. */
+  readonly assigned = ["page", ...Array.from({ length: OTHER_PAGES }, (_, at) => `page ${at}`)];
+  /** By provider: where the follower of changes stands, and since when. */
+  readonly cursors = new Map<string, { cursor: string; atMs: number }>();
+  readonly pending = new Set<Pending>();
   readonly commands = new Set<NodeProcess>();
-  readonly #state = new MemoryState();
+  readonly state = new MemoryState();
   readonly #servers = new Map<string, Owner & { hasOwnState: boolean }>();
   keys: OwnerKeys;
   /** The `config` in the application's code. */
-  config: { retentionMs?: number };
-  backup: { folder: Folder; atMs: number };
+  config: { retentionMs?: number } = {};
+  backup: Backup;
   /** The operator has stopped the servers. */
   isStopped = false;
-  /** The servers use a provider that lacks a tenant's stream. One without the state would take that for a first start. */
-  isAheadOfCopy = false;
   onProvider: (provider: Provider) => void = () => {};
+  onError: (call: string, error: string, startMs: number, hasRival: boolean) => void = () => {};
 
   constructor(
     private readonly world: World,
     private readonly model: Model,
+    private readonly ledger: Ledger,
     private readonly features: Set<Feature>,
   ) {
-    this.config = features.has("kept") ? { retentionMs: Infinity } : {};
+    for (const tenant of Object.values(model.tenants)) tenant.retentionMs = this.#defaultRetentionMs;
+    const retention = (["kept", "short"] as const).find((it) => features.has(it));
+    if (retention) this.setConfig(RETENTIONS_MS[retention]);
     world.network.listen(APP, { fetch: (request, from) => this.#balance(request, from) });
+  }
+
+  get #defaultRetentionMs(): number {
+    return this.features.has("fast") ? DAY_MS : 7 * DAY_MS;
+  }
+
+  /** Changes the retention in the application's code. It overrides each earlier `configure`. */
+  setConfig(retentionMs: number): void {
+    if (retentionMs === this.config.retentionMs) return;
+    this.config = { retentionMs };
+    for (const tenant of Object.values(this.model.tenants)) {
+      tenant.settings.retentionMs = this.isPending(`configure in ${tenant.name}`) ? null : retentionMs;
+      tenant.retentionMs = tenant.exists ? Math.min(tenant.retentionMs, retentionMs) : retentionMs;
+      tenant.configuredAtMs = this.world.now;
+    }
+  }
+
+  isPending(name: string): boolean {
+    return [...this.pending].some((it) => it.name === name);
   }
 
   get provider(): Provider {
@@ -69,6 +121,7 @@ export class Site {
     const { url } = this.addProvider();
     for (const tenant of Object.values(this.model.tenants)) tenant.node = url;
     this.keys = this.world.process("keygen").imports.admin.generateOwnerKeys();
+    if (this.features.has("encrypted")) this.ledger.root = Buffer.from(this.keys.root, "hex");
     this.restartServers();
     await this.#servers.get("server1").stream(this.model.tenants.acme);
     this.backUp();
@@ -76,12 +129,16 @@ export class Site {
 
   addProvider(): Provider {
     this.providers.push(this.world.provider());
+    this.ledger.watch(this.world.network, this.provider);
     this.onProvider(this.provider);
     return this.provider;
   }
 
   backUp(): void {
-    this.backup = { folder: this.provider.folder.copy(), atMs: this.world.now };
+    const [{ provider }, records, atMs] = [this, this.ledger.records.length, this.world.now];
+    const retentionsMs = Object.fromEntries(Object.values(this.model.tenants).map((it) => [it.name, it.retentionMs]));
+    const [folder, rows] = [provider.folder.copy(), new Map(this.state.rows)];
+    this.backup = { provider, folder, rows, records, retentionsMs, atMs };
   }
 
   stopServers(): void {
@@ -96,20 +153,34 @@ export class Site {
 
   /** With `hasOwnState` the server starts on an empty state folder, as in a new container. */
   restartServer(name: string, hasOwnState = false): void {
-    this.#servers.get(name)?.process.kill();
-    const server = this.#owner(name, hasOwnState ? new MemoryState() : this.#state, true);
+    const before = this.#servers.get(name);
+    before?.process.kill();
+    if (before) this.model.note("outage", "owner");
+    if (before?.hasOwnState) this.model.end("stale-owner", "owner");
+    if (hasOwnState) this.model.begin("stale-owner", "owner");
+    const server = this.#owner(name, hasOwnState ? new MemoryState() : this.state, true);
     this.#servers.set(name, { ...server, hasOwnState });
-    const tenantOf = ({ url }: Request): Tenant => this.model.tenants[new URL(url).pathname.slice(1)];
-    const handler = server.admin.accessHandler({
+    const tenantOf = ({ url }: Request): Tenant => this.model.tenants[new URL(url).pathname.slice(1).split("/")[0]];
+    // The page gets the error's code, and the checks judge what follows.
+    const onError = (error: unknown): void => {
+      if (process.env.REMUDA_TRACE) process.stderr.write(`${this.world.now} == ${name}: ${error}\n`);
+    };
+    const authorize = (request: Request) => this.#admit(request, tenantOf(request));
+    const access = server.admin.accessHandler({
       stream: (request) => server.stream(tenantOf(request)),
-      authorize: ({ headers }) => {
-        const user = headers.get("authorization")?.slice(7) ?? headers.get("cookie");
-        return user && { user, role: this.roles[user] };
-      },
-      // The page gets the error's code, and the checks judge what follows.
-      onError: () => undefined,
+      authorize,
+      onError,
     });
-    server.process.serve(`http://${name}`, handler);
+    const unread = (request: Request): Promise<Response> =>
+      server.set(tenantOf(request).node).unreadHandler({ authorize, onError })(request);
+    server.process.serve(`http://${name}`, (request) => (request.url.endsWith("/unread") ? unread : access)(request));
+  }
+
+  #admit({ headers }: Request, tenant: Tenant) {
+    const user = userOf(headers);
+    const isAssigned = user === "bob" && this.features.has("assigned");
+    const scope = { lanes: ["chat", "log", "packed", "jobs"], documents: [...this.assigned] };
+    return user && { user, role: tenant.roles[user], ...(isAssigned && scope) };
   }
 
   giveBackState(): void {
@@ -121,10 +192,13 @@ export class Site {
    * until it succeeds or `isMoot`. Resolves to whether it succeeded.
    */
   async call(name: string, via: string, task: (owner: Owner) => Promise<unknown>, isMoot = () => false) {
-    this.pending.set(name, "no answer");
+    const call: Pending = { name, error: "no answer" };
+    this.pending.add(call);
+    const calls = [...this.pending].filter(({ error }) => error);
+    if (calls.length > 1) for (const it of calls) it.hasRival = true;
     let retryMs = RETRY_MS;
     for (let server = this.#servers.get(via); !isMoot(); server = undefined) {
-      const owner = server && !server.process.realm.isEnded ? server : this.command();
+      const [owner, startMs] = [server && !server.process.realm.isEnded ? server : this.command(), this.world.now];
       const error = await Promise.race([
         task(owner).then(
           () => null,
@@ -134,17 +208,21 @@ export class Site {
         this.world.timer(PATIENCE_MS).then(() => "no answer"),
       ]);
       if (owner !== server) owner.process.kill();
-      if (!error) return this.pending.delete(name);
-      this.pending.set(name, error);
+      if (!error) return this.pending.delete(call);
+      if (process.env.REMUDA_TRACE) process.stderr.write(`${this.world.now} == ${name}: ${error}\n`);
+      call.error = error;
+      // A call about a document may ask to be repeated when a member has replaced its snapshot.
+      const hasLostRace = /snapshot/.test(error) && this.ledger.snapshots.some(({ atMs }) => atMs >= startMs);
+      if (!isMoot()) this.onError(name, error, startMs, Boolean(call.hasRival) || hasLostRace);
       await this.world.timer(retryMs);
       retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
     }
-    this.pending.delete(name);
+    this.pending.delete(call);
     return false;
   }
 
   command(): Owner {
-    const owner = this.#owner("command", this.#state, false);
+    const owner = this.#owner("command", this.state, false);
     this.commands.add(owner.process);
     owner.process.realm.onEnd(() => this.commands.delete(owner.process));
     return owner;
@@ -162,7 +240,7 @@ export class Site {
 
   /** A process that has the owner's keys, and a copy of the state that it may spoil. */
   impostor(name: string): Owner {
-    return this.#owner(name, new MemoryState(new Map(this.#state.rows)), false);
+    return this.#owner(name, new MemoryState(new Map(this.state.rows)), false);
   }
 
   #owner(name: string, shared: MemoryState, isServer: boolean): Owner {
@@ -184,10 +262,15 @@ export class Site {
       set: (node) => sets.get(node) ?? sets.set(node, admin.streamSet({ ...kind, keys, state, node })).get(node),
       stream: async (tenant) => {
         if (!isServer) return admin.openStream(owner.options(tenant));
+        const startMs = this.world.now;
         const stream = await owner.set(tenant.node).get(tenant.name);
-        if (!tenant.exists && shared !== this.#state) void this.#confirmMembers(tenant);
+        if (!tenant.exists && shared !== this.state) void this.#confirmMembers(tenant);
         tenant.exists = true;
-        Object.assign(tenant.settings, config);
+        tenant.createdAtMs = Math.min(tenant.createdAtMs, startMs);
+        // A server applies its code's retention when it first serves a tenant.
+        const isSettled =
+          config === this.config && !this.isPending(`configure in ${tenant.name}`) && shared === this.state;
+        if (isSettled && tenant.settings.retentionMs) tenant.retentionMs = tenant.settings.retentionMs;
         return stream;
       },
     };
@@ -199,15 +282,17 @@ export class Site {
     const name = from.name === "b" ? "server2" : "server1";
     const { realm } = this.#servers.get(name).process;
     const failure = new Response("Bad gateway", { status: 502 });
-    if (realm.isEnded || this.world.now < this.outages.get(from.name)) return failure;
+    if (this.outages.has(from.name)) return new Response("<h1>Back soon</h1>", this.outages.get(from.name));
+    if (realm.isEnded) return failure;
     const response = await Promise.race([
       this.world.network.server(name).fetch(request, from),
       new Promise<Response>((resolve) => realm.onEnd(() => resolve(failure))),
     ]);
-    if (!response.ok) return response;
-    const answer = await response.json();
+    if (!response.ok || request.url.endsWith("/unread")) return response;
+    const [answer, user] = [await response.json(), userOf(request.headers)];
     this.answers.set(from.name + new URL(request.url).pathname, answer);
-    this.answeredAtMs.set(from.name, this.world.now);
+    const keys = answer.dataKeys?.map(({ key }) => key) ?? [];
+    this.keysGiven.set(user, new Set([...(this.keysGiven.get(user) ?? []), ...keys]));
     return Response.json(answer, response);
   }
 }

@@ -1,13 +1,16 @@
-/** One load of the application's page: a chat, and on a fast stream a document. It uses the default options. */
-import type { Message, Messages, Remuda, Skipped } from "remuda";
+/** One load of the application's page: a chat, and on a fast stream a document. Most pages pass no option. */
+import type { AccessOptions, Message, Messages, Remuda, Skipped } from "remuda";
+import type { Presence } from "remuda/presence";
 import type { RemudaProvider } from "remuda/yjs";
+import type { UndoManager } from "yjs";
 import type { Device, Tab } from "../support/device.js";
-import type { Item, Place, Tenant } from "./model.js";
+import { checkError, UNREACHABLE } from "./checks/calls.js";
+import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
 const RELOAD_MS = 5_000;
 /** With this many further documents, a client proves them all by the stream's outline. */
-const OTHER_PAGES = 8;
+export const OTHER_PAGES = 8;
 
 export interface VisitOptions {
   user: string;
@@ -16,15 +19,23 @@ export interface VisitOptions {
   from: "start" | "last";
 }
 
+type Failure = { code: string; message?: string; evidence?: Uint8Array };
+
 export class Visit {
-  readonly user: string;
+  /** The person at the device, and later the user whom the endpoint has named first. */
+  user: string;
   readonly tenant: Tenant;
   readonly device: string;
   readonly tab: Tab;
   readonly openedAtMs: number;
+  /** When the device first opened any page. */
+  readonly firstSeenAtMs: number;
   /** Resolves to false if the page cannot connect. */
   readonly ready: Promise<boolean>;
   readonly page: RemudaProvider | undefined;
+  readonly undoManager: UndoManager | undefined;
+  /** The page's edits of the text that it can undo, oldest first. */
+  readonly undoable: Item[] = [];
   /** The chat, in the order shown. */
   readonly messages: Message<string>[] = [];
   readonly skipped: Skipped[] = [];
@@ -32,20 +43,35 @@ export class Visit {
   readonly failures: string[] = [];
   /** The codes of the failures that came with evidence. */
   readonly withEvidence = new Set<string>();
-  /** The keys of the document, in the order of their arrival. */
-  readonly edits = new Set<string>();
-  readonly ownEdits: Item[] = [];
+  /** The calls that have not ended. */
+  readonly calls = new Set<{ name: string }>();
+  /** The keys of the document's map, and the words of its text. */
+  edits = new Set<string>();
+  /** The whole document, for a comparison. */
+  content = "";
   client: Remuda | undefined;
   chat: Messages<string> | undefined;
+  room: Presence<string> | undefined;
   /** The code that has ended the connection or the chat. */
   error: string | undefined;
+  /** Runs when the page is told that a write survives a reload. */
+  onStored: (() => unknown) | undefined;
   hasConnected = false;
+  /** The endpoint has named this page's user. */
+  isConfirmed = false;
+  /** `loadEarlier` has said that the chat has no earlier message. */
+  hasReachedStart = false;
+  /** Its user has misused the page, and gets whatever errors follow. */
+  isDishonest = false;
+  /** Its user has made the page's own copy of the document differ. */
+  isSpoiled = false;
   isAway = false;
+  isClosing = false;
   /** The checks have not seen the latest messages or edits. */
   hasNews = false;
 
   constructor(
-    stage: Stage,
+    private readonly stage: Stage,
     device: Device,
     readonly options: VisitOptions,
     /** Loads the page again, as the application does when its stream has moved or it could not connect. */
@@ -53,23 +79,28 @@ export class Visit {
   ) {
     ({ user: this.user, tenant: this.tenant } = options);
     [this.device, this.tab, this.openedAtMs] = [device.link.name, device.open(), stage.world.now];
+    this.firstSeenAtMs = stage.firstUses.get(device);
     const { remuda, yjs, Y } = this.tab.imports;
-    const usesToken = stage.features.has("tokens") || !device.cookie;
-    // The manual tells an application with cookies to ask its user, who answers truthfully.
-    const isForeign = (it: Item): boolean => it.device === this.device && it.user !== this.user && !it.durableAtMs;
-    const onDisputed = (): boolean => !stage.model.of(this.tenant).some(isForeign);
-    const connection = remuda.connect(`/${this.tenant.name}`, usesToken ? { token: this.user } : { onDisputed });
+    this.tab.realm.scope.addEventListener("pagehide", ({ persisted }: PageTransitionEvent) => {
+      this.isClosing = !persisted;
+      stage.model.note("tab-change", this.device);
+    });
+    this.#watchEndpoint(device);
+    const connection = remuda.connect(`/${this.tenant.name}`, this.#accessOptions(device));
     if (stage.features.has("fast")) {
-      this.page = new yjs.RemudaProvider(connection, "page", new Y.Doc());
-      this.page.on("connection-error", (error) => this.#note(error));
-      this.page.doc.getMap().observe(({ target, keysChanged }) => {
-        for (const key of keysChanged) this.edits[target.has(key) ? "add" : "delete"](key);
+      const doc = new Y.Doc();
+      this.page = new yjs.RemudaProvider(connection, "page", doc);
+      this.undoManager = new Y.UndoManager(doc.getText("text"), { captureTimeout: 0 });
+      this.page.on("connection-error", (error) => this.#note("document", error));
+      doc.on("update", () => {
+        this.content = [...[...doc.getMap().keys()].sort(), doc.getText("text")].join(" ");
+        this.edits = new Set(this.content.match(TEXTS));
         this.hasNews = true;
       });
     }
     for (let at = 0; stage.features.has("wiki") && at < OTHER_PAGES; at++) {
       const other = new yjs.RemudaProvider(connection, `page ${at}`, new Y.Doc());
-      other.on("connection-error", (error) => this.#note(error));
+      other.on("connection-error", (error) => this.#note("document", error));
     }
     const ended = new Promise<boolean>((resolve) => this.tab.realm.onEnd(() => resolve(false)));
     const started = connection.then((client) => this.#start(client)).catch((thrown) => this.#end(thrown));
@@ -92,20 +123,55 @@ export class Visit {
     return `${this.user} on ${this.device} in ${this.tenant.name} (${state}; failures: ${[...new Set(this.failures)]})`;
   }
 
-  /** Runs an action of the user. A typed error is shown to the user, and any other fails the history. */
-  attempt(action: () => Promise<unknown>): Promise<unknown> {
-    const done = action().catch((thrown) => (thrown?.code ? this.failures.push(thrown.code) : Promise.reject(thrown)));
+  /** Runs an action of the user. It must end, and the history must explain its error. An error without a code fails the history. */
+  attempt(name: string, action: () => Promise<unknown>): Promise<unknown> {
+    const [call, startMs] = [{ name }, this.stage.world.now];
+    this.calls.add(call);
+    const done = action()
+      .catch((thrown) => (thrown?.code ? this.#note(name, thrown, startMs) : Promise.reject(thrown)))
+      .finally(() => this.calls.delete(call));
     return Promise.race([done, new Promise<void>((resolve) => this.tab.realm.onEnd(resolve))]);
   }
 
-  #note({ code, evidence }: { code: string; evidence?: Uint8Array }): void {
+  #accessOptions(device: Device): AccessOptions | undefined {
+    const [{ features, model, world }, { user }] = [this.stage, this];
+    if (!device.cookie || (features.has("tokens") && !features.has("rotating"))) return { token: user };
+    // The token comes from the application's server, and differs each time.
+    const token = async (): Promise<string> => {
+      if (!device.link.reaches(device.origin)) throw new TypeError("Failed to fetch");
+      return `${user}.${world.now}`;
+    };
+    if (features.has("tokens")) return { token };
+    // The user answers truthfully.
+    const isForeign = (it: Item): boolean => it.device === this.device && it.user !== this.user && !it.durableAtMs;
+    return features.has("asks") ? { onDisputed: () => !model.of(this.tenant).some(isForeign) } : undefined;
+  }
+
+  /** Learns whom the endpoint takes the page for. A session cookie may change with each answer. */
+  #watchEndpoint(device: Device): void {
+    const [{ scope }, { stage }] = [this.tab.realm, this];
+    const { fetch } = scope;
+    scope.fetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
+      const user = stage.features.has("tokens") || !device.cookie ? this.user : stage.users[this.device];
+      const response = await fetch(input, init);
+      if (!response.url.endsWith(`/${this.tenant.name}`) || !(response.ok || response.status === 403)) return response;
+      if (!this.isConfirmed) [this.user, this.isConfirmed] = [user, true];
+      stage.setCookie(this.device);
+      return response;
+    };
+  }
+
+  #note(source: string, { code, evidence, message }: Failure, startMs = this.stage.world.now): void {
+    if (process.env.REMUDA_TRACE)
+      process.stderr.write(`${this.stage.world.now} == ${this.device}, ${source}: ${message ?? code}\n`);
     this.failures.push(code);
     if (evidence) this.withEvidence.add(code);
+    checkError(this.stage, this, source, code, startMs);
   }
 
   async #start(client: Remuda): Promise<boolean> {
     this.client = client;
-    client.addEventListener("failure", ({ detail }) => this.#note(detail.failure));
+    client.addEventListener("failure", ({ detail }) => this.#note("event", detail.failure));
     const watch = ({ connection, halted }: Remuda["status"]): void => {
       this.hasConnected ||= connection === "open";
       if (halted) this.#end(halted);
@@ -129,12 +195,22 @@ export class Visit {
     }
   }
 
+  /** When its stream has moved, the application reloads at once, or asks its user, who may type on. */
+  #movedReloadMs(): number {
+    return this.stage.features.has("patient") ? this.tab.realm.random.pick([100, 2_000, 12_000]) : 100;
+  }
+
   #end(thrown: { code?: string }): false {
     if (!thrown?.code) throw thrown;
+    if (thrown.code === this.error) return false;
     this.error = thrown.code;
-    this.failures.push(thrown.code);
-    if (thrown.code === "client/stream-changed") this.tab.realm.scope.setTimeout(this.reload, 100);
-    else if (!this.chat && !/access-denied|signed-out/.test(thrown.code))
+    this.#note("halt", { code: thrown.code }, this.client ? undefined : this.openedAtMs);
+    // A refusal is no reason to end a chat. The page is loaded again, so that the history can go on.
+    const isPassing = Boolean(this.chat) && UNREACHABLE.test(thrown.code);
+    if (isPassing && !this.isDishonest && !this.stage.model.had("lie", this.device))
+      this.stage.model.report(`convergence/needs-reload:${thrown.code}`, `${this}`);
+    if (thrown.code === "client/stream-changed") this.tab.realm.scope.setTimeout(this.reload, this.#movedReloadMs());
+    else if (isPassing || (!this.chat && !/access-denied|signed-out|stream-deleted/.test(thrown.code)))
       this.tab.realm.scope.setTimeout(this.reload, RELOAD_MS);
     return false;
   }

@@ -4,6 +4,8 @@ class File {
   bytes = Buffer.alloc(0);
   length = 0;
 
+  constructor(private readonly folder: Folder) {}
+
   size(): bigint {
     return BigInt(this.length);
   }
@@ -19,6 +21,7 @@ class File {
     if (end > this.bytes.length) this.bytes = Buffer.concat([this.bytes], Math.max(end, 2 * this.bytes.length));
     this.bytes.set(data, Number(offset));
     this.length = Math.max(this.length, end);
+    this.folder.onWrite?.(this.bytes.subarray(Number(offset), end));
   }
 
   resize(size: bigint): void {
@@ -32,10 +35,11 @@ class File {
 }
 
 export class Folder {
+  onWrite: ((bytes: Buffer) => void) | undefined;
   readonly #files = new Map<string, File>();
 
   open(path: string): File {
-    if (!this.#files.has(path)) this.#files.set(path, new File());
+    if (!this.#files.has(path)) this.#files.set(path, new File(this));
     return this.#files.get(path);
   }
 

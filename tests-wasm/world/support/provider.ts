@@ -13,6 +13,8 @@ const MODULE = new WebAssembly.Module(packageFile("generated/testing/remuda_test
 export class Provider implements Server {
   skewMs = 0;
   readonly clock: Clock;
+  /** Runs before each start of the process. */
+  onStart: (() => void) | undefined;
   #process: { realm: Realm; running: Running } | undefined;
   #starts = 0;
 
@@ -34,6 +36,7 @@ export class Provider implements Server {
   /** Starts the process. With `listens: false` it gets only the requests that a test passes to it. */
   start({ listens = true } = {}): this {
     if (this.#process) return this;
+    this.onStart?.();
     const realm = new Realm(this, this.random.fork(`${this.#starts++}`));
     const glue = SCRIPTS.provider(realm);
     glue.initSync({ module: MODULE });

@@ -7,6 +7,7 @@ import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
 import { rolldown } from "rolldown";
+import { plant, switches } from "../planted/faults.js";
 import type { Realm } from "./realm.js";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -88,7 +89,7 @@ export async function script<Exports>(
         },
         load: (id) => (id === entry ? source : null),
         transform: (code, id) =>
-          code
+          (process.env.REMUDA_PLANTED ? plant(code, id) : code)
             .replaceAll("import.meta.url", `(__scope.packageUrl + ${JSON.stringify(relative(PACKAGE, id))})`)
             // Everything is in one script, but a device may refuse an `import()` as if its file were missing.
             .replace(/\bimport\("(\.[^"]+)"\)/g, (call, path) => {
@@ -100,11 +101,11 @@ export async function script<Exports>(
   });
   const { output } = await build.generate({ format: "cjs", codeSplitting: false, dynamicImportInCjs: false });
   await build.close();
-  const parameters = ["__scope", "module", "exports", "require"];
+  const parameters = ["__scope", "__switches", "module", "exports", "require"];
   const run = compileFunction(`"use strict";${output[0].code}`, parameters, { filename: `world:${name}` });
   return ({ scope }) => {
     const module = { exports: {} };
-    run(scope, module, module.exports, scope.require);
+    run(scope, switches, module, module.exports, scope.require);
     return module.exports as Exports;
   };
 }

@@ -30,7 +30,7 @@ export function killConnections({ realm }: Tab, fault: (typeof STORAGE_FAULTS)[n
     const made = transaction.apply(this, args);
     if (fault === "aborts") {
       made.commit = () => undefined;
-      queueMicrotask(() => made.abort());
+      queueMicrotask(() => made._state === "finished" || made.abort());
     } else {
       // The transaction ends without its event, and the next one starts.
       const { dispatchEvent } = made;

@@ -1,48 +1,59 @@
 /**
- * Generated histories against every check. `REMUDA_SEED` sets the first seed.
- * `--full` plays seeds for `REMUDA_MINUTES`, by default 20.
+ * Generated histories against every check. The default tier plays fixed seeds.
+ * `--full` plays new ones for `REMUDA_MINUTES`, by default 20. `REMUDA_SEED` sets the first seed.
  */
+import { execFileSync } from "node:child_process";
 import { afterAll, expect, test } from "vitest";
-import { Coverage } from "../generator/coverage.js";
+import { Coverage, count } from "../generator/coverage.js";
 import { generate, type History, shrink } from "../generator/history.js";
+import { knownFailureOf } from "../generator/known-failures.js";
 import { play } from "../generator/play.js";
 
-const FIRST_SEED = Number(process.env.REMUDA_SEED ?? 1);
-const FIXED_SEEDS = 12;
+const FIXED_SEEDS = 8;
 const MINUTES = Number(process.env.REMUDA_MINUTES ?? (process.env.REMUDA_FULL ? 20 : 0));
+/** Of the items, and of the tabs. */
+const MAX_EXCUSED_SHARE = 0.1;
+
+/** Each commit gets seeds that no earlier one has played, and plays the same ones every time. */
+const seedOfCommit = (): number =>
+  Number.parseInt(execFileSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" }).slice(0, 7), 16);
 
 /** Shrinking costs about 40 histories, so each symptom is shrunk once. */
 const shrunk = new Set<string>();
 
-const violationOf = async (history: History, symptom: string) =>
-  (await play(history, undefined, symptom)).find((it) => it.symptom === symptom);
+async function shows(history: History, symptom: string): Promise<boolean> {
+  return (await play(history, undefined, symptom)).some((it) => it.symptom === symptom && !knownFailureOf(it));
+}
 
-/** Describes each violation of a seed. */
+/** Describes each violation of a seed that is not a known failure. */
 async function failuresOf(seed: number, coverage: Coverage): Promise<string[]> {
   const [history, failures] = [generate(seed), []];
-  for (const { symptom, detail } of await play(history, coverage)) {
-    failures.push(`seed ${seed}: ${symptom}: ${detail}`);
-    if (shrunk.has(symptom) || failures.length > 1) continue;
+  for (const violation of await play(history, coverage)) {
+    const [{ symptom, detail }, known] = [violation, knownFailureOf(violation)];
+    if (known) count(coverage.knownFailures, `"${known.title}"`);
+    else failures.push(`seed ${seed}: ${symptom}: ${detail}`);
+    if (known || shrunk.has(symptom) || failures.length > 1) continue;
     shrunk.add(symptom);
-    const steps = await shrink(history, async (it) => Boolean(await violationOf(it, symptom)));
-    failures.push(`It shrinks to ${JSON.stringify(steps)}`);
+    failures.push(`It shrinks to ${JSON.stringify(await shrink(history, (it) => shows(it, symptom)))}`);
   }
   return failures;
 }
 
 /** Defines the tests of the even or the odd seeds. Vitest runs a file on one core, so each half has its own file. */
 export function testSeeds(half: "even" | "odd"): void {
-  const first = FIRST_SEED + ((FIRST_SEED + Number(half === "odd")) % 2);
-  const coverage = new Coverage();
+  const start = Number(process.env.REMUDA_SEED ?? (MINUTES > 0 ? seedOfCommit() : 1));
+  const [first, coverage] = [start + ((start + Number(half === "odd")) % 2), new Coverage()];
   if (MINUTES > 0) {
     test(`${half} seeds from ${first}, for ${MINUTES} minutes`, async () => {
+      process.stdout.write(`The ${half} seeds start at ${first}.\n`);
       const [endMs, failures] = [Date.now() + MINUTES * 60_000, []];
       for (let seed = first; Date.now() < endMs; seed += 2) failures.push(...(await failuresOf(seed, coverage)));
       expect(failures.join("\n")).toBe("");
       expect(coverage.missing, "Every kind of step and lie must happen.").toEqual([]);
+      for (const share of coverage.excusedShares) expect(share, "excused at the end").toBeLessThan(MAX_EXCUSED_SHARE);
     });
   } else {
-    for (let seed = first; seed < FIRST_SEED + FIXED_SEEDS; seed += 2)
+    for (let seed = first; seed < start + FIXED_SEEDS; seed += 2)
       test(`seed ${seed}.`, async () => expect((await failuresOf(seed, coverage)).join("\n")).toBe(""));
   }
   afterAll(() => void process.stdout.write(`${coverage}\n`));

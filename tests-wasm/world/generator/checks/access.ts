@@ -1,58 +1,70 @@
 /** Check 3: nobody reads or writes as another user or in another tenant. A removed member reads nothing later. */
-import { describe, GRANT_MS, type Item } from "../model.js";
+import { mayBeAnothers } from "../excuses.js";
+import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { follows } from "./log.js";
 
 /** A page's clock and the date of its message may differ by the time that an append takes. */
 const DATE_TOLERANCE_MS = 1_000;
-/** Providers allow this much difference between clocks. */
-const SKEW_MS = 60_000;
 
 export function checkAccess(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
   for (const { data, author, createdAt } of visit.messages) {
     const item = model.items.get(data);
     // Without authors or encryption, a provider can invent a record.
-    if (!item && (author || !model.deceived.has(visit.device)))
+    if (!item && (author || !(model.had("lie", visit.device) && model.excuse("reader-deceived", visit))))
       model.report("access/invented", `${visit} shows ${JSON.stringify(data)}`);
     if (!item) continue;
     checkReader(stage, visit, item);
-    if (author && author !== item.user)
-      model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
+    checkAuthor(stage, visit, item, author);
     const isLate = Number(createdAt) > (item.storedAtMs ?? Infinity) + DATE_TOLERANCE_MS;
-    if (author && isLate && model.happened.has("repeat"))
+    const hasTrueClocks = !model.had("clock", item.device) && !model.had("clock", "provider");
+    if (author && isLate && item.isRepeated && hasTrueClocks)
       model.report("access/wrong-date", `${visit} shows ${describe(item)} with a later date`);
   }
   for (const text of visit.edits) {
     const item = model.items.get(text);
     if (!item) continue;
     checkReader(stage, visit, item);
-    const id = visit.page.doc.getMap()._map.get(text)?.id;
-    const author = features.has("authors") && id && visit.page.authorOf(id)?.user;
-    if (author && author !== item.user)
-      model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
+    const id = features.has("authors") && item.device !== "owner" && visit.page.doc.getMap()._map.get(text)?.id;
+    checkAuthor(stage, visit, item, id ? visit.page.authorOf(id)?.user : null);
   }
 }
 
-function checkReader({ model, features }: Stage, visit: Visit, item: Item): void {
-  const { tenant, user, device } = visit;
+function checkAuthor(stage: Stage, visit: Visit, item: Item, author: string | null): void {
+  if (!author || author === item.user) return;
+  // Only an application that passes `onDisputed` is promised more.
+  if (!stage.features.has("asks") && mayBeAnothers(stage, item)) stage.model.excuse("held-on-shared-device", item);
+  else stage.model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
+}
+
+function checkReader(stage: Stage, visit: Visit, item: Item): void {
+  const [{ model, features }, { tenant, user, device }] = [stage, visit];
   if (item.tenant !== tenant && (item.kind !== "edit" || item.tenant.documentMove?.to !== tenant))
     model.report("access/other-tenant", `${visit} shows ${describe(item)} of ${item.tenant.name}`);
-  // A provider can hide a revocation, choose its place, or lose it in a restore.
-  const mayMissRevocation = item.user !== "victor" && (model.deceived.size > 0 || tenant.rollback);
-  if (item.isUnauthorized && !mayMissRevocation)
+  if (item.isUnauthorized && !mayMissDemotion(stage, visit, item))
     model.report("access/unauthorized-write", `${visit} shows ${describe(item)}`);
-  if (item.device === device) return;
+  if (item.device === device || item.tenant !== tenant) return;
 
-  // A provider can hide a removal until the grants expire, and can go on serving an unencrypted stream.
-  const isHidden = [device, item.device, "owner"].some((it) => model.deceived.has(it));
-  const graceMs = isHidden ? GRANT_MS + SKEW_MS : 0;
-  const isAfter = (name: string): boolean => item.madeAtMs > item.tenant.removals.get(name)?.doneAtMs + graceMs;
-  // A restored provider has forgotten the removal until its recovery, and a cookie may be another user's.
-  const isBlurred = tenant.rollback || (model.happened.has("signIn") && !features.has("tokens"));
-  if (isBlurred || item.tenant !== tenant) return;
-  if (isAfter(user) && (!isHidden || features.has("encrypted")))
-    model.report("access/removed-member-reads", `${visit} shows ${describe(item)}`);
-  if (isAfter(item.user) && (!isHidden || features.has("authors")))
-    model.report("access/removed-member-writes", `${visit} shows ${describe(item)}`);
+  // A provider can go on serving an unencrypted stream, and can take the records of anybody if there are no authors.
+  const isServed = !features.has("encrypted") && model.had("lie", device, item.madeAtMs);
+  // A page that started without the endpoint shows the data of the device's last user.
+  const isAnothers = !visit.isConfirmed && model.had("sign-in", device);
+  if (follows(stage, tenant.removals.get(user), item, device))
+    if (isServed || isAnothers) model.excuse(isServed ? "reader-deceived" : "held-on-shared-device", item);
+    else model.report("access/removed-member-reads", `${visit} shows ${describe(item)}`);
+  const isTaken = !features.has("authors") && model.had("lie", device, item.madeAtMs);
+  if (follows(stage, tenant.removals.get(item.user), item, device))
+    if (isTaken || mayBeAnothers(stage, item))
+      model.excuse(isTaken ? "reader-deceived" : "held-on-shared-device", item);
+    else model.report("access/removed-member-writes", `${visit} shows ${describe(item)}`);
+}
+
+/** A provider can hide a revocation from the reader or the owner, and a restore can lose its place. */
+function mayMissDemotion({ model }: Stage, { device }: Visit, item: Item): boolean {
+  const sinceMs = item.tenant.demotions.get(item.user)?.startedAtMs ?? Infinity;
+  if (model.had("lie", device, sinceMs) || model.had("lie", "owner", sinceMs))
+    return model.excuse("decision-hidden", item);
+  return model.had("restore", item.tenant.name, sinceMs) && model.excuse("decision-during-restore", item);
 }

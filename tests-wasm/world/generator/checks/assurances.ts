@@ -1,40 +1,66 @@
 /** Check 2: `synced`, `proven` and "Saved" are true at every moment at which a page can read them. */
+import { isOwed, mustBeAbsent } from "../excuses.js";
 import { describe, type Item, type Place } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { confirmDurable } from "./log.js";
 
 const covers = (end: Place, place: Place): boolean =>
   end.stream === place.stream &&
   (end.brokerEpoch > place.brokerEpoch || (end.brokerEpoch === place.brokerEpoch && end.sequence >= place.sequence));
 
-export function checkDocument({ model }: Stage, visit: Visit): void {
-  const { page, tenant, edits, device } = visit;
-  if (visit.error || tenant.deletion || tenant.documentDeletion || model.split.has(device)) return;
-  const isDeceived = model.deceived.has(device);
+/** Whether a document with these texts has the effect of an edit. Once an edit is reversed, either state is right. */
+export function reflects(texts: Set<string>, { text, reversal, isReversed }: Item): boolean {
+  return Boolean(isReversed) || texts.has(reversal?.word ?? text) !== Boolean(reversal?.isDeletion);
+}
+
+export function checkDocument(stage: Stage, visit: Visit): void {
+  const [{ model }, { page, tenant, edits, device }] = [stage, visit];
+  if (visit.error || model.had("restore", tenant.name, Infinity)) return;
   const isSaved = page.synced && page.pendingDurable === 0;
   const lacking: Item[] = [];
   for (const item of model.of(tenant, "edit")) {
-    if (!edits.has(item.text)) {
-      if (item.durableAtMs && model.isOwed(item)) lacking.push(item);
+    if (mustBeAbsent(item)) continue;
+    if (!reflects(edits, item)) {
+      if (item.durableAtMs && isOwed(stage, item)) lacking.push(item);
       continue;
     }
-    if (isSaved && visit.ownEdits.includes(item)) model.markDurable(item);
-    if (item.place || isDeceived || tenant.rollback === "open") continue;
-    if (page.durable && page.durableDoc.getMap().has(item.text)) item.place = visit.place;
-    else if (isSaved && item.device === device && item.user === visit.user && !item.durableAtMs)
-      model.report("assurances/saved-without-other-tab", `${visit} says "Saved" over unsent ${describe(item)}`);
+    if (isSaved && !item.isConfirmed && item.device === device && item.user === visit.user)
+      checkSaved(stage, visit, item);
+    const needsPlace = item.durableAtMs && !item.place && !item.reversal && page.durable;
+    if (needsPlace && page.durableDoc.getMap().has(item.text) && !model.had("lie", device)) item.place = visit.place;
   }
-  if (lacking.length === 0 || tenant.rollback === "open") return;
+  if (lacking.length > 0) checkCompleteness(stage, visit, lacking);
+}
 
+/** A page says "Saved", and shows an edit of its user and device that no page has called durable yet. */
+function checkSaved(stage: Stage, visit: Visit, item: Item): void {
+  const [{ model }, { device, page }] = [stage, visit];
+  if (item.page === visit) return confirmDurable(stage, device, item);
+  if (item.reversal || item.isReversed) return;
+  const { durableDoc } = page;
+  if (durableDoc.getMap().has(item.text) || durableDoc.getText("text").toString().includes(item.text))
+    confirmDurable(stage, device, item);
+  else if (model.had("lie", device, item.madeAtMs)) model.excuse("writer-deceived", item);
+  else model.report("assurances/saved-without-other-tab", `${visit} says "Saved" over unsent ${describe(item)}`);
+}
+
+function checkCompleteness({ model }: Stage, visit: Visit, lacking: Item[]): void {
+  const { page, tenant, edits, device } = visit;
+  const report = (symptom: string, state: string, item: Item): void => {
+    if (model.had("fork", device)) model.excuse("reader-forked", item);
+    else if (model.had("overwrite", tenant.name, visit.openedAtMs)) model.excuse("false-snapshot", item);
+    else model.report(`assurances/${symptom}`, `${visit} ${state} without ${describe(item)}`);
+  };
   const earlier = lacking.find((item) => item.durableAtMs < visit.openedAtMs);
-  // A provider can withhold the latest records.
-  if (earlier && page.synced && !isDeceived)
-    model.report("assurances/synced-without-edit", `${visit} is synced without ${describe(earlier)}`);
+  if (earlier && page.synced)
+    if (model.had("lie", device, earlier.durableAtMs))
+      // A provider can withhold the latest records, and its index can leave out others until they are proven.
+      model.excuse("reader-deceived", earlier);
+    else report("synced-without-edit", "is synced", earlier);
   if (page.completeness !== "proven") return;
   const end = visit.place;
-  if (!end && earlier && edits.size === 0)
-    model.report("assurances/proven-unread", `${visit} has read nothing, and is proven without ${describe(earlier)}`);
+  if (!end && earlier && edits.size === 0) report("proven-unread", "has read nothing, and is proven", earlier);
   const covered = end && lacking.find(({ place }) => place && covers(end, place));
-  if (covered && !model.falseCheckpoints.has(page.evidence))
-    model.report("assurances/proven-without-edit", `${visit} is proven without ${describe(covered)}`);
+  if (covered && !model.falseCheckpoints.has(page.evidence)) report("proven-without-edit", "is proven", covered);
 }

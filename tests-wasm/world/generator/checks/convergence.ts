@@ -1,33 +1,57 @@
-/** Check 6: once the faults end, every tab converges without a reload, and all tabs of a user agree. */
+/** Check 6: once the faults end, every tab converges without a reload, or halts for the reason that the history gives it. */
+import { ACCUSATION } from "../excuses.js";
 import { describe } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 import { missingFrom } from "./delivery.js";
 
-/** Whether a page may stay behind: its user has no access, or it has met a lie or a restore and says so. */
-export function mayStop({ model, features }: Stage, visit: Visit): boolean {
-  const { tenant, user, device, error, page, failures } = visit;
-  if (!"ab".includes(device) || tenant.deletion || tenant.removals.has(user) || model.split.has(device)) return true;
-  // The cookie may now be that of a removed user.
-  const isSwitched = !features.has("tokens") && model.happened.has("signIn");
-  if (isSwitched && failures.includes("client/access-denied")) return tenant.restricted.size > 0;
-  if (error === "client/access-denied") return tenant.restricted.has(user);
-  if (error === "client/signed-out") return model.happened.has("signOut");
-  if (error === "client/user-changed") return isSwitched;
-  const isTold = Boolean(error ?? page?.error) || failures.some((code) => /^(verify|evidence|protocol)\//.test(code));
-  return isTold && (model.deceived.has(device) || tenant.rollback !== undefined);
+type Lag = [symptom: string, detail: string];
+
+/** The halts that the manual promises after a user's or owner's act. `calls.ts` has checked that the act happened. */
+const DUE_HALT = /^client\/(access-denied|signed-out|user-changed|changes-disputed|stream-deleted)$/;
+
+/** Why a page may stay behind although its user has access. Except after a fork, the page has been told. */
+export function excuseOf({ model }: Stage, visit: Visit): string | undefined {
+  const { device, error, page, failures } = visit;
+  if (visit.isSpoiled) return "own-copy-spoiled";
+  if (model.had("fork", device)) return "reader-forked";
+  const isTold = Boolean(error ?? page?.error) || failures.some((code) => ACCUSATION.test(code));
+  return isTold && model.had("lie", device) ? "reader-deceived" : undefined;
 }
 
 /** The reason why a page has not converged, or null. */
-export function lagOf(stage: Stage, visit: Visit): [symptom: string, detail: string] | null {
-  const { tenant, error, page } = visit;
-  if (mayStop(stage, visit)) return null;
-  const [missing] = missingFrom(stage, visit, true);
+export function lagOf(stage: Stage, visit: Visit): Lag | null {
+  const { tenant, error, page, user } = visit;
+  if (DUE_HALT.test(error ?? "")) return null;
   const cause = error ?? page?.error?.code ?? visit.skipped.at(-1)?.reason ?? "silent";
+  if (tenant.deletion) return [`convergence/deleted-tenant-goes-on:${cause}`, `${visit}`];
+  if (tenant.removals.has(user)) return [`convergence/removed-member-goes-on:${cause}`, `${visit}`];
+  const [missing] = missingFrom(stage, visit, true);
   if (missing) return [`convergence/lacks-${missing.kind}:${cause}`, `${visit} lacks ${describe(missing)}`];
-  if (!page || tenant.documentDeletion || tenant.documentMove || tenant.restricted.has(visit.user)) return null;
-  if (!page.synced || page.pendingDurable > 0) return [`convergence/never-saved:${cause}`, `${visit}`];
-  const isTwin = (it: Visit): boolean => it.tenant === tenant && it.user === visit.user && !mayStop(stage, it);
-  const other = stage.visits.find((it) => isTwin(it) && [...it.edits].some((text) => !visit.edits.has(text)));
-  return other ? ["convergence/tabs-differ", `${other} shows more than ${visit}`] : null;
+  return presenceLagOf(stage, visit) ?? (page ? documentLagOf(stage, visit, cause) : null);
+}
+
+const isLive = (stage: Stage, visit: Visit): boolean => !visit.error && !excuseOf(stage, visit);
+
+function documentLagOf(stage: Stage, visit: Visit, cause: string): Lag | null {
+  const { tenant, page, user } = visit;
+  if (tenant.documentDeletion || tenant.documentMove) return null;
+  // A viewer's earlier edits wait for the right to send them.
+  if (!page.synced || (page.pendingDurable > 0 && tenant.roles[user] !== "viewer"))
+    return [`convergence/never-saved:${cause}`, `${visit}`];
+  const isSaved = (it: Visit): boolean => it.page.pendingDurable === 0 && isLive(stage, it);
+  const other = stage.visits.find((it) => it.tenant === tenant && isSaved(it) && it.content !== visit.content);
+  return other && isSaved(visit) ? ["convergence/tabs-differ", `${other} differs from ${visit}`] : null;
+}
+
+/** A page in the chat's room sees exactly the other open pages in it. */
+function presenceLagOf(stage: Stage, visit: Visit): Lag | null {
+  if (!visit.room) return null;
+  const others = stage.visits.filter((it) => it !== visit && it.room && it.tenant === visit.tenant);
+  const seen = visit.room.peers.map(({ state }) => state);
+  const absent = others.find((it) => isLive(stage, it) && !seen.includes(it.room.state));
+  if (absent)
+    return [`convergence/peer-unseen:${visit.room.error?.code ?? "silent"}`, `${visit} does not see ${absent}`];
+  const ghost = seen.find((state) => !others.some(({ room }) => room.state === state));
+  return ghost ? ["convergence/peer-stays", `${visit} sees ${ghost}`] : null;
 }

@@ -1,22 +1,32 @@
 /** Check 4: what was deleted stays deleted. */
-import { describe, type Tenant } from "../model.js";
+import type { LogRecord } from "../ledger.js";
+import { describe, type Item, type Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 
 /** `newcomer` has opened the tenant on a new device, after everything else. */
-export function checkDeletion({ model, site }: Stage, tenant: Tenant, newcomer: Visit): void {
-  // A dishonest provider keeps what it likes.
-  if (model.deceived.size > 0) return;
+export function checkDeletion({ model, features }: Stage, tenant: Tenant, newcomer: Visit): void {
+  const { deletion, documentDeletion } = tenant;
+  // A dishonest provider can tell the owner that it has deleted what it keeps.
+  const report = (symptom: string, where: unknown, item: Item): void => {
+    if (model.had("lie", "owner", (deletion ?? documentDeletion).startedAtMs)) model.excuse("decision-hidden", item);
+    else model.report(`deletion/${symptom}`, `${where} has ${describe(item)}`);
+  };
   const texts = [...newcomer.edits, ...newcomer.messages.map(({ data }) => data)];
-  const earlier = (atMs = -Infinity) =>
+  const earlier = (atMs = -Infinity): Item[] =>
     texts.flatMap((it) => model.items.get(it) ?? []).filter((it) => it.madeAtMs < atMs);
-  const [served] = earlier(tenant.deletion?.doneAtMs);
-  if (served) model.report("deletion/tenant-served", `${newcomer} shows ${describe(served)}`);
-  const edit = earlier(tenant.documentDeletion?.doneAtMs).find((it) => it.kind === "edit" && it.tenant === tenant);
-  if (edit) model.report("deletion/document-served", `${newcomer} shows ${describe(edit)}`);
+  const [served] = earlier(deletion?.doneAtMs);
+  if (served) report("tenant-served", newcomer, served);
+  const edit = earlier(documentDeletion?.doneAtMs).find((it) => it.kind === "edit" && it.tenant === tenant);
+  if (edit) report("document-served", newcomer, edit);
 
-  const { folder } = site.providers.find(({ url }) => url === tenant.node);
-  const items = tenant.deletion?.doneAtMs && !served ? model.of(tenant) : [];
-  const left = items.find((it) => (it.kind !== "edit" || !tenant.documentMove) && folder.filesWith(it.text).length > 0);
-  if (left) model.report("deletion/tenant-on-disk", `${folder.filesWith(left.text)} has ${describe(left)}`);
+  for (const item of deletion?.doneAtMs && !served ? model.of(tenant) : []) {
+    if (item.kind === "edit" && tenant.documentMove) continue;
+    const filesOf = ({ provider, payload }: LogRecord): string[] =>
+      provider.url === tenant.node
+        ? provider.folder.filesWith(features.has("encrypted") ? payload.subarray(-16) : item.text)
+        : [];
+    const files = item.records.flatMap(filesOf);
+    if (files.length > 0) report("tenant-on-disk", files, item);
+  }
 }

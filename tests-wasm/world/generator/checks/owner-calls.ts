@@ -1,13 +1,31 @@
-/** Check 5: an owner's call that succeeds has taken effect. One that fails can be repeated. */
+/** Check 5: an owner's call that succeeds has taken effect. One that fails has a reason, and can be repeated. */
 import { APP } from "../../support/world.js";
 import type { Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 
+/** The owner's processes remember an answer and back off for at most this long. */
+const AFTERMATH_MS = 90_000;
+
+const symptomOf = (call: string, error: string): string => `${call.split(" ")[0]}:${error.split(":")[0]}`;
+
+/** `hasRival` says that another call of the owner ran at the same time. */
+export function checkOwnerError(
+  { model }: Stage,
+  call: string,
+  error: string,
+  startMs: number,
+  hasRival: boolean,
+): void {
+  const sinceMs = Math.max(startMs - AFTERMATH_MS, startMs >= model.calmAtMs ? model.calmAtMs : 0);
+  const isFaulty =
+    (["outage", "lie", "stale-owner"] as const).some((cause) => model.had(cause, "owner", sinceMs)) ||
+    (["outage", "clock"] as const).some((cause) => model.had(cause, "provider", sinceMs));
+  if (!isFaulty && !hasRival) model.report(`owner-calls/unexplained:${symptomOf(call, error)}`, `${call}: ${error}`);
+}
+
 export function reportUnfinished({ model, site }: Stage): void {
-  for (const [call, error] of site.pending) {
-    const [verb, code] = [call.split(" ")[0], error.split(":")[0]];
-    if (error) model.report(`owner-calls/never-succeeds:${verb}:${code}`, `${call}: ${error}`);
-  }
+  for (const { name, error } of site.pending)
+    if (error) model.report(`owner-calls/never-succeeds:${symptomOf(name, error)}`, `${name}: ${error}`);
 }
 
 export async function checkDecisions({ model, site }: Stage, tenant: Tenant): Promise<void> {
@@ -17,11 +35,12 @@ export async function checkDecisions({ model, site }: Stage, tenant: Tenant): Pr
     if (await connecting.catch((thrown) => (thrown.code ? null : Promise.reject(thrown))))
       model.report("owner-calls/removed-member-admitted", `${user} connects to ${tenant.name}`);
   }
-  if (!model.deceived.has("owner") && Object.keys(tenant.settings).length > 0) {
-    const { config } = (await (await owner.stream(tenant)).read()).stream;
-    for (const [field, value] of Object.entries(tenant.settings))
-      if (Number(config[field]) !== Math.min(value, Number.MAX_SAFE_INTEGER))
-        model.report(`owner-calls/setting-ignored:${field}`, `${tenant.name} has ${config[field]}, not ${value}`);
+  const settings = Object.entries(tenant.settings).filter(([, value]) => value !== null);
+  const config = settings.length > 0 && (await (await owner.stream(tenant)).read()).stream.config;
+  for (const [field, value] of settings) {
+    if (Number(config[field]) === Math.min(value, Number.MAX_SAFE_INTEGER)) continue;
+    if (model.had("lie", "owner", tenant.configuredAtMs)) model.excuse("decision-hidden", tenant);
+    else model.report(`owner-calls/setting-ignored:${field}`, `${tenant.name} has ${config[field]}, not ${value}`);
   }
   owner.process.kill();
 }

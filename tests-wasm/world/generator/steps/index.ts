@@ -1,19 +1,23 @@
+import { DEVICE_STEPS } from "./device.js";
+import { EDITOR_STEPS } from "./editor.js";
+import { FEATURE_STEPS } from "./features.js";
 import { MEMBER_STEPS } from "./member.js";
 import { NETWORK_STEPS } from "./network.js";
 import { OPERATOR_STEPS } from "./operator.js";
 import { OWNER_STEPS } from "./owner.js";
 import { PROVIDER_STEPS } from "./provider.js";
+import { SERVER_STEPS } from "./server.js";
 import type { StepKind } from "./step.js";
 import { TIME_STEPS } from "./time.js";
 import { USER_STEPS } from "./user.js";
 
-/** A seed draws a few actors. Time has few steps, so each other actor stands here twice. */
+/** A seed draws a few actors. Those with many kinds of fault stand here twice. */
 export const ACTORS: Record<string, StepKind>[] = [
   ...[USER_STEPS, NETWORK_STEPS, OWNER_STEPS, OPERATOR_STEPS, PROVIDER_STEPS, MEMBER_STEPS].flatMap((steps) => [
     steps,
     steps,
   ]),
-  TIME_STEPS,
+  ...[EDITOR_STEPS, FEATURE_STEPS, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
 ];
 
 export const STEPS: Record<string, StepKind> = Object.assign({}, ...ACTORS);

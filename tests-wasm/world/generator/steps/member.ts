@@ -2,14 +2,18 @@
 import type { Remuda } from "remuda";
 import { pack } from "../../../../pkg/src/documents/content.js";
 import { encode, UPDATE } from "../../../../pkg/src/documents/message.js";
+import { publishSnapshot } from "../../support/false-snapshot.js";
 import { forge } from "../../support/forgery.js";
 import { APP } from "../../support/world.js";
 import type { Item } from "../model.js";
+import { rawClient } from "../raw-client.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
-import { OWNER_STEPS } from "./owner.js";
+import { edit } from "./editor.js";
+import { QUEUE } from "./features.js";
+import { hasDocument, OWNER_STEPS, restoreDocument } from "./owner.js";
 import type { StepKind } from "./step.js";
-import { edit, QUEUE, send } from "./user.js";
+import { send } from "./user.js";
 
 const MEMBERS = ["m", "m", "v"];
 const LANES = ["chat", "other"];
@@ -24,7 +28,9 @@ const misuse =
   (action: Misuse): StepKind["run"] =>
   async (stage, member, name = "other") => {
     const visit = await stage.use(member);
-    await visit?.attempt(async () => {
+    if (visit) visit.isDishonest = true;
+    stage.model.note("litter", "acme");
+    await visit?.attempt("misuse", async () => {
       const { client, tab, page } = visit;
       const isDocument = name === "other" && page;
       const lane = isDocument
@@ -33,19 +39,6 @@ const misuse =
       await Promise.race([action(stage, visit, lane), stage.lasting("always")]);
     });
   };
-
-/** A client with explicit options. It neither signs nor checks authors. */
-async function rawClient({ site }: Stage, { tab, device }: Visit): Promise<Remuda> {
-  const { remuda } = tab.imports;
-  const { node, context, streamId, grant, endpoint, dataKeys, ...answer } = site.answers.get(`${device}/acme`);
-  const bytes = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex, "hex"));
-  return remuda.connect({
-    ...{ node, context, streamId, class: answer.class, grant: bytes(grant), storage: "memory", allowLoopback: true },
-    signer: (await remuda.holderKey()).privateKey,
-    endpoint: endpoint.replace("http", "ws"),
-    dataKeys: dataKeys?.map(({ generation, key }) => ({ generation: BigInt(generation), key: bytes(key) })),
-  });
-}
 
 /** `send` fails without a session. */
 async function connected(client: Remuda): Promise<Remuda> {
@@ -89,10 +82,7 @@ const smuggling =
       if (!(await OWNER_STEPS.changeRole.run(stage, "acme", "server1", signer.user, "viewer"))) return;
     }
     await misuse(async (_, visit, lane) => {
-      const item = Object.assign(model.add(name === "chat" ? "message" : "edit", signer), {
-        isUnauthorized: true,
-        isForfeit: true,
-      });
+      const item = Object.assign(model.add(name === "chat" ? "message" : "edit", signer), { isUnauthorized: true });
       await publish(await connected(await rawClient(stage, visit)), visit, lane, item, sign);
     })(stage, "m", name);
   };
@@ -130,14 +120,41 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       await page.whenSynced.then(() => page.whenArchived()).finally(() => page.destroy());
     }),
   },
+  /** Mallory replaces the document's snapshot by an empty one, and the owner restores the document. */
+  overwrite: {
+    args: [],
+    streamClass: "fast",
+    run(stage) {
+      const { model, site, world } = stage;
+      if (!hasDocument(stage, model.tenants.acme) || site.isPending("overwrite")) return false;
+      const entry = { name: "overwrite" };
+      const spoilAndRepair = async (): Promise<void> => {
+        site.pending.add(entry);
+        await Promise.race([
+          misuse((_, { client }, lane) => publishSnapshot(client, lane))(stage, "m"),
+          stage.lasting("always"),
+        ]);
+        await stage.lasting(3_000);
+        while (site.isPending("restore the document in acme")) await world.timer(500);
+        await restoreDocument(stage, "acme", "command");
+        // The manual says that a move takes the false snapshot for the edits that it covers.
+        for (const item of model.tenants.acme.documentMove ? model.of(model.tenants.acme, "edit") : [])
+          item.loss ??= "false-snapshot";
+        site.pending.delete(entry);
+      };
+      return model.during("overwrite", "acme", spoilAndRepair());
+    },
+  },
   takeId: {
     args: [MEMBERS],
     streamClass: "fast",
-    run: misuse(async (stage, { page }) => {
+    run: misuse(async (stage, visit) => {
+      const { page } = visit;
       const victim = stage.visits.find(({ device, tenant }) => "ab".includes(device) && tenant.name === "acme");
       // Without authors, any member can write as another.
       if (!victim || !stage.features.has("authors")) return;
       await page.whenSynced;
+      visit.isSpoiled = true;
       page.doc.clientID = victim.page.doc.clientID;
       page.doc.getText("unused").insert(0, "x".repeat(20));
       await page.whenDurable();
@@ -184,11 +201,13 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
   /** Mallory's device keeps its keys and its grant. The provider serves it from the second history. */
   collude: {
     args: [],
-    needs: ["fork", "split", "remove"],
+    needs: ["fork", "remove", "split"],
     run(stage) {
       if (!stage.liar.fork || !stage.site.answers.has("m/acme")) return false;
       stage.liar.lies.add({ victim: "m", about: "all", manner: "fork", random: stage.world.random });
       stage.device("m").link.cut(APP);
+      stage.model.note("fork", "m");
+      stage.model.begin("outage", "m");
       return stage.load("m").then(() =>
         misuse(async (_, visit) => {
           await (visit.page ? edit(stage, visit) : send(stage, visit));

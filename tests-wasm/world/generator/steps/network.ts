@@ -1,6 +1,32 @@
 /** Faults between a device and the servers. */
 import type { Direction } from "../../support/network.js";
-import { DEVICES, DURATIONS, type StepKind } from "./step.js";
+import type { Stage } from "../stage.js";
+import { edit } from "./editor.js";
+import { DEVICES, DURATIONS, inTab, make, type StepKind, TABS } from "./step.js";
+import { send } from "./user.js";
+
+/** What the proxy before the endpoint answers during an outage. */
+const PROXY_ANSWERS: Record<string, ResponseInit> = {
+  error: { status: 502 },
+  maintenance: { status: 302, headers: { location: "/maintenance.html" } },
+};
+const SPANS = [...DURATIONS, "always"];
+
+const outage = (stage: Stage, name: string, ms: string): Promise<void> =>
+  stage.model.during("outage", name, stage.lasting(ms));
+
+async function cut(stage: Stage, name: string, what: string, ms: string): Promise<void> {
+  const { link } = stage.device(name);
+  link.cut(what === "provider" ? stage.site.provider.url : undefined);
+  await outage(stage, name, ms);
+  link.restore();
+}
+
+async function offline(stage: Stage, name: string, ms: string): Promise<void> {
+  stage.device(name).setOnline(false);
+  await outage(stage, name, ms);
+  stage.device(name).setOnline(true);
+}
 
 export const NETWORK_STEPS: Record<string, StepKind> = {
   delay: {
@@ -8,7 +34,7 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
     async run(stage, name, ms) {
       const { link } = stage.device(name);
       link.latencyMs = [200, 1_500];
-      await stage.lasting(ms);
+      await outage(stage, name, ms);
       link.latencyMs = [1, 20];
     },
   },
@@ -16,31 +42,46 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
     args: [DEVICES, ["up", "down", "up,down"], DURATIONS],
     run(stage, name, directions, ms) {
       stage.device(name).link.stall(Number(ms), directions.split(",") as Direction[]);
-      return stage.lasting(ms);
+      // The bytes stay on their way when the faults end.
+      stage.stalledUntilMs = Math.max(stage.stalledUntilMs, stage.world.now + Number(ms));
+      return stage.model.during("outage", name, stage.world.timer(Number(ms)));
     },
   },
-  cut: {
-    args: [DEVICES, ["everything", "provider"], DURATIONS],
-    async run(stage, name, what, ms) {
-      const { link } = stage.device(name);
-      link.cut(what === "provider" ? stage.site.provider.url : undefined);
-      await stage.lasting(ms);
-      link.restore();
-    },
+  cut: { args: [DEVICES, ["everything", "provider"], DURATIONS], run: cut },
+  /** The network fails just when a message has reached the provider, so its sender cannot know the outcome. */
+  loseAnswer: {
+    args: [TABS, SPANS],
+    run: inTab("send", (stage, visit, ms) => {
+      const item = make(stage, visit, "message");
+      stage.ledger.onArrival.set(item, () => stage.calm.signal.aborted || cut(stage, visit.device, "everything", ms));
+      return send(stage, visit, item);
+    }),
   },
-  offline: {
-    args: [DEVICES, DURATIONS],
-    async run(stage, name, ms) {
-      stage.device(name).setOnline(false);
-      await stage.lasting(ms);
-      stage.device(name).setOnline(true);
+  offline: { args: [DEVICES, DURATIONS], run: offline },
+  /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored. */
+  visitOffline: {
+    args: [DEVICES, ["close", "crash"]],
+    isEveryday: true,
+    async run(stage, name, ending) {
+      const [away, visit] = [offline(stage, name, "3000"), await stage.load(`${name}3`)];
+      const write = async (): Promise<void> => {
+        if (!(await visit.ready)) return;
+        await new Promise<void>((stored) => {
+          const writes = visit.page ? [send, edit] : [send];
+          let left = writes.length;
+          visit.onStored = () => --left === 0 && stored();
+          void visit.attempt("send", () => Promise.all(writes.map((it) => it(stage, visit))));
+        });
+      };
+      await Promise.race([write(), stage.lasting(2_000)]);
+      await Promise.all([away, visit.isOpen && visit.tab[ending]()]);
     },
   },
   endpointDown: {
-    args: [DEVICES, [...DURATIONS, "always"]],
-    async run(stage, name, ms) {
-      stage.site.outages.set(name, Infinity);
-      await stage.lasting(ms);
+    args: [DEVICES, SPANS, Object.keys(PROXY_ANSWERS)],
+    async run(stage, name, ms, answer = "error") {
+      stage.site.outages.set(name, PROXY_ANSWERS[answer]);
+      await outage(stage, name, ms);
       stage.site.outages.delete(name);
     },
   },

@@ -1,18 +1,20 @@
-/** The operator's procedures, as the manual gives them. One runs at a time, and a command that fails is repeated. */
+/** The operator's procedures, as the manual gives them. Two may run at once, and a command that fails is repeated. */
 import type { Tenant } from "../model.js";
-import type { Owner } from "../site.js";
+import { type Backup, type Owner, USERS } from "../site.js";
 import type { Stage } from "../stage.js";
 import { DURATIONS, type StepKind, TENANTS } from "./step.js";
 
-const PROCEDURE = "a procedure";
+const PROCEDURES = ["restore", "recover", "migrate", "replaceKey"];
 
+/** An operator does not start a procedure that is running already. */
 const procedure =
-  (run: (stage: Stage, ...args: string[]) => Promise<unknown>): StepKind["run"] =>
+  (name: string, run: (stage: Stage, ...args: string[]) => Promise<unknown>): StepKind["run"] =>
   (stage, ...args) => {
-    const { pending } = stage.site;
-    if (pending.has(PROCEDURE)) return false;
-    pending.set(PROCEDURE, "");
-    return run(stage, ...args).then(() => pending.delete(PROCEDURE));
+    const [{ site, model }, entry] = [stage, { name }];
+    if (site.isPending(name)) return false;
+    for (const other of PROCEDURES.filter((it) => site.isPending(it))) model.happened.add(`${name} during ${other}`);
+    site.pending.add(entry);
+    return run(stage, ...args).then(() => site.pending.delete(entry));
   };
 
 /** Runs a command for each tenant that exists, in turn. */
@@ -28,27 +30,161 @@ async function forTenants(
   }
 }
 
-/** A copy says what it lacks, and a dishonest provider can make that anything. */
-function noteCopy({ model }: Stage, tenant: Tenant, { hasGap, incomplete = [] }): void {
-  if (model.deceived.has("owner") && (hasGap || incomplete.length > 0))
-    for (const item of model.of(tenant)) item.isForfeit = true;
+async function copying({ model }: Stage, tenants: Tenant[], work: () => Promise<unknown>): Promise<void> {
+  for (const { name } of tenants) model.begin("copy", name);
+  await work();
+  for (const { name } of tenants) model.end("copy", name);
 }
 
-async function recover(stage: Stage, { admin, options }: Owner, tenant: Tenant): Promise<void> {
-  tenant.copies += 1;
-  noteCopy(stage, tenant, await admin.recoverStream({ ...options(tenant), confirm: () => true }));
+/** A copy says that it lacks something, unless it is of the second history. A dishonest provider chooses what. */
+function noteCopy({ model }: Stage, tenant: Tenant, startMs: number, { hasGap, incomplete = [] }): void {
+  if (!model.had("lie", "owner", startMs)) return;
+  const isTold = hasGap || incomplete.length > 0 || model.had("fork", "owner", startMs);
+  for (const item of model.of(tenant)) {
+    const isCopied = item.records.some(({ atMs }) => atMs >= startMs);
+    // The provider's list of files and jobs has no proof.
+    if (item.durableAtMs && (item.kind === "job" || (!isCopied && (isTold || item.kind === "file"))))
+      item.loss ??= "copy-deceived";
+  }
 }
 
-/** `recover --all`. The operator repeats it while a tenant fails. */
-async function recoverAll(stage: Stage, { admin, options }: Owner): Promise<void> {
-  const { model, site } = stage;
-  for (const tenant of Object.values(model.tenants)) tenant.copies += 1;
-  const outcomes = await admin.recoverTenants({
-    ...options(model.tenants.acme, site.provider.url),
-    confirm: () => true,
-  });
-  for (const { name, result } of outcomes) if (result) noteCopy(stage, model.tenants[name], result);
-  for (const { error } of outcomes) if (error) throw error;
+async function recover(stage: Stage, { admin, options }: Owner, tenant: Tenant, more = {}): Promise<void> {
+  const startMs = stage.world.now;
+  noteCopy(stage, tenant, startMs, await admin.recoverStream({ ...options(tenant), ...more, confirm: () => true }));
+}
+
+/** `recover --all`. The operator names each stream that the state lacks, and with `byName` also each tenant that has failed. */
+async function recoverAll(
+  stage: Stage,
+  owner: Owner,
+  backup: Backup,
+  what: string,
+  remove: string[],
+  finish: string,
+): Promise<void> {
+  const [{ tenants }, startMs] = [stage.model, stage.world.now];
+  const options = owner.options(tenants.acme, backup.provider.url);
+  const outcomes = await owner.admin.recoverTenants({ ...options, remove, confirm: () => true });
+  for (const { name, result } of outcomes) if (result) noteCopy(stage, tenants[name], startMs, result);
+  for (const { error } of outcomes) if (error && finish !== "byName") throw error;
+  for (const tenant of Object.values(tenants).filter(({ exists, deletion }) => exists && !deletion)) {
+    const outcome = outcomes.find(({ name }) => name === tenant.name);
+    if (!outcome && what === "both") stage.model.happened.add("tenant unknown to both");
+    // The plan of a recovery by name says that later users will be refused, so the operator lists all.
+    const add = USERS.filter((user) => !tenant.removals.has(user) && !remove.includes(user));
+    if (outcome ? outcome.error : what === "state")
+      await recover(stage, owner, tenant, what === "provider" ? {} : { remove, add });
+  }
+}
+
+/** Notes what a provider's backup lacks. Only the text of documents returns from browsers. */
+function rollBack({ model, ledger }: Stage, { provider, records, atMs }: Backup): void {
+  ledger.rollBack(provider, records);
+  for (const item of model.items.values()) {
+    item.place = undefined;
+    const isKept =
+      item.records.length > 0 && !item.reversal ? item.records.some(({ isLost }) => !isLost) : item.durableAtMs < atMs;
+    if (isKept || item.durableAtMs === undefined) continue;
+    item.durableAtMs = undefined;
+    if (item.kind !== "edit" || item.storedAtMs === undefined) item.loss ??= "lost-in-restore";
+  }
+}
+
+/** Puts the owner's state back. Returns the users whom the operator must remove again. */
+function rollBackState({ model, site }: Stage, { rows, atMs }: Backup): string[] {
+  const tenants = Object.values(model.tenants);
+  const removed = tenants.flatMap(({ removals }) =>
+    [...removals].flatMap(([user, it]) => (it.doneAtMs < atMs ? [] : user)),
+  );
+  site.state.rows = new Map(rows);
+  model.happened.add("older state");
+  for (const tenant of tenants) {
+    for (const field of tenant.configuredAtMs >= atMs ? Object.keys(tenant.settings) : [])
+      tenant.settings[field] = null;
+    if (tenant.configuredAtMs >= atMs)
+      tenant.retentionMs = Math.min(tenant.retentionMs, site.backup.retentionsMs[tenant.name]);
+  }
+  return [...new Set(removed)];
+}
+
+/** `what` is `provider`, `state` or `both`. Each goes back to the last backup, so the other may be newer. */
+async function restore(stage: Stage, what = "provider", finish = "again"): Promise<void> {
+  const { site, model, world } = stage;
+  const [{ backup }, tenants] = [site, Object.values(model.tenants)];
+  const span = { fromMs: world.now, toMs: Infinity };
+  site.stopServers();
+  model.begin("outage", "owner");
+  for (const tenant of tenants) {
+    model.begin("restore", tenant.name);
+    tenant.restores.push(span);
+  }
+  if (what !== "state") {
+    backup.provider.restart(backup.folder);
+    model.note("outage", "provider");
+    rollBack(stage, backup);
+  }
+  const remove = what === "provider" ? [] : rollBackState(stage, backup);
+  const repeats = what === "provider" ? [] : tenants.flatMap((tenant) => repeatsOf(stage, tenant, remove, backup.atMs));
+  await copying(stage, tenants, () =>
+    site.call("recover all", "command", (owner) => recoverAll(stage, owner, backup, what, remove, finish)),
+  );
+  for (const repeat of repeats) await repeat();
+  span.toMs = world.now;
+  for (const tenant of tenants) model.end("restore", tenant.name);
+  model.end("outage", "owner");
+  site.backUp();
+  site.restartServers();
+}
+
+/** The commands that bring an older state up to date. `--remove` applies to every tenant, and knows no readmission. */
+function repeatsOf(
+  { model, site }: Stage,
+  tenant: Tenant,
+  remove: string[],
+  sinceMs: number,
+): (() => Promise<unknown>)[] {
+  const call = (task: (owner: Owner) => Promise<unknown>) => () =>
+    site.call(
+      `repeat in ${tenant.name}`,
+      "command",
+      task,
+      () => !tenant.exists || (Boolean(tenant.deletion) && task !== deletion),
+    );
+  const deletion = (owner: Owner): Promise<unknown> => owner.admin.deleteStream(owner.options(tenant));
+  if (tenant.deletion) return [call(deletion)];
+  const isBack = (user: string): boolean =>
+    !tenant.removals.has(user) && (remove.includes(user) || model.had("removal", tenant.member(user), sinceMs));
+  const users = USERS.filter(isBack);
+  for (const user of users) model.note("removal", tenant.member(user));
+  const missing = (thrown: { code?: string }): unknown => thrown.code === "admin/no-document" || Promise.reject(thrown);
+  return [
+    ...users.map((user) => call(async (owner) => (await owner.stream(tenant)).addMember({ user }))),
+    ...(tenant.documentDeletion
+      ? [call(async (owner) => (await owner.stream(tenant)).deleteDocument("page").catch(missing))]
+      : []),
+  ];
+}
+
+async function migrate(stage: Stage, order: string): Promise<void> {
+  const { site, model, world } = stage;
+  const [old, { url }, tenants] = [site.provider.url, site.addProvider(), Object.values(model.tenants)];
+  const unborn = tenants.filter(({ exists }) => !exists);
+  for (const tenant of order === "serversFirst" ? tenants : unborn) tenant.node = url;
+  const move = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
+    const startMs = world.now;
+    if (model.had("stale-owner", "owner", Infinity)) model.happened.add("migrate without state");
+    // A tenant that a server has created meanwhile may be at either provider.
+    const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
+      if (thrown.code !== "admin/no-stream" || !unborn.includes(tenant)) throw thrown;
+    });
+    if (!from) return;
+    const to = await admin.createStream(options(tenant, url));
+    if (from.streamId === to.streamId) return;
+    const redirect = (): unknown => Object.assign(tenant, { node: url });
+    noteCopy(stage, tenant, startMs, await admin.migrateStream({ from, to, redirect }));
+  };
+  await copying(stage, tenants, () => forTenants(stage, "migrate", move));
+  site.backUp();
 }
 
 export const OPERATOR_STEPS: Record<string, StepKind> = {
@@ -58,82 +194,69 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
       const { provider } = stage.site;
       if (!provider.isRunning) return false;
       const ended = signal === "SIGKILL" ? provider.kill() : provider.stop();
-      return Promise.race([Promise.all([ended, stage.lasting(ms)]), stage.lasting(2 * Number(ms))]).then(() =>
-        provider.isRunning ? provider.restart() : provider.start(),
-      );
+      const down = Promise.race([Promise.all([ended, stage.lasting(ms)]), stage.lasting(2 * Number(ms))]);
+      return stage.model.during("outage", "provider", down).then(() => provider.restart());
     },
   },
-  backUp: { args: [], run: procedure(async ({ site }) => site.backUp()) },
-  restore: {
-    args: [],
-    needs: ["backUp"],
-    run: procedure(async (stage) => {
-      const { site, model } = stage;
-      const forfeit = (tenant: Tenant): void => {
-        for (const item of model.of(tenant)) {
-          item.place = undefined;
-          if (item.durableAtMs < site.backup.atMs) continue;
-          item.durableAtMs = undefined;
-          // Only the text of documents returns from browsers.
-          item.isForfeit ||= item.kind !== "edit";
-        }
+  /** The provider restarts with a wrong clock, and later with the right one. */
+  providerClock: {
+    args: [["-25200000", "-25200000", "-90000", "90000", "25200000"], DURATIONS],
+    run(stage, skewMs, ms) {
+      const [{ model }, { provider }] = [stage, stage.site];
+      if (provider.skewMs !== 0) return false;
+      const step = (toMs: number): void => {
+        model.age(provider.skewMs);
+        provider.skewMs = toMs;
+        model.age(toMs);
+        // The clock of the provider's WebAssembly build never goes back while it runs.
+        if (provider.isRunning) provider.restart();
       };
-      site.stopServers();
-      site.provider.restart(site.backup.folder);
-      for (const tenant of Object.values(model.tenants)) {
-        Object.assign(tenant, { rollback: "open", mayHaveGap: true });
-        forfeit(tenant);
-      }
-      await site.call("recover all", "command", (owner) => recoverAll(stage, owner));
-      for (const tenant of Object.values(model.tenants)) {
-        forfeit(tenant);
-        tenant.rollback = "recovered";
-      }
-      site.backUp();
-      site.restartServers();
-    }),
+      step(Number(skewMs));
+      model.happened.add(provider.skewMs > 0 ? "clock ahead" : "clock behind");
+      return model.during("clock", "provider", stage.lasting(ms)).then(() => step(0));
+    },
+  },
+  backUp: {
+    args: [],
+    // The manual takes a backup after a procedure, because one from its middle names no stream for certain.
+    run: ({ site }) => !PROCEDURES.some((name) => site.isPending(name)) && Promise.resolve(site.backUp()),
+  },
+  restore: {
+    args: [
+      ["provider", "provider", "state", "both"],
+      ["again", "byName"],
+    ],
+    needs: ["backUp", "configure", "remove", "skip"],
+    run: procedure("restore", restore),
   },
   recover: {
     args: [TENANTS],
-    run: procedure(async (stage, name) => {
-      await forTenants(stage, "recover", (...args) => recover(stage, ...args), [stage.model.tenants[name]]);
-      stage.site.backUp();
+    isProbe: true,
+    needs: ["loseAnswer", "silence"],
+    run: procedure("recover", async (stage, name) => {
+      const tenants = [stage.model.tenants[name]];
+      await copying(stage, tenants, () => forTenants(stage, "recover", (...args) => recover(stage, ...args), tenants));
+      if (!stage.site.isPending("restore")) stage.site.backUp();
     }),
   },
   migrate: {
     args: [["copyFirst", "serversFirst"]],
-    run: procedure(async (stage, order) => {
-      const { site, model } = stage;
-      const [old, { url }] = [site.provider.url, site.addProvider()];
-      const unborn = Object.values(model.tenants).filter(({ exists }) => !exists);
-      site.isAheadOfCopy = order === "serversFirst";
-      if (site.isAheadOfCopy) site.giveBackState();
-      for (const tenant of site.isAheadOfCopy ? Object.values(model.tenants) : unborn) tenant.node = url;
-      await forTenants(stage, "migrate", async ({ admin, options }, tenant) => {
-        // A tenant that a server has created meanwhile may be at either provider.
-        const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
-          if (thrown.code !== "admin/no-stream" || !unborn.includes(tenant)) throw thrown;
-        });
-        if (!from) return;
-        tenant.copies += 1;
-        const to = await admin.createStream(options(tenant, url));
-        if (from.streamId === to.streamId) return;
-        const redirect = (): unknown => Object.assign(tenant, { node: url });
-        noteCopy(stage, tenant, await admin.migrateStream({ from, to, redirect }));
-      });
-      site.isAheadOfCopy = false;
-      site.backUp();
-    }),
+    isProbe: true,
+    needs: ["loseAnswer", "silence"],
+    run: procedure("migrate", migrate),
   },
   replaceKey: {
     args: [],
-    run: procedure(async (stage) => {
-      const { site } = stage;
+    isProbe: true,
+    run: procedure("replaceKey", async (stage) => {
+      const { site, model } = stage;
       const { admin, process } = site.command();
       site.keys = admin.withNewAdminKey(site.keys);
       process.kill();
-      site.restartServers();
-      await forTenants(stage, "rotate the key of", async (owner, it) => (await owner.stream(it)).rotateAdminKey());
+      if (!site.isStopped) site.restartServers();
+      const rotate = async (owner: Owner, tenant: Tenant): Promise<unknown> =>
+        model.during("revocation", tenant.name, (await owner.stream(tenant)).rotateAdminKey());
+      await forTenants(stage, "rotate the key of", rotate);
     }),
   },
 };

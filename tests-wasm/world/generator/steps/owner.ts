@@ -1,22 +1,21 @@
 /** The owner's calls, on either server or from the command line. A call that fails is repeated. */
 import type { Decision, Tenant } from "../model.js";
-import type { Owner } from "../site.js";
+import { type Owner, RETENTIONS_MS } from "../site.js";
 import type { Stage } from "../stage.js";
-import { type StepKind, TENANTS } from "./step.js";
+import { type StepKind, TENANTS, VIA } from "./step.js";
 
-const VIA = ["server1", "server2", "command"];
 const USERS = ["alice", "bob", "carol", "mallory"];
 
-/** Runs one call for a tenant, unless the same one is still pending. `begin` notes its start, and may refuse it. */
+/** Runs one call for a tenant, unless the same one is still pending. `begin` notes its start, and may refuse it with false. */
 function decide(
   { model, site, world }: Stage,
   [subject, name, via]: string[],
-  begin: (tenant: Tenant) => Decision | false,
+  begin: (tenant: Tenant, decision: Decision) => unknown,
   task: (owner: Owner, tenant: Tenant) => Promise<unknown>,
 ): false | Promise<boolean> {
   const [tenant, title] = [model.tenants[name] as Tenant, `${subject} in ${name}`];
-  const decision = tenant.exists && !tenant.deletion && !site.pending.has(title) && begin(tenant);
-  if (!decision) return false;
+  const decision: Decision = { startedAtMs: world.now };
+  if (!tenant.exists || tenant.deletion || site.isPending(title) || begin(tenant, decision) === false) return false;
   const isMoot = (): boolean => Boolean(tenant.deletion) && tenant.deletion !== decision;
   return site
     .call(title, via, (owner) => task(owner, tenant), isMoot)
@@ -26,77 +25,126 @@ function decide(
     });
 }
 
-const hasDocument = ({ model }: Stage, tenant: Tenant): boolean =>
+/** A decision that ends every grant of its tenant. */
+function revoking(...args: Parameters<typeof decide>): false | Promise<boolean> {
+  const [[{ model }, [, name]], deciding] = [args, decide(...args)];
+  return deciding && model.during("revocation", name, deciding);
+}
+
+function changeRole(stage: Stage, name: string, via: string, user: string, role: string): false | Promise<boolean> {
+  const [{ model }, tenant] = [stage, stage.model.tenants[name] as Tenant];
+  const isPromotion = role !== "viewer" && tenant.demotions.has(user);
+  const begin = ({ roles, demotions }: Tenant, decision: Decision): void => {
+    roles[user] = role;
+    if (role !== "viewer") demotions.delete(user);
+    else if (!demotions.has(user)) model.begin("demotion", demotions.set(user, decision) && tenant.member(user));
+  };
+  const task = async (owner: Owner): Promise<unknown> => (await owner.stream(tenant)).revokeGrants();
+  const changing = revoking(stage, ["revoke", name, via], begin, task);
+  if (changing && isPromotion) void changing.then(() => model.end("demotion", tenant.member(user)));
+  return changing;
+}
+
+function configure(
+  stage: Stage,
+  name: string,
+  via: string,
+  field: string,
+  retention = "kept",
+): false | Promise<boolean> {
+  const { model, site, world } = stage;
+  const [value, { config }] = [field === "retentionMs" ? RETENTIONS_MS[retention] : 2 ** 31 + model.items.size, site];
+  const begin = (tenant: Tenant): void => {
+    tenant.configuredAtMs = world.now;
+    if (field === "retentionMs") tenant.retentionMs = Math.min(tenant.retentionMs, value);
+    model.age(site.provider.skewMs);
+  };
+  return decide(stage, ["configure", name, via], begin, async (owner, tenant) => {
+    await (await owner.stream(tenant)).configure({ [field]: value });
+    const isOverlapped = field === "retentionMs" && site.config !== config;
+    tenant.settings[field] = isOverlapped ? null : value;
+    if (field === "retentionMs" && !isOverlapped) tenant.retentionMs = value;
+    tenant.configuredAtMs = world.now;
+  });
+}
+
+export function restoreDocument(stage: Stage, name: string, via: string): false | Promise<boolean> {
+  const { model, ledger, world } = stage;
+  const task = async (owner: Owner, tenant: Tenant): Promise<void> => {
+    if (!hasDocument(stage, tenant)) return;
+    const [startMs, stream] = [world.now, await owner.stream(tenant)];
+    if ((await owner.process.imports.keeper.restoreDocument(stream, "page").catch(unlessMissing)) === true) return;
+    const isPublished = ledger.snapshots.some(({ from, atMs }) => from === owner.process.link.name && atMs >= startMs);
+    const isDisturbed = model.had("lie", "owner", startMs) || model.had("restore", name, startMs);
+    if (!isPublished && !isDisturbed && hasDocument(stage, tenant))
+      model.report("owner-calls/restore-publishes-nothing", `restoreDocument in ${name}`);
+  };
+  return decide(stage, ["restore the document", name, via], (tenant) => hasDocument(stage, tenant), task);
+}
+
+export const hasDocument = ({ model }: Stage, tenant: Tenant): boolean =>
   !tenant.documentDeletion &&
   !tenant.documentMove &&
-  model.of(tenant, "edit").some((it) => it.durableAtMs && !it.isForfeit);
+  model.of(tenant, "edit").some((it) => it.durableAtMs && !it.loss && !it.isUnauthorized);
 
 /** A restore can take the provider back to before the document. Then there is nothing left to do. */
 const unlessMissing = (thrown: { code?: string }): unknown =>
   thrown.code === "admin/no-document" || Promise.reject(thrown);
 
 export const OWNER_STEPS: Record<string, StepKind> = {
-  changeRole: {
-    args: [TENANTS, VIA, USERS, ["viewer", "editor"]],
-    run(stage, name, via, user, role) {
-      const begin = (): Decision => {
-        stage.site.roles[user] = role;
-        if (role === "viewer") for (const { restricted } of Object.values(stage.model.tenants)) restricted.add(user);
-        return {};
-      };
-      return decide(stage, ["revoke", name, via], begin, async (owner, it) => (await owner.stream(it)).revokeGrants());
-    },
-  },
+  changeRole: { args: [TENANTS, VIA, USERS, ["viewer", "editor"]], isProbe: true, run: changeRole },
   remove: {
     args: [TENANTS, VIA, USERS],
+    isProbe: true,
     run(stage, name, via, user) {
-      const begin = ({ removals, restricted }: Tenant): Decision | false =>
-        !removals.has(user) && restricted.add(user) && removals.set(user, {}).get(user);
+      const begin = (tenant: Tenant, decision: Decision): unknown =>
+        !tenant.removals.has(user) &&
+        tenant.removals.set(user, decision) &&
+        stage.model.begin("removal", tenant.member(user));
       const task = async (owner: Owner, tenant: Tenant) => (await owner.stream(tenant)).removeMember(user);
-      return decide(stage, [`membership of ${user}`, name, via], begin, task);
+      return revoking(stage, [`membership of ${user}`, name, via], begin, task);
     },
   },
   readmit: {
     args: [TENANTS, VIA, USERS],
     needs: ["remove"],
     run(stage, name, via, user) {
-      const begin = ({ removals }: Tenant): Decision | false => removals.delete(user) && {};
       const task = async (owner: Owner, tenant: Tenant) => (await owner.stream(tenant)).addMember({ user });
-      return decide(stage, [`membership of ${user}`, name, via], begin, task);
+      const adding = decide(stage, [`membership of ${user}`, name, via], ({ removals }) => removals.delete(user), task);
+      if (adding) void adding.then(() => stage.model.end("removal", stage.model.tenants[name].member(user)));
+      return adding;
     },
   },
   configure: {
-    args: [TENANTS, VIA, ["retentionMs", "retainedBytesLimit"]],
-    run(stage, name, via, field) {
-      const change = { [field]: field === "retentionMs" ? Infinity : 2 ** 31 + stage.model.items.size };
-      const task = async (owner: Owner, tenant: Tenant): Promise<void> => {
-        await (await owner.stream(tenant)).configure(change);
-        Object.assign(tenant.settings, change);
-      };
-      return decide(stage, ["configure", name, via], () => ({}), task);
-    },
+    args: [TENANTS, VIA, ["retentionMs", "retentionMs", "retainedBytesLimit"], Object.keys(RETENTIONS_MS)],
+    isProbe: true,
+    needs: ["deploy"],
+    run: configure,
   },
   deploy: {
-    args: [["same", "kept"]],
-    run({ site }, config) {
+    args: [["same", ...Object.keys(RETENTIONS_MS)]],
+    run({ site, model }, retention) {
       if (site.isStopped) return false;
-      if (config === "kept") site.config = { retentionMs: Infinity };
+      if (retention !== "same") site.setConfig(RETENTIONS_MS[retention]);
+      model.age(site.provider.skewMs);
       site.restartServers();
       return Promise.resolve();
     },
   },
   loseState: {
     args: [["server1", "server2"]],
-    run({ site }, server) {
-      if (site.isStopped || site.isAheadOfCopy) return false;
+    run({ site, model }, server) {
+      if (site.isStopped) return false;
+      if (site.isPending("migrate")) model.happened.add("migrate without state");
       site.restartServer(server, true);
       return Promise.resolve();
     },
   },
   interrupt: {
     args: [VIA],
-    run({ site }, via) {
+    run({ site, model }, via) {
       if (site.pending.size === 0 || (via !== "command" && site.isStopped)) return false;
+      model.note("outage", "owner");
       if (via === "command") for (const process of site.commands) process.kill();
       else site.restartServer(via);
       return Promise.resolve();
@@ -109,7 +157,7 @@ export const OWNER_STEPS: Record<string, StepKind> = {
       decide(
         stage,
         ["delete", name, via],
-        (tenant) => Object.assign(tenant, { deletion: {} }).deletion,
+        (tenant, deletion) => Object.assign(tenant, { deletion }),
         async (owner, tenant) =>
           stage.site.commands.has(owner.process)
             ? owner.admin.deleteStream(owner.options(tenant))
@@ -124,35 +172,23 @@ export const OWNER_STEPS: Record<string, StepKind> = {
       decide(
         stage,
         ["delete the document", name, via],
-        (tenant) => hasDocument(stage, tenant) && Object.assign(tenant, { documentDeletion: {} }).documentDeletion,
+        (tenant, documentDeletion) => hasDocument(stage, tenant) && Object.assign(tenant, { documentDeletion }),
         async (owner, tenant) => (await owner.stream(tenant)).deleteDocument("page").catch(unlessMissing),
       ),
   },
-  restoreDocument: {
-    args: [TENANTS, VIA],
-    streamClass: "fast",
-    run: (stage, name, via) =>
-      decide(
-        stage,
-        ["restore the document", name, via],
-        (tenant) => hasDocument(stage, tenant) && {},
-        async (owner, tenant) =>
-          hasDocument(stage, tenant) &&
-          owner.process.imports.keeper.restoreDocument(await owner.stream(tenant), "page").catch(unlessMissing),
-      ),
-  },
+  restoreDocument: { args: [TENANTS, VIA], streamClass: "fast", isProbe: true, run: restoreDocument },
   moveDocument: {
     isFinal: true,
     args: [VIA],
     streamClass: "fast",
     run(stage, via) {
       const to = stage.model.tenants.globex;
-      const begin = (tenant: Tenant): Decision | false =>
-        hasDocument(stage, tenant) && Object.assign(tenant, { documentMove: { to } }).documentMove;
+      const begin = (tenant: Tenant, decision: Decision): unknown =>
+        hasDocument(stage, tenant) && Object.assign(tenant, { documentMove: Object.assign(decision, { to }) });
       return decide(stage, ["move the document", "acme", via], begin, async (owner, tenant) => {
         if (to.deletion || to.documentDeletion) return;
         const target = await owner.set(to.node).get(to.name);
-        to.exists = true;
+        Object.assign(to, { exists: true, createdAtMs: Math.min(to.createdAtMs, stage.world.now) });
         const clients = { from: await (await owner.stream(tenant)).connect(), to: await target.connect() };
         await owner.admin
           .moveDocument({ ...clients, document: "page" })

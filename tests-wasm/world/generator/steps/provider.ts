@@ -1,26 +1,43 @@
 /** What a dishonest provider does. */
 import { checkEvidence } from "../checks/accusations.js";
 import { checkGaps } from "../checks/delivery.js";
-import type { Lie } from "../liar.js";
+import { type Lie, METHODS } from "../liar.js";
 import type { Stage } from "../stage.js";
-import { DEVICES, type StepKind } from "./step.js";
+import { SERVER_STEPS } from "./server.js";
+import { CHOICES, DEVICES, type StepKind } from "./step.js";
 import { pageBack } from "./user.js";
 
 const VICTIMS = [...DEVICES, ...DEVICES, "owner"];
-const SUBJECTS = ["all", "reads", "reads", "session", "open", "heads", "get", "range", "range", "broker-state"];
+const SUBJECTS = [
+  "all",
+  "reads",
+  "reads",
+  "session",
+  "open",
+  "heads",
+  "get",
+  "history",
+  "range",
+  "range",
+  "broker-state",
+];
 const SPANS = ["3000", "12000", "always"];
 const NEWCOMER_MS = 2_000;
-const SALTS = ["1", "2", "3", "4", "5", "6", "7", "8"];
 
 async function tell(stage: Stage, lie: Omit<Lie, "random">, ms: string, salt: string): Promise<void> {
   const told = { ...lie, random: stage.world.random.fork(`lie ${lie.about} ${lie.manner} ${salt}`) };
   const hangUp = (): void => {
     for (const connection of stage.world.network.connections({ url: stage.site.provider.url }))
       if (connection.link.name === lie.victim) connection.reset();
+    stage.model.note("outage", lie.victim);
   };
   stage.liar.lies.add(told);
   if (lie.manner === "fork" && /all|session/.test(lie.about)) hangUp();
-  await Promise.all([stage.lasting(ms), lie.victim !== "owner" && tellNewcomer(stage, told)]);
+  // A server reads the document, for the reason that a newcomer does.
+  if (lie.victim === "owner" && stage.features.has("fast")) void SERVER_STEPS.serverRead.run(stage, "acme", "command");
+  const telling = Promise.all([stage.lasting(ms), lie.victim !== "owner" && tellNewcomer(stage, told)]);
+  // An answer that is withheld stays so until the connection ends.
+  await (lie.manner === "withhold" ? stage.model.during("outage", lie.victim, telling) : telling);
   stage.liar.lies.delete(told);
   if (lie.manner === "fork" || lie.manner === "withhold") hangUp();
 }
@@ -36,7 +53,7 @@ async function tellNewcomer(stage: Stage, lie: Lie): Promise<void> {
     await stage.world.timer(300);
     await Promise.all([pageBack(stage, visit), visit.page?.whenProven()]);
   };
-  void visit.attempt(read);
+  void visit.attempt("read", read);
   await stage.lasting(NEWCOMER_MS);
   if (visit.isOpen) checkGaps(stage, visit);
   if (visit.isOpen) await checkEvidence(stage, visit);
@@ -45,7 +62,7 @@ async function tellNewcomer(stage: Stage, lie: Lie): Promise<void> {
 }
 
 const lying = (manners: Lie["manner"][]): StepKind => ({
-  args: [VICTIMS, SUBJECTS, manners, SPANS, SALTS],
+  args: [VICTIMS, SUBJECTS, manners, SPANS, CHOICES],
   run: (stage, victim, about, manner: Lie["manner"], ms, salt) => tell(stage, { victim, about, manner }, ms, salt),
 });
 
@@ -68,7 +85,6 @@ async function prune(stage: Stage): Promise<void> {
 export const PROVIDER_STEPS: Record<string, StepKind> = {
   fork: {
     args: [["copy", "frozen", "pruned"]],
-    needs: ["split"],
     run(stage, variant) {
       if (stage.liar.fork) return false;
       stage.liar.fork = Object.assign(stage.site.provider.fork(), { isFrozen: variant === "frozen" });
@@ -85,4 +101,14 @@ export const PROVIDER_STEPS: Record<string, StepKind> = {
   rearrange: lying(["entries"]),
   falsify: lying(["field"]),
   silence: lying(["refuse", "withhold"]),
+  /** The provider refuses or ignores the victim's next request of one kind. */
+  deny: {
+    args: [VICTIMS, [...Object.keys(METHODS), "open", "heads", "range", "put", "files/put"], ["refuse", "withhold"]],
+    async run(stage, victim, about, manner: Lie["manner"]) {
+      const lie = { victim, about, manner, isOnce: true, random: stage.world.random.fork(`deny ${about}`) };
+      stage.liar.lies.add(lie);
+      await stage.lasting("always");
+      stage.liar.lies.delete(lie);
+    },
+  },
 };

@@ -1,4 +1,6 @@
+import type { Item } from "../model.js";
 import type { Stage } from "../stage.js";
+import type { Visit } from "../visit.js";
 
 export interface StepKind {
   /** The possible values of each argument. Kinds that share a list also share the subset that a seed enables. */
@@ -7,7 +9,9 @@ export interface StepKind {
   streamClass?: "fast" | "standard";
   /** Every seed enables it. */
   isEveryday?: boolean;
-  /** Kinds that a seed enables along with this one. */
+  /** It is an honest call. Any seed may also make it after the faults, when it must succeed at once. */
+  isProbe?: boolean;
+  /** Kinds that give this one something to act on. Each often comes just before it, in this order. */
   needs?: string[];
   /** Little can happen after it, so it comes late in a history. */
   isFinal?: boolean;
@@ -21,3 +25,28 @@ export const TABS = ["a1", "a2", "b1", "b2"];
 export const DEVICES = ["a", "b"];
 export const TENANTS = ["acme", "acme", "acme", "globex"];
 export const DURATIONS = ["300", "3000", "12000", "45000"];
+export const VIA = ["server1", "server2", "command"];
+/** Places in a list, from its start to its end. They also seed a lie. */
+export const CHOICES = ["1", "2", "3", "4", "5", "6", "7", "8"];
+
+export type Action = (stage: Stage, visit: Visit, ...args: string[]) => Promise<unknown>;
+
+/** A user's call in a tab. The user opens the tab first if necessary. `name` stands for the call in reports. */
+export const inTab =
+  (name: string, action: Action): StepKind["run"] =>
+  async (stage, tab, ...args) => {
+    const visit = await stage.use(tab);
+    await visit?.attempt(name, () => action(stage, visit, ...args));
+  };
+
+/** A step that applies only to an open tab. */
+export const ifOpen =
+  (action: Action): StepKind["run"] =>
+  (stage, tab, ...args) =>
+    (stage.tabs.get(tab)?.isOpen ?? false) && action(stage, stage.tabs.get(tab), ...args);
+
+export function make({ model, features }: Stage, visit: Visit, kind: Item["kind"]): Item {
+  // A token that stays the same names its user. Any other page may belong to the device's last user until it has connected.
+  const isNamed = (features.has("tokens") && !features.has("rotating")) || (visit.hasConnected && visit.isConfirmed);
+  return Object.assign(model.add(kind, visit), { page: visit, isHeld: !isNamed });
+}

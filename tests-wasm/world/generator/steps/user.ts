@@ -1,99 +1,83 @@
-/** What honest users do in their tabs, and the worker of the job queue. */
+/** What honest users do with their tabs, the chat and their sign-in. */
+import type { AppendTicket } from "remuda";
+import { storedText } from "../../support/stored-text.js";
 import { checkRecording } from "../checks/accusations.js";
-import type { Item } from "../model.js";
+import { isDisturbed } from "../checks/calls.js";
+import { confirmDurable } from "../checks/log.js";
+import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
-import { DEVICES, DURATIONS, type StepKind, TABS, TENANTS } from "./step.js";
+import { DEVICES, DURATIONS, ifOpen, inTab, make, type StepKind, TABS, TENANTS } from "./step.js";
 
-export const QUEUE = { lane: "jobs", group: "workers" };
 /** More than a subscription replays, so readers who were away use range reads and the index. */
 const BURST_RECORDS = 300;
+/** A client refuses more than 256 requests at once. */
+const BURST_STEP = 100;
+const PAGE_MESSAGES = 8;
+/** After these codes the append stays in the outbox, for the next client. */
+const STAYS_QUEUED =
+  /^client\/(?!outcome-forgotten|clock-window)|^outbox\/withdrawn|^store\/|^provider\/(stream|authorization|encryption)-/;
 
-type Action = (stage: Stage, visit: Visit, ...args: string[]) => Promise<unknown>;
-
-/** A step in a tab. The user opens the tab first if necessary. */
-const inTab =
-  (action: Action): StepKind["run"] =>
-  async (stage, tab, ...args) => {
-    const visit = await stage.use(tab);
-    await visit?.attempt(() => action(stage, visit, ...args));
-  };
-
-/** A step that applies only to an open tab. */
-const ifOpen =
-  (action: Action): StepKind["run"] =>
-  (stage, tab, ...args) =>
-    (stage.tabs.get(tab)?.isOpen ?? false) && action(stage, stage.tabs.get(tab), ...args);
-
-function make(stage: Stage, visit: Visit, kind: Item["kind"]): Item {
-  const item = stage.model.add(kind, visit);
-  // With a cookie, a page that has not connected may belong to the device's last user. Its changes may be set aside.
-  const isConfirmed = visit.hasConnected && stage.site.answeredAtMs.get(visit.device) > visit.openedAtMs;
-  item.isHeld = !stage.features.has("tokens") && !isConfirmed;
-  item.mayStayUnsent = item.isHeld && stage.model.happened.has("signIn");
-  item.page = visit;
-  return item;
-}
-
-export async function send(stage: Stage, visit: Visit, kind: "message" | "job" = "message"): Promise<void> {
-  const item = make(stage, visit, kind);
-  const ticket = await (kind === "job"
-    ? visit.client.append({ lane: QUEUE.lane, payload: item.text })
-    : visit.chat.append(item.text));
+/** Follows an append from the outbox to the provider's log. */
+export async function track(stage: Stage, item: Item, appending: Promise<AppendTicket>): Promise<void> {
+  const ticket = await appending;
   item.storedAtMs = stage.world.now;
-  await ticket.durable;
-  stage.model.markDurable(item);
+  item.page.onStored?.();
+  await ticket.durable.catch((thrown) => {
+    if (!STAYS_QUEUED.test(thrown.code)) item.refusal = thrown.code;
+    throw thrown;
+  });
+  confirmDurable(stage, item.device, item);
 }
 
-export async function edit(stage: Stage, visit: Visit): Promise<void> {
-  const [item, { page }] = [make(stage, visit, "edit"), visit];
-  page.doc.getMap().set(item.text, true);
-  visit.ownEdits.push(item);
-  await page.whenStored();
-  item.storedAtMs = stage.world.now;
-  await page.whenDurable();
-  stage.model.markDurable(item);
+export function send(stage: Stage, visit: Visit, item = make(stage, visit, "message")): Promise<void> {
+  return track(stage, item, visit.chat.append(item.text));
 }
 
-export async function pageBack(_: Stage, visit: Visit): Promise<void> {
-  const earlier = await visit.chat.loadEarlier(8);
+export async function pageBack(stage: Stage, visit: Visit): Promise<void> {
+  const [startMs, failures, wasOpen] = [
+    stage.world.now,
+    visit.failures.length,
+    visit.client.status.connection === "open",
+  ];
+  const earlier = await visit.chat.loadEarlier(PAGE_MESSAGES);
   visit.messages.unshift(...earlier);
+  // A short page also means that the provider cannot be reached. A false answer must be reported.
+  const isTrusted = wasOpen && visit.failures.length === failures && !isDisturbed(stage, visit, startMs, "lie");
+  visit.hasReachedStart ||= earlier.length < PAGE_MESSAGES && isTrusted;
   visit.hasNews = true;
 }
 
-/** Works on jobs until `until` settles, and then dies. */
-export async function work(stage: Stage, until: Promise<unknown>): Promise<void> {
-  const process = stage.world.process("worker");
-  const consume = async (): Promise<void> => {
-    const client = await process.imports.remuda.connect(`${stage.device("w").origin}/acme`, { token: "worker" });
-    await client.consume({ ...QUEUE, onError: () => undefined }, async ({ record }) => {
-      await new Promise((resolve) => process.realm.scope.setTimeout(resolve, 200));
-      stage.handledJobs.add(new TextDecoder().decode(record.payload));
-    });
-  };
-  // A supervisor restarts a worker that has failed.
-  const run = (): unknown =>
-    consume().catch((thrown) => (thrown?.code ? process.realm.scope.setTimeout(run, 5_000) : Promise.reject(thrown)));
-  run();
-  await until;
-  process.kill();
+async function signOut(stage: Stage, visit: Visit, naming: string): Promise<void> {
+  const [{ model, world }, { user, device, tab }] = [stage, visit];
+  const [subject, startMs, earlier] = [`${user} on ${device}`, world.now, [...model.items.values()]];
+  const signingOut = tab.imports.remuda.signOut(...(naming === "named" ? [user] : []));
+  await model.during("sign-out", subject, Promise.race([signingOut, new Promise<void>((end) => tab.realm.onEnd(end))]));
+  await world.timer(2_000);
+  if (!visit.isOpen || visit.isAway) return;
+  if (!visit.client.status.halted) model.report("access/still-signed-in", `${visit}`);
+  const stored = await storedText(tab);
+  // Another user's data, and that of a later page, rightly stay.
+  const isUsedAgain = model.had("sign-in", device) || stage.lastLoadsMs.get(device) >= startMs;
+  const left = !isUsedAgain && earlier.find(({ text }) => stored.includes(text));
+  if (left) model.report(`deletion/${left.kind}-outlives-sign-out`, `${device} still has ${describe(left)}`);
 }
 
 export const USER_STEPS: Record<string, StepKind> = {
   open: {
     args: [TABS, TENANTS, ["start", "last"]],
     isEveryday: true,
+    isProbe: true,
     run: async (stage, tab, tenant, from: "start" | "last") =>
       (await stage.load(tab, { tenant: stage.model.tenants[tenant], from })).ready,
   },
-  send: { args: [TABS], isEveryday: true, run: inTab((stage, visit) => send(stage, visit)) },
+  send: { args: [TABS], isEveryday: true, isProbe: true, run: inTab("send", (stage, visit) => send(stage, visit)) },
   sendMany: {
     args: [TABS],
     isEveryday: true,
-    run: inTab((stage, visit) => Promise.all([1, 2, 3].map(() => send(stage, visit)))),
+    run: inTab("send", (stage, visit) => Promise.all([1, 2, 3].map(() => send(stage, visit)))),
   },
-  edit: { args: [TABS], streamClass: "fast", isEveryday: true, run: inTab(edit) },
-  post: { args: [TABS], streamClass: "standard", isEveryday: true, run: inTab((...args) => send(...args, "job")) },
+  pageBack: { args: [TABS], isEveryday: true, isProbe: true, run: inTab("loadEarlier", pageBack) },
   close: { args: [TABS], run: ifOpen((_, { tab }) => tab.close()) },
   crash: { args: [TABS], run: ifOpen(async (_, { tab }) => tab.crash()) },
   suspend: {
@@ -101,72 +85,34 @@ export const USER_STEPS: Record<string, StepKind> = {
     run: ifOpen(async (stage, visit, ms) => {
       if (visit.isAway) return;
       visit.isAway = true;
+      stage.model.begin("outage", visit.device);
       await visit.tab.leave();
       if (!visit.isAway) visit.tab.back();
       await stage.lasting(ms);
       if (visit.isOpen) stage.comeBack(visit);
+      stage.model.end("outage", visit.device);
     }),
   },
   signIn: {
     args: [DEVICES, ["alice", "bob"]],
-    run(stage, name, user) {
-      if (stage.users[name] === user) return false;
-      const device = stage.device(name);
-      stage.users[name] = device.cookie = user;
-      if (stage.features.has("tokens")) return Promise.resolve();
-      for (const item of stage.model.items.values()) item.mayStayUnsent ||= item.device === name;
-      // Nobody could say whose a page is that is still connecting when the cookie changes.
-      const connecting = stage.visits.filter((visit) => visit.device === name && !visit.hasConnected);
-      return Promise.all(connecting.map(({ tab }) => tab.close()));
-    },
+    run: (stage, name, user) => stage.users[name] !== user && Promise.resolve(stage.signIn(name, user)),
   },
-  signOut: {
-    args: [TABS, ["named", "unnamed"]],
-    run: inTab(async ({ model, world }, visit, naming) => {
-      const isOwn = ({ user, device }: Item): boolean => user === visit.user && device === visit.device;
-      const forget = (): void => {
-        for (const item of model.items.values()) item.mayStayUnsent ||= isOwn(item);
-      };
-      visit.tab.realm.onEnd(forget);
-      await visit.tab.imports.remuda.signOut(...(naming === "named" ? [visit.user] : [])).finally(forget);
-      await world.timer(2_000);
-      if (visit.isOpen && !visit.isAway && !visit.client.status.halted)
-        model.report("access/still-signed-in", `${visit}`);
-    }),
-  },
-  pageBack: {
-    isEveryday: true,
-    args: [TABS],
-    run: inTab(pageBack),
-  },
-  archive: { args: [TABS], streamClass: "fast", run: inTab((_, { page }) => page.whenArchived()) },
-  prove: { args: [TABS], streamClass: "fast", run: inTab((_, { page }) => page.whenProven()) },
-  upload: {
-    args: [TABS],
-    run: inTab(async (stage, visit) => {
-      const item = make(stage, visit, "file");
-      stage.files.set(
-        item,
-        await visit.tab.imports.files.putFile(visit.client, new Blob([item.text]), { lane: "chat" }),
-      );
-      stage.model.markDurable(item);
-    }),
-  },
+  signOut: { args: [TABS, ["named", "unnamed"]], isProbe: true, run: inTab("signOut", signOut) },
   burst: {
     args: [TABS],
-    run: inTab(async (_, { client }) => {
-      const sending = Array.from({ length: BURST_RECORDS }, () => client.send({ lane: "log", payload: "filler" }));
-      await Promise.all(sending);
+    run: inTab("burst", async (_, { client }) => {
+      const filler = () => client.send({ lane: "log", payload: "filler" });
+      for (let sent = 0; sent < BURST_RECORDS; sent += BURST_STEP)
+        await Promise.all(Array.from({ length: BURST_STEP }, filler));
     }),
   },
   record: {
     args: [TABS, DURATIONS],
-    run: inTab(async (stage, visit, ms) => {
+    run: inTab("record", async (stage, visit, ms) => {
       const [stop, before] = [await visit.chat.subscription.record(), visit.failures.length];
       await stage.lasting(ms);
       const { file } = await stop();
       checkRecording(stage, visit, await visit.tab.imports.verify.audit(file), visit.failures.slice(before));
     }),
   },
-  work: { args: [DURATIONS], streamClass: "standard", run: (stage, ms) => work(stage, stage.lasting(ms)) },
 };

@@ -1,0 +1,105 @@
+/** Check 6: every call ends, and the history explains every error that a page gets. */
+import { ACCUSATION } from "../excuses.js";
+import type { Cause } from "../model.js";
+import type { Stage } from "../stage.js";
+import type { Visit } from "../visit.js";
+
+/** A client's timeouts and back-off can show a fault this long after its end. */
+const AFTERMATH_MS = 90_000;
+
+const anyOf = (...codes: string[]): RegExp => new RegExp(`^(${codes.join("|")})$`);
+
+/** A request got no usable answer. A 404 looks like a provider that lacks the route. */
+export const UNREACHABLE = anyOf(
+  "transport/.*",
+  "client/((access|file|presence|wasm)-unreachable|no-(session|progress|range-reads)|range-read|snapshot-(store|refused))",
+  "client/(file-unsupported|author-unchecked|stalled|origin-refused)",
+  "provider/(grant-expired|invalid-proof-of-possession|rate-limited|backpressure)",
+  "client/no-recording",
+  "command/outcome-unknown",
+  "encryption/no-key",
+  "verify/key-unresolved",
+);
+const HANDOVER = anyOf("client/(owner-(lost|replaced|unreachable)|suspended|no-session|no-recording)");
+const DENIED = anyOf("provider/verb-denied", "client/(file-denied|presence-denied|snapshot-refused)");
+const CLOSED = anyOf("provider/lane-closed", "client/(history-missing|snapshot-refused)");
+const REVOKED = /^provider\/(authorization|encryption)-generation-stale$/;
+const ENDED = /^client\/stream-|^provider\/stream-not-(active|found)$/;
+const ANY = /./;
+
+/**
+ * `call` is from the start of the call, `page` from the start of the page, and `ever` from the start of the history.
+ * The last is for causes that leave their trace in the device's storage.
+ */
+type Span = "call" | "page" | "ever";
+
+/** The codes that each cause can give. */
+function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Span, codes: RegExp[]][] {
+  return [
+    ["outage", device, "call", [UNREACHABLE]],
+    ["tab-change", device, "call", [HANDOVER]],
+    ["outage", "provider", "call", [UNREACHABLE]],
+    ["outage", "owner", "call", [UNREACHABLE]],
+    ["lie", "owner", "call", [UNREACHABLE]],
+    ["stale-owner", "owner", "call", [UNREACHABLE]],
+    ["lie", device, "call", [ANY]],
+    ["lie", device, "ever", [ACCUSATION]],
+    ["fork", device, "ever", [ANY]],
+    ["breakdown", device, "call", [UNREACHABLE, HANDOVER, /^store\/|^client\/(unexpected|trap|\w+-(store|cache))$/]],
+    ["clock", device, "call", [UNREACHABLE, /^client\/clock/]],
+    ["clock", "provider", "call", [UNREACHABLE, DENIED, /^client\/clock|^provider\/invalid-grant$/]],
+    ["sign-in", device, "ever", [/^client\/(user-changed|changes-disputed|access-denied|snapshot-refused)$/]],
+    ["sign-out", `${user} on ${device}`, "page", [/^client\/signed-out$/]],
+    ["removal", tenant.member(user), "page", [UNREACHABLE, DENIED, /^client\/access-denied$/]],
+    ["demotion", tenant.member(user), "page", [DENIED]],
+    ["revocation", tenant.name, "call", [UNREACHABLE, REVOKED]],
+    ["copy", tenant.name, "call", [UNREACHABLE, REVOKED]],
+    ["copy", tenant.name, "ever", [ENDED]],
+    ["restore", tenant.name, "page", [ANY]],
+    ["litter", tenant.name, "ever", [/^client\/(not-an-update|author-rejected)$/]],
+    ["overwrite", tenant.name, "page", [/^client\/history-missing$/]],
+  ];
+}
+
+/** The start of the interval in which a fault can explain the failure of a call. A call after the calm has no earlier one. */
+const reachOf = ({ model }: Stage, startMs: number): number =>
+  startMs >= model.calmAtMs ? Math.max(model.calmAtMs, startMs - AFTERMATH_MS) : startMs - AFTERMATH_MS;
+
+/** Whether the page has met any fault but `except` since `sinceMs`. */
+export function isDisturbed({ model }: Stage, visit: Visit, sinceMs: number, except?: Cause): boolean {
+  if (visit.error || visit.tenant.deletion || model.had("fork", visit.device)) return true;
+  const harmless = [except, "tab-change", "litter"];
+  return causesOf(visit).some(([cause, subject]) => !harmless.includes(cause) && model.had(cause, subject, sinceMs));
+}
+
+/** Whether a fault or its aftermath may have touched work that began at `startMs`. */
+export const wasDisturbed = (stage: Stage, visit: Visit, startMs: number): boolean =>
+  isDisturbed(stage, visit, reachOf(stage, startMs));
+
+/** `source` is the name of a call, or says which event had the code. */
+export function checkError(stage: Stage, visit: Visit, source: string, code: string, startMs: number): void {
+  const [{ model }, { tenant }] = [stage, visit];
+  if (visit.isDishonest || (visit.isClosing && code === "client/closed")) return;
+  if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;
+  if ((tenant.documentDeletion || tenant.documentMove) && CLOSED.test(code)) return;
+  if (!visit.hasConnected && code === "client/no-session" && source === "burst") return;
+  if (tenant.mayHaveGap && code === "provider/cursor-too-old") return;
+  const starts = { call: reachOf(stage, startMs), page: visit.openedAtMs - AFTERMATH_MS, ever: 0 };
+  for (const [cause, subject, span, codes] of causesOf(visit))
+    if (codes.some((it) => it.test(code)) && model.had(cause, subject, starts[span])) return;
+  const check = ACCUSATION.test(code) ? "accusations/honest-provider" : `calls/unexplained:${source}`;
+  model.report(`${check}:${code}`, `${visit}`);
+}
+
+/** The calls of honest pages that have not ended. */
+export function openCalls({ model, visits }: Stage): [Visit, name: string][] {
+  return visits
+    .filter((visit) => !visit.isDishonest && visit.calls.size > 0)
+    .filter((visit) => !(model.had("fork", visit.device) && model.excuse("reader-forked", visit)))
+    .flatMap((visit) => Array.from(visit.calls, ({ name }): [Visit, string] => [visit, name]));
+}
+
+export function reportOpenCalls(stage: Stage): void {
+  for (const [visit, name] of openCalls(stage))
+    stage.model.report(`calls/never-ends:${name}:${visit.error ?? visit.page?.error?.code ?? "silent"}`, `${visit}`);
+}

@@ -1,0 +1,79 @@
+/** Checks 1 and 3 against the provider's log: what a page calls durable is there, once, and nothing else gets in. */
+import { mayBeAnothers } from "../excuses.js";
+import { type LogRecord, textsUnder } from "../ledger.js";
+import { type Decision, describe, GRANT_MS, type Item, type Tenant } from "../model.js";
+import type { Stage } from "../stage.js";
+
+/** Providers allow this much difference between clocks. */
+const SKEW_MS = 60_000;
+
+/** A machine has been told that the item is durable. */
+export function confirmDurable({ model, world }: Stage, device: string, item: Item): void {
+  const isDeceived = model.had("lie", device, item.madeAtMs);
+  item.isConfirmed = true;
+  if (item.kind === "file" || item.reversal) {
+    if (!isDeceived && !model.had("restore", item.tenant.name, item.madeAtMs)) item.durableAtMs ??= world.now;
+    return;
+  }
+  // Yjs drops the text of a word that is deleted before it is sent.
+  if (item.records.length > 0 || item.isReversed) return;
+  if (isDeceived) model.excuse("writer-deceived", item);
+  else model.report(`log/durable-${item.kind}-not-logged`, `${device} has ${describe(item)} as durable`);
+}
+
+/** Whether the decision was in force when the item was made. A provider can hide it from a machine until the grants expire. */
+export function follows({ model }: Stage, decision: Decision | undefined, item: Item, reader = item.device): boolean {
+  if (!(item.madeAtMs > decision?.doneAtMs)) return false;
+  // A restored provider has forgotten the decision until its recovery.
+  if (
+    item.tenant.restores.some(
+      ({ fromMs, toMs }) => decision.doneAtMs < toMs && item.durableAtMs >= fromMs && item.madeAtMs <= toMs,
+    )
+  )
+    return !model.excuse("decision-during-restore", item);
+  const isHidden = [reader, item.device, "owner"].some((it) => model.had("lie", it, decision.startedAtMs));
+  return !(isHidden && item.madeAtMs < decision.doneAtMs + GRANT_MS + SKEW_MS && model.excuse("decision-hidden", item));
+}
+
+export function checkRecord(stage: Stage, record: LogRecord): void {
+  for (const item of record.items) {
+    const { tenant, user } = item;
+    if (item.isUnauthorized || item.isRepeated || item.records.length > 1) continue;
+    for (const [whose, decision] of Object.entries({ removed: tenant.removals, viewer: tenant.demotions }))
+      if (
+        follows(stage, decision.get(user), item) &&
+        !(mayBeAnothers(stage, item) && stage.model.excuse("held-on-shared-device", item))
+      )
+        stage.model.report(`log/${whose}-member-writes`, `the provider has logged ${describe(item)}`);
+    if (stage.features.has("encrypted")) tryKeys(stage, tenant, record, item);
+  }
+}
+
+/** Each removed member tries every key that the endpoint has ever given to it. */
+function tryKeys(stage: Stage, tenant: Tenant, record: LogRecord, item: Item): void {
+  for (const [user, removal] of tenant.removals) {
+    const opens = (key: string): boolean => textsUnder(Buffer.from(key, "hex"), record).length > 0;
+    if ([...(stage.site.keysGiven.get(user) ?? [])].some(opens) && follows(stage, removal, item))
+      stage.model.report("log/removed-members-key-opens", `a key of ${user} opens ${describe(item)}`);
+  }
+}
+
+/** Runs at the end, when every place is known. An edit may repeat, because Yjs ignores the copy. */
+export function checkLog({ model }: Stage): void {
+  for (const item of model.items.values()) {
+    if (item.kind === "edit" || item.isRepeated) continue;
+    const records = item.records.filter(({ place, isLost }) => place && !isLost);
+    const copy = records.find((it) => records.some(({ stream, place }) => stream === it.stream && place < it.place));
+    const sender = copy && (/^(server|command)/.test(copy.from) ? "owner" : item.device);
+    if (copy && !(model.had("lie", sender, item.madeAtMs) && model.excuse("writer-deceived", item)))
+      model.report(`log/${item.kind}-twice`, `${copy.from} has appended ${describe(item)} again`);
+    // After these codes the manual lets a program append the record again.
+    const isFinal = /^provider\/(?!stream-|idempotency-)/.test(item.refusal ?? "");
+    if (
+      isFinal &&
+      records.length > 0 &&
+      !(model.had("lie", item.device, item.madeAtMs) && model.excuse("writer-deceived", item))
+    )
+      model.report(`log/refused-but-logged:${item.refusal}`, describe(item));
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Every reason why an item may not reach a reader. Each one concerns one device, one item and one interval.
+ * `Model.excuse` counts an excuse when it stops a report.
+ */
+import type { Item } from "./model.js";
+import type { Stage } from "./stage.js";
+import type { Visit } from "./visit.js";
+
+/** The failures that tell a page that its provider may be dishonest. */
+export const ACCUSATION =
+  /^(verify\/(?!key-unresolved)|evidence\/|protocol\/)|^client\/(unexplained-gap|position-rolled-back)$/;
+
+/** Whether the owner has deleted the item, or its signer had no right to write it. Other checks demand its absence. */
+export const mustBeAbsent = ({ isUnauthorized, kind, tenant }: Item): boolean =>
+  Boolean(isUnauthorized || tenant.deletion || (kind === "edit" && tenant.documentDeletion));
+
+/** Whether the provider has logged the item, or its page was told that it is stored and will be sent. */
+export const isPromised = (item: Item): boolean =>
+  !mustBeAbsent(item) && (item.durableAtMs !== undefined || (item.storedAtMs !== undefined && !item.refusal));
+
+/** Whether the item's page could not know its user, on a device that users share. */
+export const mayBeAnothers = ({ model }: Stage, { isHeld, device }: Item): boolean =>
+  Boolean(isHeld) && model.had("sign-in", device);
+
+/** Why a promised item may reach no reader at all. */
+export function lossOf(stage: Stage, item: Item): string | undefined {
+  if (item.loss || item.durableAtMs !== undefined) return item.loss;
+  const [{ model }, { tenant, user, device, madeAtMs }] = [stage, item];
+  if (model.had("sign-out", `${user} on ${device}`, madeAtMs)) return "unsent-at-sign-out";
+  if (model.had("removal", tenant.member(user), madeAtMs)) return "unsent-at-removal";
+  if (model.had("demotion", tenant.member(user), madeAtMs)) return "unsent-at-demotion";
+  if (item.kind === "edit" && tenant.documentMove) return "unsent-at-move";
+  if (mayBeAnothers(stage, item)) return "held-on-shared-device";
+  // A provider can sign for a write that it never logs, or keep it in a second history.
+  if (model.had("lie", device, madeAtMs)) return "writer-deceived";
+  return undefined;
+}
+
+/** Whether every entitled reader must get the item in the end. */
+export const isOwed = (stage: Stage, item: Item): boolean => isPromised(item) && !lossOf(stage, item);
+
+/** Why one reader may lack a logged message. Except after a fork, the reader or the owner has been told. */
+function reasonOf({ model }: Stage, visit: Visit, item: Item): string | undefined {
+  const { skipped, device, tenant, failures } = visit;
+  const hasGap = skipped.some(({ reason }) => reason === "gap");
+  // A copy has only the retained records, and tells the owner instead.
+  const isCopied = model.had("copy", tenant.name, item.durableAtMs);
+  if (item.mayExpire && (hasGap || isCopied || visit.options.from === "last")) return "expired";
+  if (item.mayExpireEarly && (isCopied || failures.some((code) => ACCUSATION.test(code)))) return "expired-early";
+  if (model.had("fork", device)) return "reader-forked";
+  const isSkipped = skipped.some(({ reason }) => reason !== "gap");
+  return isSkipped && model.had("lie", device, item.madeAtMs) ? "reader-deceived" : undefined;
+}
+
+/** Whether a reader that lacks a promised item is excused. */
+export function mayLack(stage: Stage, visit: Visit, item: Item): boolean {
+  const reason = lossOf(stage, item) ?? (item.kind === "edit" ? undefined : reasonOf(stage, visit, item));
+  return reason !== undefined && stage.model.excuse(reason, item);
+}

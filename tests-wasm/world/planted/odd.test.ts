@@ -1,0 +1,3 @@
+import { testFaults } from "./catch.js";
+
+testFaults("odd");
