@@ -36,10 +36,10 @@ export function checkDocument(stage: Stage, visit: Visit): void {
 /** A page says "Saved", and shows an edit of its user and device that no page has called durable yet. */
 function checkSaved(stage: Stage, visit: Visit, item: Item): void {
   const [{ model }, { device, page }] = [stage, visit];
-  if (item.page === visit) return confirmDurable(stage, device, item);
-  if (item.reversal || item.isReversed) return;
+  const isOwn = item.page === visit;
+  if (!isOwn && (item.reversal || item.isReversed)) return;
   const { durableDoc } = page;
-  if (durableDoc.getMap().has(item.text) || durableDoc.getText("text").toString().includes(item.text))
+  if (isOwn || durableDoc.getMap().has(item.text) || durableDoc.getText("text").toString().includes(item.text))
     confirmDurable(stage, device, item);
   else if (model.had("lie", device, item.madeAtMs)) model.excuse("writer-deceived", item);
   else model.report("assurances/saved-without-other-tab", `${visit} says "Saved" over unsent ${describe(item)}`);
