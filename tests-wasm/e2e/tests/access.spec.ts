@@ -19,8 +19,7 @@ async function tab(context: BrowserContext, url: string, user?: string) {
   const page = await context.newPage();
   await page.goto(`${url}/app.html`);
   await page.evaluate(async () => {
-    // A cookie does not say who made the changes of a page that closed unconfirmed, so the user claims them.
-    window.client = await app.remuda.connect("/access", { onDisputed: () => true });
+    window.client = await app.remuda.connect("/access");
     window.failures = [];
     client.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
   });

@@ -50,17 +50,19 @@ function checkCompleteness({ model }: Stage, visit: Visit, lacking: Item[]): voi
   const report = (symptom: string, state: string, item: Item): void => {
     if (model.had("fork", device)) model.excuse("reader-forked", item);
     else if (model.had("overwrite", tenant.name, visit.openedAtMs)) model.excuse("false-snapshot", item);
-    else model.report(`assurances/${symptom}`, `${visit} ${state} without ${describe(item)}`);
+    else model.report(symptom, `${visit} ${state} without ${describe(item)}`);
   };
   const earlier = lacking.find((item) => item.durableAtMs < visit.openedAtMs);
   if (earlier && page.synced)
     if (model.had("lie", device, earlier.durableAtMs))
       // A provider can withhold the latest records, and its index can leave out others until they are proven.
       model.excuse("reader-deceived", earlier);
-    else report("synced-without-edit", "is synced", earlier);
+    else report("assurances/synced-without-edit", "is synced", earlier);
   if (page.completeness !== "proven") return;
   const end = visit.place;
-  if (!end && earlier && edits.size === 0) report("proven-unread", "has read nothing, and is proven", earlier);
+  if (!end && earlier && edits.size === 0)
+    report("assurances/proven-unread", "has read nothing, and is proven", earlier);
   const covered = end && lacking.find(({ place }) => place && covers(end, place));
-  if (covered && !model.falseCheckpoints.has(page.evidence)) report("proven-without-edit", "is proven", covered);
+  if (covered && !model.falseCheckpoints.has(page.evidence))
+    report("assurances/proven-without-edit", "is proven", covered);
 }

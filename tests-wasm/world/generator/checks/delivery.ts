@@ -54,7 +54,7 @@ export function checkChat(stage: Stage, visit: Visit): void {
     if (shown.includes(item) || !list.some((it) => precedes(item, it))) continue;
     const isAfterShown = visit.options.from === "start" || list.some((it) => precedes(it, item));
     if ((isAfterShown || visit.hasReachedStart) && !mayLack(stage, visit, item))
-      model.report(`delivery/${isAfterShown ? "hole" : "false-start"}`, `${visit} passes over ${describe(item)}`);
+      model.report(isAfterShown ? "delivery/hole" : "delivery/false-start", `${visit} passes over ${describe(item)}`);
   }
 }
 
