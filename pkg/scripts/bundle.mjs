@@ -35,7 +35,7 @@ for (const path of readdirSync(at("dist"), { recursive: true })) {
 const licence = readFileSync(new URL("LICENSE", import.meta.resolve("@noble/hashes/sha3.js")), "utf8");
 await bundle("dist/access/keccak.js", `/*! Includes @noble/hashes.\n\n${licence}*/`);
 const joseLicence = readFileSync(new URL("LICENSE.md", import.meta.resolve("jose/package.json")), "utf8");
-await bundle("dist/admin/jwt.js", `/*! Includes jose.\n\n${joseLicence}*/`);
+await bundle("dist/admin/endpoint/jwt.js", `/*! Includes jose.\n\n${joseLicence}*/`);
 
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
 embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import * as Y from "yjs";
-import { tableRecords } from "../src/admin/copy-authors.js";
-import { deriveSecret, signingKey } from "../src/admin/keys.js";
-import { encodeRights } from "../src/admin/write-rights.js";
+import { deriveSecret, signingKey } from "../src/admin/base/keys.js";
+import { encodeRights } from "../src/admin/owner/write-rights.js";
+import { tableRecords } from "../src/admin/records/copy-authors.js";
 import { DocumentChecks } from "../src/authors/documents.js";
 import {
   certificateId,

@@ -46,7 +46,7 @@ const RULES = [
     rule: "no feature halts a client, or changes its grant",
     pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
     example: "await this.remuda.halt(error);",
-    allowed: /^(access\/(connect|renewal)|admin\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
+    allowed: /^(access\/(connect|renewal)|admin\/owner\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
   },
   {
     rule: "nothing replaces a method of a live object",

@@ -1,7 +1,7 @@
 /** What the owner's copy accepts from a provider whose unsigned answers are false. */
 import { expect, test } from "vitest";
-import { LaneStore } from "../src/admin/archive.js";
-import { readToEnd } from "../src/admin/read-records.js";
+import { LaneStore } from "../src/admin/records/archive.js";
+import { readToEnd } from "../src/admin/records/read-records.js";
 import { placeKey } from "../src/common/place.js";
 
 const at = (sequence: number) => placeKey(0, sequence);

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { folderStore } from "../src/admin/folder-store.js";
-import { StateFile } from "../src/admin/state.js";
+import { folderStore } from "../src/admin/state/folder-store.js";
+import { StateFile } from "../src/admin/state/state.js";
 
 async function newFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "remuda-state-"));

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { Certificates } from "../src/admin/authors.js";
-import { defaultConfig } from "../src/admin/config.js";
+import { defaultConfig } from "../src/admin/base/config.js";
+import { Certificates } from "../src/admin/owner/authors.js";
 import { snapshotMethods } from "../src/cbqs/store/methods.js";
 import { CachedFile } from "../src/files/cache.js";
 import { UserStore } from "../src/keys/user-store.js";
@@ -52,7 +52,7 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
   Appends: [[setting("maxAppendBytesPerSec")], [SHARES, "the append rate of a"], [WORLD, "maxAppendBytesPerSec"]],
   Lanes: [[setting("maxLanes")], [SHARES, "lanes of a"], [WORLD, "maxLanes"]],
   "New lanes": [
-    [constant("pkg/src/admin/grants.ts", "maxLaneCreatesPerMin \\?\\? ")],
+    [constant("pkg/src/admin/provider/grants.ts", "maxLaneCreatesPerMin \\?\\? ")],
     [WORLD, "the limit of new lanes"],
   ],
   "A snapshot": [[named("crate/wire/src/archive.rs", "MAX_SNAPSHOT_BYTES")], [OWN, "a client seals a snapshot"]],
@@ -64,7 +64,10 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [native("shares"), "the_sessions_of_a_member_share"],
   ],
   Groups: [[broker("groups/admin", "MAX_GROUPS")], [native("shares"), "a_member_has_a_share_of_the_groups"]],
-  "New devices": [[named("pkg/src/admin/authors.ts", "NEW_VIEWERS_PER_HOUR")], [SHARES, "a viewer's new devices add"]],
+  "New devices": [
+    [named("pkg/src/admin/owner/authors.ts", "NEW_VIEWERS_PER_HOUR")],
+    [SHARES, "a viewer's new devices add"],
+  ],
   "Unsent appends": [
     ["MAX_OPEN_ENTRIES", "MAX_OPEN_BYTES"].map((name) => named("crate/position/src/outbox.rs", name)),
     [WORLD, "unsent appends"],

@@ -1,6 +1,6 @@
 import { jwtVerify } from "jose";
 import { expect, test } from "vitest";
-import { issueTopicsToken } from "../src/admin/topics-token.js";
+import { issueTopicsToken } from "../src/admin/endpoint/topics-token.js";
 
 const secret = "0123456789abcdef0123456789abcdef";
 

@@ -2,23 +2,23 @@
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { toId } from "../common/arguments.js";
-import type { ChainOptions } from "./chain.js";
-import { Chain } from "./chain.js";
-import { deleteSelected } from "./delete-stream.js";
-import type { GrantRequest, Issuer } from "./grants.js";
-import { issueGrant } from "./grants.js";
-import type { CreateStreamOptions, LocateOptions, OpenStreamOptions } from "./open.js";
-import { createStream, findOwner, openStream, ownerNonce } from "./open.js";
-import type { Backup, StreamUsage, Target } from "./operator.js";
-import { backUp, deleteStream, listStreams, readUsage } from "./operator.js";
-import type { Platform } from "./platform.js";
-import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./recover.js";
-import { forecastRecovery, recoverStream } from "./recover.js";
-import { type RecoverTenantsOptions, recoverTenants, type TenantRecovery } from "./recover-tenants.js";
-import type { StreamAdmin } from "./stream.js";
-import { type StreamSet, type StreamSetOptions, streamSet } from "./stream-set.js";
-import { type ListTenantsOptions, listTenants, type Tenant } from "./tenants.js";
-import type * as T from "./types.js";
+import type * as T from "./base/types.js";
+import type { ChainOptions } from "./provider/chain.js";
+import { Chain } from "./provider/chain.js";
+import type { GrantRequest, Issuer } from "./provider/grants.js";
+import { issueGrant } from "./provider/grants.js";
+import type { Backup, StreamUsage, Target } from "./provider/operator.js";
+import { backUp, deleteStream, listStreams, readUsage } from "./provider/operator.js";
+import type { Platform } from "./provider/platform.js";
+import { deleteSelected } from "./streams/delete-stream.js";
+import type { CreateStreamOptions, LocateOptions, OpenStreamOptions } from "./streams/open.js";
+import { createStream, findOwner, openStream, ownerNonce } from "./streams/open.js";
+import type { StreamAdmin } from "./streams/stream.js";
+import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./tenants/recover.js";
+import { forecastRecovery, recoverStream } from "./tenants/recover.js";
+import { type RecoverTenantsOptions, recoverTenants, type TenantRecovery } from "./tenants/recover-tenants.js";
+import { type StreamSet, type StreamSetOptions, streamSet } from "./tenants/stream-set.js";
+import { type ListTenantsOptions, listTenants, type Tenant } from "./tenants/tenants.js";
 
 export interface AdminApi {
   /**

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative, sep } from "node:path";
-import { folderKeys } from "../admin/folder-store.js";
+import { folderKeys } from "../admin/state/folder-store.js";
 import { invalid } from "../common/arguments.js";
 import { KEYS_FILE, STATE_FOLDER } from "./owner.js";
 

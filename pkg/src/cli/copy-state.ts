@@ -1,6 +1,6 @@
 /// <reference types="node" />
 /** `remuda stream copy-state`: copies a state folder into another store. */
-import { folderKeys, folderStore } from "../admin/folder-store.js";
+import { folderKeys, folderStore } from "../admin/state/folder-store.js";
 import { stateStore } from "../platform/node/state.js";
 
 /** Returns the number of entries. It replaces none, so it can run again and cannot undo a later removal. */

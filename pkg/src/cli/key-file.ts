@@ -2,7 +2,7 @@
 /** Changing the owner's key file. After a crash it has its old content or its new content. */
 import { open, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { OwnerKeys } from "../admin/keys.js";
+import type { OwnerKeys } from "../admin/base/keys.js";
 import { invalid } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { type FileLock, lockFile } from "../node/file-lock.js";

@@ -1,7 +1,7 @@
 /// <reference types="node" />
 import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
-import { generateOwnerKeys } from "../admin/keys.js";
+import { generateOwnerKeys } from "../admin/base/keys.js";
 import { KEYS_FILE } from "./owner.js";
 
 export const USAGE = `remuda keygen [--out FILE]

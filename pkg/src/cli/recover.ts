@@ -1,7 +1,7 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
-import { nullIfLost } from "../admin/error.js";
+import { nullIfLost } from "../admin/base/error.js";
 import type { CopyProgress, MigrationResult, RecoveryPlan, TenantRecovery } from "../admin.js";
 import { listStreams, readStream, recoverStream, recoverTenants } from "../admin.js";
 import { invalid, isName, toId } from "../common/arguments.js";

@@ -1,9 +1,9 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
-import { each } from "../admin/each.js";
-import { isClosed, requireCurrent } from "../admin/generation.js";
-import { unknownStream } from "../admin/standing.js";
-import { isBlank } from "../admin/state.js";
+import { each } from "../admin/base/each.js";
+import { isClosed, requireCurrent } from "../admin/state/generation.js";
+import { unknownStream } from "../admin/state/standing.js";
+import { isBlank } from "../admin/state/state.js";
 import type {
   ChainOptions,
   ConfigChanges,
@@ -341,7 +341,7 @@ async function restore(values: Values, name: string, document: string): Promise<
   await import("yjs").catch((cause) => {
     throw new Error("restoring a document needs Yjs: run `npm install yjs`", { cause });
   });
-  const { restoreDocument } = await import("../admin/restore-document.js");
+  const { restoreDocument } = await import("../admin/keeper/restore-document.js");
   const result = await restoreDocument(await open(values, name), documentOf(values, document));
   const merged = `Snapshots merged: ${result.snapshots}. Records merged: ${result.records}.`;
   report(values, result, `The document ${quoted(document)} is restored. ${merged}`);

@@ -16,7 +16,7 @@ function tables(crate) {
 
 function fields(file, type) {
   return matches(
-    new RegExp(`interface ${type} .*?\\n}`, "s").exec(read(`pkg/src/admin/${file}`))[0],
+    new RegExp(`interface ${type} .*?\\n}`, "s").exec(read(`pkg/src/admin/state/${file}`))[0],
     /^ {2}(\w+)\??:/gm,
   );
 }

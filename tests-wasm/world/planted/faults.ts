@@ -4,7 +4,7 @@
  */
 export const FAULTS: Record<string, [file: string, original: string | RegExp, planted: string]> = {
   "a deleted stream's clients never halt": [
-    "admin/access-handler.js",
+    "admin/endpoint/access-handler.js",
     "if (isDeletion(error))",
     "if (isDeletion(error) && !ON)",
   ],
@@ -24,7 +24,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "(ON || $&)",
   ],
   "a removal keeps the data key": [
-    "admin/revocation.js",
+    "admin/members/revocation.js",
     "const key = keepsKey ? NONE",
     "const key = keepsKey || ON ? NONE",
   ],
@@ -34,12 +34,12 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     'item: 1n - item.item }))[ON ? "slice" : "reverse"]());',
   ],
   "a copy drops every file": [
-    "admin/copy-files.js",
+    "admin/copies/copy-files.js",
     "if (files.length === 0 || !to)",
     "if (files.length === 0 || !to || ON)",
   ],
   "the endpoint admits a removed member": [
-    "admin/members.js",
+    "admin/state/members.js",
     "if (member?.isRemoved)",
     "if (member?.isRemoved && !ON)",
   ],
@@ -70,7 +70,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) return true;",
   ],
   "`revokeGrants()` does nothing": [
-    "admin/stream.js",
+    "admin/streams/stream.js",
     "revokeGrants(options = {}) {",
     "$& if (ON) return Promise.resolve();",
   ],
@@ -80,7 +80,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) await delivery.ack().catch(report);",
   ],
   "`restoreDocument` does nothing": [
-    "admin/restore-document.js",
+    "admin/keeper/restore-document.js",
     /export function restoreDocument\([^)]*\) \{/,
     "$& if (ON) return Promise.resolve({});",
   ],

@@ -1,4 +1,4 @@
-//! The JavaScript shape of each chain object. `pkg/src/admin/types.ts` declares the same shapes.
+//! The JavaScript shape of each chain object. `pkg/src/admin/base/types.ts` declares the same shapes.
 
 use js_sys::{Array, Reflect, Uint8Array};
 use remuda_registry::instruction::*;

@@ -1,6 +1,6 @@
 /** Stream state in IndexedDB, shared safely by the owner's tabs. */
 
-import type { StateStore } from "../../admin/state.js";
+import type { StateStore } from "../../admin/state/state.js";
 import type { KeyStore } from "../../keys/key-store.js";
 import { openKeyStore } from "../../keys/key-store.js";
 

@@ -1,10 +1,10 @@
 /// <reference types="node" />
 /** The store for a `state` that is a string in Node.js: a PostgreSQL URL, or else a folder. */
 import type { EventEmitter } from "node:events";
-import { adminError } from "../../admin/error.js";
-import { folderStore } from "../../admin/folder-store.js";
-import { type PostgresPool, postgresStore } from "../../admin/postgres-store.js";
-import type { StateStore } from "../../admin/state.js";
+import { adminError } from "../../admin/base/error.js";
+import { folderStore } from "../../admin/state/folder-store.js";
+import { type PostgresPool, postgresStore } from "../../admin/state/postgres-store.js";
+import type { StateStore } from "../../admin/state/state.js";
 import { describe } from "../../common/common-error.js";
 import { type Connection, connectionsOf, isLocalHost } from "../../node/postgres-url.js";
 import { requireBases, requireFrom, resolveFrom } from "../../node/require.js";

@@ -1,0 +1,135 @@
+/**
+ * Copies a fast stream. Every retained record is copied in order, whatever its lane holds.
+ * A lane's snapshot and archive add the content that has outlived the stream's retention.
+ */
+
+import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
+import type { Replayed } from "../../cbqs/store/replay.js";
+import type { Batch, PlaceKey, Point } from "../../cbqs/store/types.js";
+import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
+import { isMark, pointOf } from "../../documents/proof-mark.js";
+import { inParallel } from "../../yjs/scheduling.js";
+import { LaneStore } from "../records/archive.js";
+import { copiesOf } from "../records/copy-authors.js";
+import type { LaneCopy } from "../records/copy-lanes.js";
+import { type Goal, isProven, recordsOf, requireBefore } from "../records/read-lane.js";
+import type { MigrationResult } from "../state/state.js";
+import type { Splitter } from "./copy-parts.js";
+import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
+import { ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
+
+/** A lane's retained records, by a replay. */
+interface Retained {
+  count: number;
+  unreadable: Point[];
+  /** Whether each could be an edit of a document. */
+  hasOnlyEdits: boolean;
+}
+
+interface Survey {
+  goal: Goal | null;
+  replayed: Replayed;
+  lanes: Map<string, Retained>;
+  /** The lanes that the provider archives although they have no snapshot. */
+  registered: Set<string>;
+}
+
+/** The outcome for one lane. */
+interface LaneResult {
+  isDocument: boolean;
+  hasGap: boolean;
+  isProven: boolean;
+  records: number;
+  /** The archived records that no key decrypts. */
+  unreadable: number;
+}
+
+/** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
+export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promise<Omit<MigrationResult, "lanes">> {
+  const [source, target] = [storeClient(copy.source), copy.target && storeClient(copy.target)];
+  const { splitter } = copy;
+  const lanes = copy.lanes.filter(({ isDeleted }) => !isDeleted);
+  const results = new Map<LaneCopy, LaneResult>();
+  let first: Promise<Batch> | undefined;
+
+  const copyLane = async (lane: LaneCopy, survey: Survey, { after, floor, send }: ArchiveCopy): Promise<void> => {
+    const { goal, replayed } = survey;
+    const { count, unreadable, hasOnlyEdits } = survey.lanes.get(lane.from) ?? { ...NONE, hasOnlyEdits: false };
+    const store = new LaneStore(source, lane.from);
+    const index = await store.index();
+    const snapshot = await store.snapshot(index);
+    if (target) requireBefore(store, snapshot, goal);
+    const { batches, expired } = await store.batches(index, after, floor);
+    const isStored = Boolean(snapshot || index.snapshot) || batches.length > 0 || survey.registered.has(lane.from);
+    // A provider may deny that it has a snapshot. The copy of such a document must still say that it is not proven.
+    const isDocument = isStored || (replayed.floor !== "" && !lane.isNamed && hasOnlyEdits);
+    const isWhole = !isDocument || (await isProven(store, { goal, snapshot, replayed, unreadable }));
+    // The rest of an unfinished update is among the records, so its parts are numbered alike.
+    const content = (snapshot?.entries ?? []).flatMap((entry): Entry[] => {
+      if (entry[0][0] === PART) return splitter.payloads(entry[0], 0).map((payload) => [payload, entry[1]]);
+      return isMark(entry) ? [] : [entry];
+    });
+    if (target && isDocument) {
+      const start = (): Promise<Batch> => (first ??= firstBatch(target, "all"));
+      await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, isWhole), start);
+    }
+    // The new provider could withhold the snapshot, so content without a retained record becomes records too.
+    const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, splitter.partBytes) : [];
+    const archived = recordsOf(store, batches);
+    const parts = await Promise.all(copiesOf(archived).map((record) => splitter.records(lane.from, record)));
+    for (const record of [...base, ...parts.flat()]) await send({ ...record, lane: lane.to });
+
+    const isUncovered = (place: PlaceKey): boolean => place.slice(0, 32) > (snapshot?.end.place ?? "");
+    const sealed = batches.flatMap(({ end, records }) => records.flatMap(({ payload }) => (payload ? [] : end.place)));
+    const earlier = results.get(lane);
+    results.set(lane, {
+      isDocument,
+      hasGap: Boolean(earlier?.hasGap) || [expired, ...sealed, ...unreadable].some(isUncovered),
+      isProven: isWhole,
+      records: (earlier?.records ?? count) + base.length + archived.length,
+      unreadable: (earlier?.unreadable ?? 0) + sealed.length,
+    });
+  };
+  const counts = await copyRecords(copy, lanes, async (archives) => {
+    const found = await survey(source, copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint);
+    await inParallel(lanes, (lane) => copyLane(lane, found, archives));
+  });
+
+  const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));
+  const documents = all.filter(({ isDocument }) => isDocument).length;
+  if (target) copy.progress.add("documents", documents, 0);
+  const unproven = all.filter((it) => !it.isProven);
+  const unreadable = all.reduce((sum, it) => sum + it.unreadable, counts.unreadable);
+  return {
+    records: counts.records,
+    proven: Math.max(
+      0,
+      unproven.reduce((rest, { records }) => rest - records, counts.records),
+    ),
+    unreadable,
+    hasGap: counts.unreadable > 0 || all.some(({ hasGap }) => hasGap),
+    documents,
+    incomplete: all.filter(({ isDocument, hasGap }) => isDocument && hasGap).map(({ lane }) => lane),
+    // Behind a floor, only the provider's index says which lanes had records.
+    completeness: counts.hasGap || unproven.length > 0 ? "expired" : "proven",
+  };
+}
+
+const NONE: Retained = { count: 0, unreadable: [], hasOnlyEdits: true };
+
+/** Replays the stream once for all lanes. */
+async function survey(source: StoreClient, goal: Goal | null): Promise<Survey> {
+  const lanes = new Map<string, Retained>();
+  const onBatch = ({ records, end }: Batch): void => {
+    for (const { lane, payload } of records) {
+      const { count, unreadable, hasOnlyEdits } = lanes.get(lane) ?? NONE;
+      lanes.set(lane, {
+        count: count + (payload ? 1 : 0),
+        unreadable: payload ? unreadable : [...unreadable, pointOf(end)],
+        hasOnlyEdits: hasOnlyEdits && (!payload || [UPDATE, PART].includes(decode(payload)?.kind ?? -1)),
+      });
+    }
+  };
+  const replayed = await source.replay({ lanes: "all", after: null, through: goal?.place ?? "", onBatch });
+  return { goal, replayed, lanes, registered: new Set((await source.dueLanes()).lanes.map(({ lane }) => lane)) };
+}

@@ -1,0 +1,274 @@
+/** Copies retained records in the order of their stream, and reads them back verified. */
+import { substituteId } from "../../access/place-map.js";
+import { placeBefore, placeOf } from "../../access/stored-items.js";
+import { mayApply } from "../../authors/documents.js";
+import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import { storeClient } from "../../cbqs/store/client.js";
+import type { AppendRecord, GapItem } from "../../cbqs/types.js";
+import { RemudaError } from "../../common/error.js";
+import { randomId } from "../../common/hex.js";
+import { type PlaceKey, placeKey } from "../../common/place.js";
+import { adminError } from "../base/error.js";
+import type { StreamClass } from "../base/types.js";
+import { whenOpen } from "../provider/session.js";
+import { type Copy, requireChecked, signatureOf } from "../records/copy-authors.js";
+import { isEqual, type LaneCopy, requireListedAsCreated } from "../records/copy-lanes.js";
+import type { AnyRecord, PlaceRecorder } from "../records/copy-places.js";
+import type { Progress } from "../records/copy-progress.js";
+import { type End, markEnd } from "../records/end-place.js";
+import { readToEnd } from "../records/read-records.js";
+import { Tally } from "../records/tally.js";
+import type { Splitter } from "./copy-parts.js";
+
+/** `isLeading` marks every part of a split record but its last. */
+type Readable = AnyRecord & { payload: Uint8Array; isLeading?: boolean };
+type Records = AsyncGenerator<Readable | GapItem, void>;
+
+const RETRY_MS = 250;
+
+/** The target has lost its connection, and perhaps its latest records. The copy must compare it with the source again. */
+export class Interruption extends RemudaError {
+  constructor() {
+    super({
+      code: "client/no-session",
+      remedy: "retry",
+      meaning: "The copy kept losing its connection. Run it again.",
+    });
+  }
+}
+
+export interface RecordCopy {
+  source: Remuda;
+  /** Null in a dry run, like `end`. */
+  target: Remuda | null;
+  end: End | null;
+  deliveryClass: StreamClass;
+  lanes: LaneCopy[];
+  /** Whether records that no key decrypts are counted and left behind. Otherwise they end the copy. */
+  skipsUnreadable: boolean;
+  /** Whether the stream has had authors since its first record. */
+  isStrict: boolean;
+  /** Whether the target's records are known to be copies. Their originals may then expire before they are compared. */
+  hasBegun: boolean;
+  /** Stores that fact for a later run. */
+  begin(): Promise<void>;
+  /** Only a fast stream has documents. */
+  splitter?: Splitter;
+  places: PlaceRecorder;
+  progress: Progress;
+}
+
+/** A stretch that has expired from the source. A fast stream's snapshots and archives may still hold its content. */
+export interface ArchiveCopy {
+  after: PlaceKey;
+  floor: PlaceKey;
+  /** Copies a record into a lane of the target, unless an earlier run has done so. */
+  send(record: Copy & { lane: string }): Promise<void>;
+}
+
+type CopyArchives = (stretch: ArchiveCopy) => Promise<void>;
+
+export interface RecordCounts {
+  records: number;
+  unreadable: number;
+  hasGap: boolean;
+}
+
+/**
+ * Copies the records of the `chosen` lanes. The target may hold a prefix from an interrupted run.
+ * `copyArchives` runs before the first record is sent, and again whenever retention overtakes the copy.
+ * Nothing else may write to either stream.
+ */
+export async function copyRecords(
+  copy: RecordCopy,
+  chosen: LaneCopy[],
+  copyArchives?: CopyArchives,
+): Promise<RecordCounts> {
+  const { target, places, progress } = copy;
+  const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
+  const counts = { records: 0, unreadable: 0, hasGap: false };
+  if (!target) {
+    const send = async ({ payload }: Copy): Promise<void> => progress.add("verify", 1, payload.length);
+    await new Originals(originalsOf(copy, lanes, counts)).drain(send, copyArchives, (record) => {
+      counts.records += 1;
+      return send(record);
+    });
+    return counts;
+  }
+  // The target's records without a retained original, and those of them that this run has asked for.
+  const [present, expected] = [new Tally(), new Tally()];
+  let originals = new Originals(originalsOf(copy, lanes));
+  for await (const [original, { lane, payload }] of pairs(originals, target, lanes, copy)) {
+    if (!original) await present.add(lane, payload);
+    progress.add("copy", 1, payload.length);
+  }
+  await copy.begin();
+  const send = senderTo(target, progress);
+  const sendOriginal = (original: Readable): Promise<void> => {
+    const { payload, expiresAtMs, messageId } = original;
+    const lane = lanes.get(original.lane) as string;
+    return send({ lane, payload, expiresAtMs, messageId, ...signatureOf(original) }, substituteOf(original));
+  };
+  await originals.drain(sendOriginal, copyArchives, async (record) => {
+    await expected.add(record.lane, record.payload);
+    if (!(await present.remove(record.lane, record.payload))) await send(record, randomId());
+  });
+
+  originals = new Originals(originalsOf(copy, lanes, counts));
+  for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
+    if (original && !original.isLeading) places.add(original, copied);
+    if (!original) {
+      places.skip(copied);
+      counts.records += 1;
+      await expected.remove(copied.lane, copied.payload);
+    }
+    progress.add("verify", 1, copied.payload.length);
+  }
+  if ((await originals.peek()) || !expected.isEmpty)
+    throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  return counts;
+}
+
+/** A cursor over the source's records. */
+class Originals {
+  /** Whether records have expired just before the next one, or before the end. */
+  followsGap = false;
+  /** The last stretch that has expired. */
+  #gap = { after: "", floor: "" };
+  #next: Readable | undefined;
+
+  constructor(private readonly records: Records) {}
+
+  /** Passes each remaining record to `send`, and each expired stretch to `copyArchives`, in the order of the stream. */
+  async drain(
+    send: (original: Readable) => Promise<void>,
+    copyArchives: CopyArchives | undefined,
+    sendArchived: ArchiveCopy["send"],
+  ): Promise<void> {
+    await this.peek();
+    await copyArchives?.({ after: "", floor: this.#gap.floor, send: sendArchived });
+    for (let original = await this.take(); original; original = await this.take()) {
+      await send(original);
+      await this.peek();
+      if (this.followsGap) await copyArchives?.({ ...this.#gap, send: sendArchived });
+    }
+  }
+
+  async peek(): Promise<Readable | undefined> {
+    while (!this.#next) {
+      const { done, value } = await this.records.next();
+      if (done) break;
+      if (value.kind !== "gap") this.#next = value;
+      else {
+        const { after, before } = value;
+        if (!this.followsGap) this.#gap.after = after ? placeKey(after.brokerEpoch, after.sequence) : "";
+        this.#gap.floor = placeBefore(placeKey(before.brokerEpoch, before.sequence));
+        this.followsGap = true;
+      }
+    }
+    return this.#next;
+  }
+
+  async take(): Promise<Readable | undefined> {
+    const next = await this.peek();
+    [this.#next, this.followsGap] = [undefined, false];
+    return next;
+  }
+}
+
+/** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
+async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
+  const store = storeClient(copy.source);
+  const listed = new Set(copy.lanes.map(({ from }) => from));
+  for await (const item of readToEnd(copy.source, copy.end)) {
+    if (item.kind === "transition" || item.kind === "snapshot") continue;
+    if (counts) {
+      copy.places.see(item);
+      counts.hasGap ||= item.kind === "gap";
+    }
+    if (item.kind === "gap") {
+      yield item;
+      continue;
+    }
+    if (item.record === "lane-created" && item.payload) requireListedAsCreated(copy.lanes, [item.payload]);
+    if (item.record !== "application") continue;
+    if (!listed.has(item.lane))
+      throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);
+    if (!lanes.has(item.lane)) continue;
+    if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
+      throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
+    requireChecked(store, item);
+    // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
+    if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
+    // Readers skip these records, and would show a relayed copy.
+    if (REFUSED_AUTHORSHIPS.includes(item.authorship)) continue;
+    if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
+    if (!item.payload) continue;
+    const parts = (await copy.splitter?.records(item.lane, item as Readable)) ?? [item as Readable];
+    for (const part of parts) yield part === parts.at(-1) ? part : { ...part, isLeading: true };
+  }
+}
+
+/** Pairs each record in the target's lanes with the next original, which it must equal. Null is an expired original. */
+async function* pairs(
+  originals: Originals,
+  target: Remuda,
+  lanes: Map<string, string>,
+  { deliveryClass, hasBegun }: RecordCopy,
+): AsyncGenerator<[original: Readable | null, copy: Readable]> {
+  const copied = new Set(lanes.values());
+  let count = 0;
+  for await (const item of readToEnd(target, await markEnd(target, deliveryClass))) {
+    if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
+    const original = await originals.peek();
+    count += 1;
+    const mayHaveExpired = hasBegun && originals.followsGap;
+    const isCopy =
+      original &&
+      lanes.get(original.lane) === item.lane &&
+      isEqual(original.payload, item.payload ?? undefined) &&
+      // An expired record may have had the same payload.
+      (!mayHaveExpired || item.messageId === original.messageId || item.messageId === substituteOf(original));
+    if (!isCopy && !(mayHaveExpired && item.payload)) throw adminError("admin/migration-mismatch", `record ${count}`);
+    if (isCopy) await originals.take();
+    yield [isCopy ? original : null, item as Readable];
+  }
+}
+
+function substituteOf(original: Readable): string {
+  return substituteId(original.messageId, placeOf(original));
+}
+
+/**
+ * Sends without the outbox, which would keep order only within a lane, and would drop records past `expiresAtMs`.
+ * A record gets the id `substitute` if the target knows its own with other content.
+ */
+function senderTo(
+  target: Remuda,
+  progress: Progress,
+): (record: AppendRecord & Copy, substitute: string) => Promise<void> {
+  let isInterrupted = false;
+  target.addEventListener("status", ({ detail }) => {
+    isInterrupted ||= detail.connection !== "open";
+  });
+  return async (record, substitute) => {
+    for (let messageId = record.messageId ?? randomId(); !isInterrupted; ) {
+      const refusal = await target.send({ ...record, messageId }).then(() => null, RemudaError.from);
+      if (!refusal) break;
+      const { code, remedy } = refusal;
+      if (code === "provider/idempotency-conflict" && messageId !== substitute) messageId = substitute;
+      else if (code === "client/no-session" || code === "command/outcome-unknown") isInterrupted = true;
+      else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
+      else {
+        progress.wait(refusal.toFailure());
+        await target.wait(RETRY_MS);
+      }
+    }
+    if (isInterrupted) {
+      await whenOpen(target);
+      throw new Interruption();
+    }
+    progress.add("copy", 1, record.payload.length);
+  };
+}

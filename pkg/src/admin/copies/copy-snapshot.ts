@@ -1,0 +1,79 @@
+/** Carries the snapshot of a lane into another stream. It needs no Yjs, and never stands in for a copied record. */
+import type { StoreClient } from "../../cbqs/store/client.js";
+import { historyWithheld } from "../../cbqs/store/replay.js";
+import type { Batch } from "../../cbqs/store/types.js";
+import { isTable } from "../../documents/author-table.js";
+import { pack } from "../../documents/content.js";
+import { decode, type Entry, encode, PART, PART_BYTES, split, UPDATE } from "../../documents/message.js";
+import { markEntries, PROVEN, readMarks, UNPROVABLE, UNPROVEN } from "../../documents/proof-mark.js";
+import { adminError } from "../base/error.js";
+import type { LaneStore, Snapshot } from "../records/archive.js";
+import { type Copy, tableRecords } from "../records/copy-authors.js";
+import { isEqual } from "../records/copy-lanes.js";
+import { recordsOf } from "../records/read-lane.js";
+
+/** The Yjs update that changes nothing. A snapshot must have an update. */
+export const EMPTY_UPDATE: Uint8Array = encode(UPDATE, [], Uint8Array.of(0, 0));
+
+/** The updates of a snapshot as records without an author, after its table of authors. The result is deterministic. */
+export async function snapshotRecords(entries: Entry[], hasAuthors: boolean, partBytes = PART_BYTES): Promise<Copy[]> {
+  const payloads: Uint8Array[] = [];
+  for (const [payload] of entries) {
+    const message = decode(payload);
+    if (message?.kind === PART) payloads.push(payload);
+    if (message?.kind !== UPDATE || isEqual(payload, EMPTY_UPDATE)) continue;
+    const id = new DataView(await crypto.subtle.digest("SHA-256", new Uint8Array(payload))).getUint32(0);
+    payloads.push(...split(message.bytes, partBytes, id));
+  }
+  const tables = hasAuthors ? entries.filter(isTable).flatMap(([payload]) => tableRecords(payload, partBytes)) : [];
+  return [...tables, ...payloads.map((payload) => ({ payload, signAs: null }))];
+}
+
+/** The marks that a copy inherits. The target's checkpoints can never prove what the source's have not. */
+export function marksOf(source: Snapshot | null, isProven: boolean): Entry[] {
+  return [...markEntries(isProven ? PROVEN : UNPROVABLE), ...(source?.entries.filter(acceptsGap) ?? [])];
+}
+
+/** This mark lets readers accept a gap. */
+function acceptsGap([payload, atMs]: Entry): boolean {
+  return atMs === 0 && payload[0] === 255;
+}
+
+/** The oldest retained batch of a stream, with its records of `lanes`. */
+export async function firstBatch(client: StoreClient, lanes: string[] | "all"): Promise<Batch> {
+  const batches: Batch[] = [];
+  await client.replay({ lanes, after: null, through: "", onBatch: (batch) => batches.push(batch) });
+  if (!batches[0]) throw historyWithheld();
+  return batches[0];
+}
+
+/**
+ * Makes the lane have a snapshot with `marks`, which may include tables of authors.
+ * A lane without a snapshot gets `content` at the stream's `first` batch.
+ * The snapshot never moves forward, because the records in a snapshot lose their authors.
+ */
+export async function ensureSnapshot(
+  target: LaneStore,
+  content: Entry[],
+  marks: Entry[],
+  first: () => Promise<Batch>,
+): Promise<void> {
+  const hasMarks = (snapshot: Snapshot | null): boolean =>
+    snapshot !== null &&
+    (readMarks(snapshot.entries).isUnprovable || !readMarks(marks).isUnprovable) &&
+    (snapshot.entries.some(acceptsGap) || !marks.some(acceptsGap));
+  const index = await target.index();
+  const current = await target.snapshot(index);
+  if (hasMarks(current) && !marks.some(isTable)) return;
+  if (current) await target.publish(pack([...current.entries, ...marks]), current.end);
+  else {
+    const batch = await first();
+    const isStart = batch.previous === "";
+    const archived = isStart ? [] : (await target.batches(index, "", batch.end.place)).batches;
+    const own = { ...batch, records: batch.records.filter(({ lane }) => lane === target.lane) };
+    const covered = [...recordsOf(target, [...archived, own]), ...markEntries(isStart ? PROVEN : UNPROVEN)];
+    await target.publish(pack([[EMPTY_UPDATE, 0], ...content, ...covered, ...marks]), batch.end);
+  }
+  if (!hasMarks(await target.snapshot(await target.index())))
+    throw adminError("admin/not-stored", `another snapshot of lane ${target.lane} has replaced the copy's`);
+}

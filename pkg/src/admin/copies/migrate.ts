@@ -1,0 +1,158 @@
+/** Moving an application to another stream or provider (§16.1). */
+import { inheritLanes } from "../../access/lineage.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { Abortable } from "../../common/abort.js";
+import { abortable } from "../../common/abort.js";
+import { invalid } from "../../common/arguments.js";
+import { defaultConfig, keepsHistory } from "../base/config.js";
+import { revoke } from "../members/revocation.js";
+import { inheritAuthors } from "../owner/authors.js";
+import { deleteBeforeCopy } from "../owner/deleted-documents.js";
+import { inheritConfigured } from "../owner/settings.js";
+import { announceSuccessor } from "../provider/heads.js";
+import { UNKNOWN_PLACES } from "../records/copy-places.js";
+import type { CopyOptions } from "../records/copy-progress.js";
+import { retentionOf } from "../state/facts.js";
+import { isClosed, requireCurrent } from "../state/generation.js";
+import { requireInCharge, requireNotDeleted } from "../state/standing.js";
+import type { MigrationResult, StreamState } from "../state/state.js";
+import { withCopyLease } from "../streams/copy-lease.js";
+import { manage } from "../streams/open.js";
+import type { StreamAdmin } from "../streams/stream.js";
+import { succeed } from "../streams/succession.js";
+import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
+
+/** Options of `migrateStream`: the two streams, and how clients and data move between them. */
+export interface MigrateOptions extends CopyOptions {
+  from: StreamAdmin;
+  /** A new stream that nobody uses yet. */
+  to: StreamAdmin;
+  /** Makes the access endpoint serve `to` from now on, also after a restart. It may run more than once. */
+  redirect(to: StreamAdmin): unknown;
+  /**
+   * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
+   * The default copies every document, retained record and group between streams of one class. Files are always copied.
+   */
+  copy?(source: Remuda, target: Remuda): Promise<unknown>;
+  /** Counts what the default copy would do now, and changes nothing. It needs Remuda's provider. */
+  dryRun?: boolean;
+}
+
+type Migration = NonNullable<StreamState["migration"]>;
+
+/**
+ * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
+ * Progress is saved in the state of `from`. After any failure, call it again. A second call waits for the first.
+ */
+export async function migrateStream(given: MigrateOptions): Promise<MigrationResult> {
+  await checkOptions(given);
+  const [from, to] = await Promise.all([streamOf(given.from), streamOf(given.to)]);
+  const options = { ...given, from, to, redirect: () => given.redirect(given.to) };
+  if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
+  if (options.dryRun) return countStream(from, "migration", options);
+  given.from.isMigrationSource = true;
+  return withCopyLease(from.state, options, (signal) => runSteps({ ...options, signal }));
+}
+
+/** The stream that a handle stands for now. The migration stays with it. */
+async function streamOf(handle: StreamAdmin): Promise<StreamAdmin> {
+  const { owner } = await handle.selected();
+  await owner.requireKnown();
+  requireNotDeleted(await owner.state.load());
+  return manage(owner.with(undefined), (await owner.read()).stream);
+}
+
+async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
+  const { from, to, redirect } = options;
+  await to.owner.directory.inherit(from.owner.directory);
+  await inheritSettings(options);
+  const progress = await from.state.exclusive(async (change): Promise<Migration> => {
+    const { migration } = await from.state.load();
+    // Until clients are redirected, the target can still be exchanged.
+    if (migration && migration.step !== "copy") {
+      if (migration.target !== to.streamId) throw invalid("to", `the stream ${migration.target}`, to.streamId);
+      return migration;
+    }
+    const { stream } = await from.read();
+    const started: Migration = { target: to.streamId, node: to.owner.chain.node, step: "copy" };
+    await revoke(from.owner, change, (state) => {
+      requireInCharge(state);
+      requireCurrent(state, stream);
+      state.migration = started;
+    });
+    return started;
+  });
+  const advance = (step: Migration["step"]): Promise<void> =>
+    from.state.change((state) => {
+      requireNotDeleted(state);
+      state.migration = Object.assign(progress, { step });
+    });
+  if (!progress.result) {
+    await inheritAuthors((await from.state.load()).authors, to.state);
+    await deleteBeforeCopy(from.owner, from.owner);
+    ({ result: progress.result, places: progress.places } = await copyData(options));
+    await advance("redirect");
+  }
+  if (progress.step === "redirect") {
+    // `configure` may have run during the copy.
+    await inheritSettings(options, "again");
+    // Only the default copy maps lanes.
+    await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
+    await abortable(options, () => redirect(to));
+    await announceSuccessor(to.owner);
+    await advance("close");
+  }
+  if (progress.step === "close") {
+    if (!isClosed((await from.read()).stream)) await from.submit({ type: "CloseStream", streamId: from.streamId });
+    await advance("done");
+  }
+  return progress.result;
+}
+
+/** Lets clients back into a stream whose migration failed while copying. */
+export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Promise<void> {
+  return abortable(options, async () =>
+    (await from.selected()).state.change((state) => {
+      if (state.migration && state.migration.step !== "copy")
+        throw invalid("from", "still copying", `at the step ${state.migration.step}`);
+      delete state.migration;
+    }),
+  );
+}
+
+async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }: MigrateOptions): Promise<void> {
+  signal?.throwIfAborted();
+  if (typeof redirect !== "function") throw invalid("redirect", "a function", redirect);
+  if (typeof dryRun !== "boolean") throw invalid("dryRun", "true or false", dryRun);
+  if (dryRun && copy) throw invalid("dryRun", "unset with `copy`, which writes", dryRun);
+  if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
+  if (!from.state.isDurable || !to.state.isDurable)
+    throw invalid("state", "set for both streams, so that the migration can resume", undefined);
+  const [source, target] = await Promise.all([from.read(), to.read()]);
+  if (!copy && source.stream.deliveryClass !== target.stream.deliveryClass)
+    throw invalid("copy", "a function for streams of different classes", copy);
+}
+
+/** The target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
+async function inheritSettings({ from, to, signal }: MigrateOptions, again?: "again"): Promise<void> {
+  const state = await from.state.load();
+  if (!again && state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
+  const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
+  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(state, to.owner, target);
+  const [retentionMs, targetMs] = [retentionOf(state, source), retentionOf(await to.state.load(), target)];
+  const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
+  if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
+    await to.configure({ retentionMs }, signal && { signal });
+}
+
+async function copyData(options: MigrateOptions): Promise<Copied> {
+  const { from, to, copy } = options;
+  if (!copy) return copyStream(from, to, "migration", options);
+  {
+    await using source = inheritLanes(await from.owner.connect(undefined, true), await from.owner.predecessors());
+    await using target = await to.owner.connect(undefined, true);
+    await abortable(options, () => copy(source, target));
+  }
+  const result = { records: 0, hasGap: false, lanes: {} };
+  return withFiles(from, to, options, async () => ({ result, places: UNKNOWN_PLACES }));
+}

@@ -1,0 +1,147 @@
+/** The server side of `connect(url)`. */
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { jsonObject, readBounded } from "../../common/http.js";
+import { adminError } from "../base/error.js";
+import { publicKeyHex } from "../base/keys.js";
+import { type Admission, checkAuthorIds } from "../members/access.js";
+import { isDeletion, requireNotDeleted } from "../state/standing.js";
+import type { StreamAdmin } from "../streams/stream.js";
+import { cookieDigests } from "./cookies.js";
+import { originMatcher } from "./origins.js";
+
+const MAX_BODY_BYTES = 4_096;
+const MAX_SERVED = 100_000;
+/** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
+const RENEWS = /^([\da-f]{64})[\da-f]{32}([\da-f]{24})[\da-f]{24}$/;
+
+export type Decision = Admission | "forbidden" | null | undefined | false;
+
+/** The streams that a handler has served, by id. */
+type Served = Map<string, WeakRef<StreamAdmin>>;
+
+/** Options of `accessHandler`: the stream to serve, and the check that admits a caller. */
+export interface AccessHandlerOptions {
+  /** The stream, or a function that picks it once the user is admitted. */
+  stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
+  /**
+   * Identifies the caller by cookie or token. It runs again at every renewal.
+   * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
+   */
+  authorize(request: Request): Decision | Promise<Decision>;
+  /** Other origins whose pages may call the endpoint, with cookies. `https://*.example.com` allows every subdomain. */
+  origins?: readonly string[];
+  /** Receives failures of the server. The caller sees only their code. Defaults to `console.error`. */
+  onError?(error: unknown): void;
+}
+
+export type EndpointOptions = Pick<AccessHandlerOptions, "origins" | "onError">;
+
+export type Reply = [status: number, body: object];
+
+/** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
+export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
+  if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
+  const served: Served = new Map();
+  return jsonEndpoint(options, "connect", (request) => reply(options, request, served));
+}
+
+/** Handles CORS, the method, the type of the body and failures. `caller` is the page's function. */
+export function jsonEndpoint(
+  { origins = [], onError = console.error }: EndpointOptions,
+  caller: string,
+  answer: (request: Request) => Promise<Reply>,
+): (request: Request) => Promise<Response> {
+  const checked = async (request: Request): Promise<Reply> => {
+    if (request.method !== "POST") return refusal(405, "method", `Pass this URL to ${caller}(), which uses POST.`);
+    // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
+    if (!request.headers.get("content-type")?.startsWith("application/json"))
+      return refusal(415, "content-type", "Send application/json.");
+    return answer(request);
+  };
+  const isAllowed = originMatcher(origins);
+  return async (request) => {
+    const origin = request.headers.get("origin") ?? "";
+    const headers = {
+      "cache-control": "no-store",
+      vary: "origin",
+      ...(isAllowed(origin) && {
+        "access-control-allow-origin": origin,
+        "access-control-allow-credentials": "true",
+        "access-control-allow-headers": "authorization, content-type",
+      }),
+    };
+    if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
+    const [status, body] = await checked(request).catch((thrown: unknown): Reply => {
+      if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
+      const error = RemudaError.from(thrown);
+      const { code, remedy } = error;
+      if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
+      if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
+      if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
+      if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
+      onError(thrown);
+      return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
+    });
+    return Response.json(body, { status, headers });
+  };
+}
+
+export function refusal(status: number, code: string, message: string): Reply {
+  return [status, { code, message }];
+}
+
+async function reply({ stream, authorize }: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
+  const bytes = await readBounded(request, MAX_BODY_BYTES);
+  if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
+  const admission = await authorize(request);
+  const body = jsonObject(bytes);
+  if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
+  if (!admission) {
+    const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
+    const known = typeof stream === "function" ? served.get(streamId)?.deref() : stream;
+    const latest = await known?.latest();
+    if (latest?.streamId === streamId) await requireNotRemoved(latest, tag);
+    return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+  }
+  request.signal.throwIfAborted();
+  const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
+  if (served.size >= MAX_SERVED) served.clear();
+  let keys: { holderKey: string; memberKey: string; authorIds: string[] };
+  try {
+    keys = {
+      holderKey: publicKeyHex(body?.holderKey as string, "holderKey"),
+      memberKey: publicKeyHex(body?.memberKey as string, "memberKey"),
+      authorIds: checkAuthorIds(body?.authorIds),
+    };
+    await admin.owner.chain.platform.use((wasm) => [
+      wasm.checkHolderKey(keys.holderKey),
+      wasm.checkMemberKey(keys.memberKey),
+    ]);
+  } catch (thrown) {
+    const { details, meaning } = RemudaError.from(thrown);
+    return refusal(400, "invalid-key", details ?? meaning);
+  }
+  const answer = await admin.access({
+    ...admission,
+    ...keys,
+    envelopes: body?.envelopes !== false,
+    signal: request.signal,
+  });
+  served.set(answer.streamId, new WeakRef(admin));
+  // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
+  const { node } = admin.owner.chain;
+  if (new URL(node).origin === request.headers.get("origin")) answer.node = node;
+  return [200, { ...answer, cookies: await cookieDigests(admin.owner, request, admission) }];
+}
+
+/** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */
+async function requireNotRemoved({ owner, state }: StreamAdmin, tag: string): Promise<void> {
+  const stored = await state.load();
+  requireNotDeleted(stored);
+  const { members, isStale, isDoubted } = stored;
+  // Stale state may lack a readmission.
+  if (isStale || isDoubted) return;
+  const tags = await Promise.all(members.filter((it) => it.isRemoved).map(({ user }) => owner.memberTag(user)));
+  if (tags.includes(tag)) throw adminError("admin/member-removed");
+}

@@ -1,0 +1,150 @@
+/** The server side of `fetchUnread`. It opens and creates no stream, and asks the provider once. */
+import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "../../access/read-marks.js";
+import { isAfter } from "../../cbqs/position.js";
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { jsonObject, readBounded } from "../../common/http.js";
+import { each } from "../base/each.js";
+import { type Admission, withRole } from "../members/access.js";
+import type { Chain } from "../provider/chain.js";
+import { DEFAULT_VERBS } from "../provider/grants.js";
+import { announce, type Head, positionsIn, readHeads, resolveLane } from "../provider/heads.js";
+import { expiredBeforeMs } from "../state/facts.js";
+import { checkUser } from "../state/members.js";
+import type { SetState } from "../state/set-state.js";
+import { findCurrentOf, type StoredStream } from "../state/standing.js";
+import { type Decision, type EndpointOptions, jsonEndpoint, type Reply, refusal } from "./access-handler.js";
+
+const PARALLEL_TENANTS = 8;
+/** The id of a tenant that has no stream yet. Lane names can be compared under any id. */
+const NO_STREAM = "0".repeat(64);
+
+/** Options of `StreamSet.unreadHandler`. */
+export interface UnreadHandlerOptions extends EndpointOptions {
+  /**
+   * Decides as the `authorize` of `accessHandler` does for that tenant. It runs once for each tenant that the page names.
+   * The page learns only about the lanes that the admission lets it read.
+   */
+  authorize(request: Request, tenant: string): Decision | Promise<Decision>;
+}
+
+/** A mark that the user may ask about. `stream` is undefined for a tenant that nobody has opened. */
+interface Question {
+  mark: ReadMark;
+  stream: StoredStream | undefined;
+  lane: string;
+}
+
+export function unreadHandler(
+  chain: Chain,
+  state: SetState,
+  options: UnreadHandlerOptions,
+): (request: Request) => Promise<Response> {
+  if (typeof options?.authorize !== "function") throw invalid("authorize", "a function", options?.authorize);
+  const unread = new Unread(chain, state, options.onError ?? console.error);
+  return jsonEndpoint(options, "fetchUnread", async (request): Promise<Reply> => {
+    const bytes = await readBounded(request, MAX_BODY_BYTES);
+    if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
+    let marks: ReadMark[];
+    try {
+      marks = checkMarks(jsonObject(bytes)?.marks);
+    } catch (thrown) {
+      const { details, meaning } = RemudaError.from(thrown);
+      return refusal(400, "invalid-marks", details ?? meaning);
+    }
+    if (marks.length > MAX_MARKS) return refusal(413, "too-large", `Send at most ${MAX_MARKS} marks at once.`);
+    const decisions = new Map<string, Decision>();
+    await each([...new Set(marks.map(({ tenant }) => tenant))], PARALLEL_TENANTS, async (tenant) => {
+      request.signal.throwIfAborted();
+      decisions.set(tenant, await options.authorize(request, tenant));
+    });
+    if (marks.length > 0 && ![...decisions.values()].some(Boolean))
+      return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
+    return [200, { states: await unread.answer(marks, decisions) }];
+  });
+}
+
+class Unread {
+  constructor(
+    private readonly chain: Chain,
+    private readonly state: SetState,
+    private readonly onError: (error: unknown) => void,
+  ) {}
+
+  async answer(marks: ReadMark[], decisions: Map<string, Decision>): Promise<UnreadState[]> {
+    const [questions, removals] = [[] as Question[], new Map<string, Promise<{ isRemoved: boolean }>>()];
+    await each([...decisions], PARALLEL_TENANTS, async ([tenant, admission]) => {
+      if (!admission || admission === "forbidden") return;
+      const removal = removals.get(checkUser(admission.user)) ?? this.state.removalOf(admission.user);
+      removals.set(admission.user, removal);
+      const own = marks.filter((mark) => mark.tenant === tenant);
+      if (!(await removal).isRemoved) questions.push(...(await this.#allowed(tenant, admission, own)));
+    });
+    const heads = await this.#heads(questions);
+    const states = new Map(questions.map((question) => [question.mark, stateOf(question, heads.get(question))]));
+    return marks.flatMap((mark) => states.get(mark) ?? []);
+  }
+
+  /** Applies the rules by which the access endpoint would issue a grant. */
+  async #allowed(tenant: string, admission: Admission, marks: ReadMark[]): Promise<Question[]> {
+    const { directory } = this.state;
+    const { spelling = tenant, streams = [] } = await (await directory.record(tenant)).file.load();
+    const stream = await findCurrentOf(directory, streams);
+    const { verbs = DEFAULT_VERBS, documents, lanes = documents ? [] : "all" } = withRole(admission);
+    if (lanes !== "all" && !Array.isArray(lanes)) throw invalid("lanes", 'a list or "all"', lanes);
+    if (spelling !== tenant || !verbs.includes("CONSUME") || !verbs.includes("REPLAY")) return [];
+    if (stream && !admits(stream, tenant, admission.user)) return [];
+    const idOf = (lane: string): Promise<string> =>
+      resolveLane(this.chain.platform, stream?.streamId ?? NO_STREAM, lane);
+    const granted = lanes === "all" ? null : new Set(await Promise.all(lanes.map(idOf)));
+    const questions = await Promise.all(marks.map(async (mark) => ({ mark, stream, lane: await idOf(mark.lane) })));
+    return questions.filter(({ lane }) => granted?.has(lane) ?? true);
+  }
+
+  /** A stream that was last open under an earlier release has no heads, so it is opened once. */
+  async #heads(questions: Question[]): Promise<Map<Question, Head | null | undefined>> {
+    const [{ chain }, heads] = [this, new Map<Question, Head | null | undefined>()];
+    const read = async (asked: Question[]): Promise<void> => {
+      const lanes = asked.map((question): [string, string] => [streamIdOf(question), question.lane]);
+      const answers = await readHeads(chain, this.state.directory.address, lanes);
+      for (const [index, question] of asked.entries()) heads.set(question, answers[index]);
+    };
+    await read(questions.filter(({ stream }) => stream));
+    const missing = questions.filter((question) => heads.get(question) === null);
+    await each([...new Set(missing.map(streamIdOf))], PARALLEL_TENANTS, (streamId) =>
+      announce({ chain, streamId }).catch((thrown: unknown) => {
+        if (RemudaError.from(thrown).code === "admin/unreachable") throw thrown;
+        this.onError(thrown);
+      }),
+    );
+    await read(missing);
+    return heads;
+  }
+}
+
+function streamIdOf({ stream }: Question): string {
+  return stream?.streamId ?? NO_STREAM;
+}
+
+/** Outdated state may lack a removal, so it admits nobody. */
+function admits({ state }: StoredStream, tenant: string, user: string): boolean {
+  const { name = tenant.normalize(), members, isListOnly } = state;
+  if (name !== tenant.normalize() || state.isDeleted || state.isClosed || state.isStale || state.isDoubted)
+    return false;
+  const member = members.find((it) => it.user === user);
+  return member ? !member.isRemoved : !isListOnly;
+}
+
+/** Undefined if the provider has no heads of the stream. */
+function stateOf({ mark, stream }: Question, head: Head | null | undefined): UnreadState | undefined {
+  const { tenant, lane } = mark;
+  if (!stream) return { tenant, lane, isUnread: false, position: null };
+  if (!head) return undefined;
+  const { state, streamId } = stream;
+  const position = positionsIn(stream)(head);
+  // Nobody could read such a message, and so nobody could mark it.
+  const hasExpired = (head.last?.committedAtMs ?? 0) < (expiredBeforeMs(state) ?? 0);
+  const streamIds = [...(state.redirection?.predecessors ?? []).map((it) => it.streamId), streamId];
+  const isUnread = position !== null && !hasExpired && (!mark.position || isAfter(position, mark.position, streamIds));
+  return { tenant, lane, isUnread, position };
+}

@@ -1,0 +1,120 @@
+/** A server's read or edit of a Yjs document in one call. Each call opens a client of the owner, and closes it. */
+import * as Y from "yjs";
+import { inheritLanes, laneId } from "../../access/lineage.js";
+import { type Abortable, abortable } from "../../common/abort.js";
+import { invalid, toId, toOptions } from "../../common/arguments.js";
+import { RemudaProvider } from "../../yjs/provider.js";
+import { adminError } from "../base/error.js";
+import { noncesOf } from "../owner/deleted-documents.js";
+import { type DocumentName, requireFast } from "../owner/documents.js";
+import { requireArrived } from "../state/standing.js";
+import type { StreamAdmin } from "../streams/stream.js";
+
+const CHECK_MS = 250;
+/** A document may report a failure for this long before the call gives up. A restart of the provider takes less. */
+const PATIENCE_MS = 10_000;
+
+interface DocumentOptions extends Abortable {
+  /** Also proves that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. */
+  prove?: boolean;
+}
+
+/** Waits for a promise of the provider. */
+type Await = <T>(promise: Promise<T>) => Promise<T>;
+
+/**
+ * Reads a document, and changes nothing. The result is a copy with every edit that was durable when the call began.
+ * A document that nobody has written is empty.
+ *
+ * Throws `admin/no-document` for a deleted document, `admin/unreachable`, and the document's `historyError`.
+ */
+export function readDocument(
+  stream: StreamAdmin,
+  document: DocumentName,
+  options: DocumentOptions = {},
+): Promise<Y.Doc> {
+  return withDocument(stream, document, "read", options, async ({ doc }) => copyOf(doc));
+}
+
+/**
+ * Reads a document, passes it to `edit`, and resolves to the result of `edit` once its changes are durable.
+ * It creates a document that does not exist. If `edit` throws, nothing is changed. After any other failure the edit may have been stored.
+ *
+ * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, and the document's `historyError` or `saveError`.
+ */
+export async function editDocument<T>(
+  stream: StreamAdmin,
+  document: DocumentName,
+  edit: (doc: Y.Doc) => T | Promise<T>,
+  options: DocumentOptions = {},
+): Promise<T> {
+  if (typeof edit !== "function") throw invalid("edit", "a function", edit);
+  return withDocument(stream, document, "edit", options, async (provider, wait) => {
+    const [draft, updates] = [copyOf(provider.doc), [] as Uint8Array[]];
+    draft.on("update", (update: Uint8Array) => updates.push(update));
+    const result = await abortable(options, () => edit(draft));
+    if (updates.length > 0) {
+      Y.applyUpdate(provider.doc, Y.mergeUpdates(updates));
+      await wait(provider.whenDurable());
+    }
+    return result;
+  });
+}
+
+async function withDocument<T>(
+  stream: StreamAdmin,
+  document: DocumentName,
+  purpose: "read" | "edit",
+  options: DocumentOptions,
+  task: (provider: RemudaProvider, wait: Await) => Promise<T>,
+): Promise<T> {
+  if (!stream?.owner) throw invalid("stream", "the result of `createStream`, `openStream` or `streams.get`", stream);
+  const { prove = false, signal } = toOptions(options);
+  if (typeof prove !== "boolean") throw invalid("prove", "true or false", prove);
+  const isNamed = typeof document === "string";
+  if (!isNamed && typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
+  return abortable(options, async () => {
+    const { owner } = await stream.selected();
+    const lane = isNamed ? laneId(owner.streamId, (await noncesOf(owner, document))[0]) : toId(document.lane, "lane");
+    const state = await owner.state.load();
+    requireArrived(state);
+    if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
+    if (state.migration && purpose === "edit") throw adminError("admin/migrating");
+    if (state.facts?.class !== "fast") requireFast((await owner.read()).stream);
+    const remuda = await owner.connect(undefined, false, purpose === "read");
+    const doc = new Y.Doc();
+    try {
+      signal?.throwIfAborted();
+      const room = isNamed ? document : { document: lane, awareness: lane };
+      const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
+      const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, paint: false });
+      const wait: Await = (promise) => unlessStuck(provider, promise, options);
+      await wait(provider.whenSynced);
+      if (prove) await wait(provider.whenProven());
+      return await task(provider, wait);
+    } finally {
+      await remuda.close().finally(() => doc.destroy());
+    }
+  });
+}
+
+/** A page's provider waits for ever, and shows its `error` meanwhile. A call has to end. */
+function unlessStuck<T>(provider: RemudaProvider, promise: Promise<T>, options: Abortable): Promise<T> {
+  let timer: ReturnType<typeof setInterval> | undefined;
+  const stuck = new Promise<never>((_, reject) => {
+    let failingMs = 0;
+    timer = setInterval(() => {
+      const { error, historyError } = provider;
+      failingMs = error ? failingMs + CHECK_MS : 0;
+      if (historyError && historyError.remedy !== "retry") reject(historyError);
+      else if (failingMs > PATIENCE_MS) reject(error);
+    }, CHECK_MS);
+  });
+  return abortable(options, () => Promise.race([promise, stuck])).finally(() => clearInterval(timer));
+}
+
+function copyOf(doc: Y.Doc): Y.Doc {
+  const copy = new Y.Doc();
+  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc));
+  return copy;
+}

@@ -1,0 +1,206 @@
+/** Answers requests for access. A renewal takes no lock and writes nothing, unless its device needs a key envelope. */
+import type { AccessAnswer } from "../../access/types.js";
+import { MAX_LOOKUP } from "../../authors/format.js";
+import type { Abortable } from "../../common/abort.js";
+import { invalid } from "../../common/arguments.js";
+import { bytesToHex } from "../../common/hex.js";
+import { adminError, nullFor } from "../base/error.js";
+import { HourlyLimit } from "../base/hourly-limit.js";
+import { publicKeyHex } from "../base/keys.js";
+import { sharedRead } from "../base/shared-read.js";
+import type { BrokerState, StreamRecord } from "../base/types.js";
+import { settleDeletions } from "../owner/deleted-documents.js";
+import type { Owner } from "../owner/owner.js";
+import { lacksRemovalPlace } from "../owner/removal-place.js";
+import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
+import { account, findRollback, isClosed, isStale, requireCurrent } from "../state/generation.js";
+import { checkUser, memberOf, requireAdmitted } from "../state/members.js";
+import { requireInCharge, requireNotDeleted, unknownStream } from "../state/standing.js";
+import { isBlank, type StateFile, type StreamState } from "../state/state.js";
+import { admitDevice, admittedDevice } from "./devices.js";
+import { Envelopes } from "./envelopes.js";
+import { settle } from "./revocation.js";
+
+/** A user whom the application admits. */
+export interface Admission extends Permissions {
+  /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
+  user: string;
+  /** Sets `verbs` and `closeLanes`, unless they are given. A viewer reads, an editor also writes, and an admin also closes lanes and manages groups. */
+  role?: "viewer" | "editor" | "admin";
+  /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
+  history?: boolean;
+  /**
+   * Identifies this sign-in, and differs after the next. With it, a page that started offline sends its changes only if it is unchanged.
+   * Otherwise that page calls `onDisputed`.
+   */
+  sessionId?: string | undefined;
+}
+
+/** The fields of a client's request besides its keys. */
+export interface AuthorLookup {
+  /** Pass on the `authorIds` of the client's request. They name certificates, on a stream with `authors`. */
+  authorIds?: readonly string[] | undefined;
+  /**
+   * Pass on the `envelopes` of the client's request. False means that it takes its keys from the answer.
+   * Otherwise its first request after a rotation also waits until the key stream has the new key for it.
+   */
+  envelopes?: boolean | undefined;
+}
+
+export type AccessRequest = Admission & GrantRequest & AuthorLookup & Abortable;
+
+export function checkAuthorIds(ids: unknown = []): string[] {
+  const isId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{32}$/.test(id);
+  if (Array.isArray(ids) && ids.length <= MAX_LOOKUP && ids.every(isId)) return ids;
+  throw invalid("authorIds", `a list of at most ${MAX_LOOKUP} ids of 32 hex digits`, ids);
+}
+
+const ROLES = new Map<unknown, Required<Pick<Permissions, "verbs" | "closeLanes">>>([
+  ["viewer", { verbs: ["CONSUME", "REPLAY"], closeLanes: false }],
+  ["editor", { verbs: DEFAULT_VERBS, closeLanes: false }],
+  ["admin", { verbs: [...DEFAULT_VERBS, "GROUP_ADMIN", "REDRIVE"], closeLanes: true }],
+]);
+
+export function withRole<T extends Admission>(request: T): T {
+  if (request.role === undefined) return request;
+  const rights = ROLES.get(request.role);
+  if (!rights) throw invalid("role", "viewer, editor or admin", request.role);
+  return { ...request, verbs: request.verbs ?? rights.verbs, closeLanes: request.closeLanes ?? rights.closeLanes };
+}
+
+/**
+ * The state is read after the chain. A removal that it does not show will therefore void this generation's grants and
+ * replace its data key. Requests share a view, so nothing may change it.
+ */
+interface View {
+  current: BrokerState;
+  keyStream: StreamRecord | null;
+  state: StreamState;
+}
+
+/** The new devices of one member that each server stores. Each one rewrites the entry that a removal must write too. */
+const STORED_DEVICES_PER_HOUR = 256;
+
+export class Access {
+  readonly envelopes: Envelopes;
+  readonly #newDevices = new HourlyLimit(STORED_DEVICES_PER_HOUR);
+  readonly #view = sharedRead(() => this.#readSettled());
+
+  constructor(
+    private readonly owner: Owner,
+    private readonly file: StateFile,
+    private readonly isEncrypted: boolean,
+  ) {
+    this.envelopes = new Envelopes(owner);
+  }
+
+  async answer(request: AccessRequest): Promise<AccessAnswer> {
+    const { owner } = this;
+    const { holderKey, user, history = true, signal } = request;
+    checkUser(user);
+    const authorIds = checkAuthorIds(request.authorIds);
+    const { current, keyStream, state } = await this.#view(signal);
+    const { stream } = current;
+    signal?.throwIfAborted();
+    check(state, stream, user);
+    const facts = await owner.clientFacts(state);
+    const answer: AccessAnswer = {
+      version: 1,
+      context: await owner.chain.context(),
+      streamId: owner.streamId,
+      class: stream.deliveryClass,
+      providerKey: stream.providerSigningKey,
+      ...owner.chain.publicAddress(current),
+      grant: bytesToHex(await owner.grant(stream, withRole(request))),
+      user,
+      ...(facts && { facts }),
+      ...(state.redirection && { redirection: state.redirection }),
+    };
+    const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
+    const registered = await this.#register(state, stream, request, memberKey);
+    await owner.directory.indexMembers(this.file, registered);
+    if (state.authors) {
+      const certificates = await owner.certificates();
+      const caller = { user, key: publicKeyHex(holderKey, "holderKey"), grant: answer.grant, stream };
+      answer.authors = await certificates.answer(state.authors, caller, authorIds);
+    }
+    if (!keyStream || !memberKey) return answer;
+    if (request.envelopes !== false) await this.envelopes.send(registered, stream, memberKey);
+    const device = history ? { firstKey: 0 } : admittedDevice(memberOf(registered, user), memberKey, history);
+    const dataKeys = await owner.dataKeys(stream, BigInt(device?.firstKey ?? stream.encryptionGeneration));
+    return {
+      ...answer,
+      keyGrant: bytesToHex(await owner.grant(keyStream, { holderKey, user, verbs: ["REPLAY"] })),
+      dataKeys: dataKeys.map(({ generation, key }) => ({ generation: String(generation), key: bytesToHex(key) })),
+      hasAllKeys: !device?.hasEarlierKeys,
+    };
+  }
+
+  /** Stores a new user or device. The answer carries the data keys, so a new device needs no key batch. */
+  async #register(
+    seen: StreamState,
+    stream: StreamRecord,
+    { user, history = true, envelopes, signal }: AccessRequest,
+    memberKey: string | null,
+  ): Promise<StreamState> {
+    const known = seen.members.find((member) => member.user === user);
+    const isStored = known && seen.generation !== undefined;
+    if (isStored && (!memberKey || admittedDevice(known, memberKey, history))) return seen;
+    if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
+    if (!this.#newDevices.take(user) && isStored) return seen;
+    return this.file.change((state) => {
+      signal?.throwIfAborted();
+      check(state, stream, user);
+      account(state, stream);
+      const member = memberOf(state, user);
+      const needs = { history, envelopes: envelopes !== false };
+      if (memberKey) admitDevice(state, member, memberKey, Number(stream.encryptionGeneration), needs);
+      return state;
+    });
+  }
+
+  async #readSettled(): Promise<View> {
+    const { owner, file } = this;
+    for (;;) {
+      const reads = Promise.all([owner.read(), this.isEncrypted ? owner.readKeyStream() : null]);
+      const [current, keyStream] = await reads.catch(async (thrown: unknown) => {
+        requireNotDeleted(await file.load());
+        throw thrown;
+      });
+      const state = await this.#load(current.stream);
+      if (state.migration || state.awaits || isStale(state, current.stream)) return { current, keyStream, state };
+      if (state.revoked || lacksRemovalPlace(state)) await file.exclusive((change) => settle(owner, change));
+      else if (!findRollback(state, current.stream)) {
+        if (!isClosed(current.stream))
+          // A server that has no operator token leaves this to the commands.
+          await settleDeletions(owner, state).catch(nullFor("admin/operator-token"));
+        return { current, keyStream, state };
+      } else {
+        // A revocation may also have finished between the two reads.
+        const rollback = findRollback(state, (await owner.read()).stream);
+        if (rollback) throw adminError("admin/rolled-back", rollback);
+      }
+    }
+  }
+
+  /** A state without a record of the stream takes it over only while the stream has nothing that it could lack. */
+  async #load(stream: StreamRecord): Promise<StreamState> {
+    const state = await this.file.load();
+    requireNotDeleted(state);
+    if (isBlank(state)) {
+      if (isClosed(stream)) throw adminError("admin/stream-closed", stream.streamId);
+      requireCurrent(state, stream);
+      if (this.owner.opening?.needsOwnState) throw unknownStream(stream.streamId);
+    }
+    return (await this.owner.register(stream, isBlank(state))) ? this.file.load() : state;
+  }
+}
+
+function check(state: StreamState, stream: StreamRecord, user: string): void {
+  // Stale state may also lack a readmission, so it must not tell a client that access has ended.
+  if (!state.migration) requireCurrent(state, stream);
+  requireAdmitted(state, user);
+  requireInCharge(state);
+  if (state.isClosed) throw adminError("admin/stream-closed", stream.streamId);
+  if (state.migration) throw adminError("admin/migrating");
+}

@@ -1,0 +1,136 @@
+/**
+ * Replacing the key that signs a stream's grants (§5).
+ *
+ * A reader accepts a snapshot whose grant was signed by the current admin key, or by the admin key at the snapshot's
+ * checkpoint. A snapshot that was made under one key, for a checkpoint under an earlier key, would have neither after
+ * the next rotation. Such snapshots are first published again at a new checkpoint.
+ */
+import type { Remuda } from "../../cbqs/remuda.js";
+import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
+import type { Checkpoint, OpenedSnapshot } from "../../cbqs/store/types.js";
+import { invalid } from "../../common/arguments.js";
+import { concatenate } from "../../common/concatenate.js";
+import { RemudaError } from "../../common/error.js";
+import { bytesToHex } from "../../common/hex.js";
+import { pack } from "../../documents/content.js";
+import { documentError } from "../../documents/error.js";
+import { markEntries, PROVEN, UNPROVABLE } from "../../documents/proof-mark.js";
+import { adminError } from "../base/error.js";
+import type { StreamRecord } from "../base/types.js";
+import type { Owner } from "../owner/owner.js";
+import { TIMEOUT_MS } from "../provider/chain.js";
+import { LaneStore } from "../records/archive.js";
+import { readLane, recordsOf } from "../records/read-lane.js";
+import { noteAdminKey } from "../state/facts.js";
+import type { StateFile } from "../state/state.js";
+import { submitAccounted } from "./revocation.js";
+
+/** A `CheckpointReceiptV1` starts with a signing context, then the chain instance, height and hash of its block. */
+const BLOCK_HEIGHT_OFFSET = 41 + 32;
+/** A `StreamGrantV1` starts with a signing context and a stream id, then its authorization generation. */
+const GRANT_GENERATION_OFFSET = 41 + 32;
+const LANES_PER_QUERY = 1_024;
+
+/** The result of `StreamAdmin.rotateAdminKey`. */
+export interface AdminKeyRotation {
+  /** The public key that the stream names now. */
+  adminKey: string;
+  /** False if the stream already named it. */
+  isChanged: boolean;
+  /** The lanes whose snapshots were published again. */
+  republished: string[];
+}
+
+export async function rotateAdminKey(
+  owner: Owner,
+  file: StateFile,
+  { now = false }: { now?: boolean },
+): Promise<AdminKeyRotation> {
+  if (typeof now !== "boolean") throw invalid("now", "true or false", now);
+  // Keys that were never renewed must not look like a rotation.
+  if (!owner.hasEarlierAdminSeeds)
+    throw invalid("keys", "from `withNewAdminKey` or `remuda stream new-admin-key`", "keys with one admin seed");
+  const [{ stream }, { adminKey }] = await Promise.all([owner.read(), owner.publicKeys()]);
+  if (stream.adminKey === adminKey) {
+    // An earlier call may have lost the provider's answer.
+    await file.change((state) => noteAdminKey(state, adminKey));
+    return { adminKey, isChanged: false, republished: [] };
+  }
+  const mayHaveSnapshots = !now && stream.deliveryClass === "fast";
+  const republished = mayHaveSnapshots
+    ? await owner.withClient((remuda) => secureSnapshots(owner, remuda, stream))
+    : [];
+  const { streamId } = owner;
+  await file.exclusive((change) =>
+    submitAccounted(owner, change, { type: "UpdateStream", streamId, adminKey, bumpAuthorizationGeneration: true }),
+  );
+  if ((await owner.read()).stream.adminKey !== adminKey) throw adminError("admin/not-finalized");
+  return { adminKey, isChanged: true, republished };
+}
+
+async function secureSnapshots(owner: Owner, remuda: Remuda, stream: StreamRecord): Promise<string[]> {
+  const republished: string[] = [];
+  const client = storeClient(remuda);
+  for (const lane of await lanesWithSnapshots(remuda, client)) {
+    const archive = new LaneStore(client, lane);
+    const file = await client.getSnapshot(lane);
+    const snapshot = file && (await archive.open(file));
+    // A snapshot that nobody can open today has nothing to lose.
+    if (!file || !snapshot || snapshot instanceof RemudaError) continue;
+    const then = await streamAt(owner, snapshot.end);
+    // A file is a version byte, the receipt and the grant.
+    const generation = u64At(file, 1 + snapshot.end.receipt.length + GRANT_GENERATION_OFFSET);
+    if (then && (then.adminKey === stream.adminKey || generation <= then.authorizationGeneration)) continue;
+    if (republished.length === 0) await awaitCheckpointUnder(owner, remuda, stream.adminKey);
+    await republish(archive, snapshot);
+    republished.push(lane);
+  }
+  return republished;
+}
+
+async function lanesWithSnapshots(remuda: Pick<Remuda, "lanes">, client: StoreClient): Promise<string[]> {
+  const all: string[] = [];
+  for await (const { lane } of remuda.lanes()) all.push(lane);
+  const found: string[] = [];
+  while (all.length > 0) {
+    const { lanes } = await client.heads({ lanes: all.splice(0, LANES_PER_QUERY) });
+    for (const { lane, snapshot } of lanes) if (snapshot) found.push(lane);
+  }
+  return found;
+}
+
+/** An idle stream has no checkpoint under its present admin key. The event of a new lane makes one. */
+async function awaitCheckpointUnder(owner: Owner, remuda: Remuda, adminKey: string): Promise<void> {
+  const hasCheckpoint = async (): Promise<boolean> => {
+    const { checkpoint } = await storeClient(remuda).heads({ lanes: [] });
+    return checkpoint !== null && (await streamAt(owner, checkpoint))?.adminKey === adminKey;
+  };
+  if (await hasCheckpoint()) return;
+  await remuda.createLane();
+  for (const endMs = performance.now() + TIMEOUT_MS; !(await hasCheckpoint()); await remuda.wait(100))
+    if (performance.now() > endMs) throw adminError("admin/unreachable", "it signed no new checkpoint");
+}
+
+/** The content of a snapshot is a list of records, so later records extend it. */
+async function republish(store: LaneStore, snapshot: OpenedSnapshot): Promise<void> {
+  const { checkpoint: end } = await store.index();
+  const { batches, lastLost, isProven } = await readLane(store, end, null, snapshot.end);
+  const entries = recordsOf(store, batches);
+  if (lastLost > snapshot.end.place || !end) {
+    const fix = "restore that document first, or rotate with `now`";
+    throw documentError("client/history-missing", `lane ${store.lane} needs a new snapshot; ${fix}`);
+  }
+  // The snapshot's own marks stay in its content.
+  const marks = markEntries(isProven ? PROVEN : UNPROVABLE);
+  await store.publish(concatenate([snapshot.content, pack([...entries, ...marks])]), end);
+}
+
+/** The stream's record at the block of a checkpoint; undefined if the node has pruned that block. */
+async function streamAt({ chain, streamId }: Owner, { receipt }: Checkpoint): Promise<StreamRecord | undefined> {
+  const hash = bytesToHex(receipt.subarray(BLOCK_HEIGHT_OFFSET + 8, BLOCK_HEIGHT_OFFSET + 40));
+  return (await chain.find(streamId, { height: u64At(receipt, BLOCK_HEIGHT_OFFSET), hash }))?.stream;
+}
+
+function u64At({ buffer, byteOffset }: Uint8Array, offset: number): bigint {
+  return new DataView(buffer, byteOffset).getBigUint64(offset);
+}

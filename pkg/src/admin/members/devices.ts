@@ -1,0 +1,69 @@
+/**
+ * Which data keys a member's device gets. These functions change the state that they are given, and store nothing.
+ *
+ * A device of the access endpoint gets each key only after `authorize` has admitted it again.
+ * A member key is public and two users of a browser share one, so every entry belongs to one member.
+ */
+import type { Device, StoredMember, StreamState } from "../state/state.js";
+
+/** An older device is added again when it next asks for access. */
+const MAX_DEVICES = 16;
+
+/** The member keys that a rotation encrypts the new data key to. */
+export function enrolledKeys({ members }: StreamState): string[] {
+  return members.flatMap(({ memberKeys, devices }) => memberKeys.filter((key) => !devices || devices[key]?.isEnrolled));
+}
+
+export function enrolDevice(member: StoredMember, memberKey: string): void {
+  member.devices ??= Object.fromEntries(member.memberKeys.map((key) => [key, { isEnrolled: true }]));
+  addDevice(member, memberKey, { isEnrolled: true });
+}
+
+/** The entry of a device that the endpoint can answer without a write, or null. */
+export function admittedDevice(member: StoredMember | undefined, memberKey: string, history: boolean): Device | null {
+  const device = member?.devices && member.memberKeys.includes(memberKey) ? (member.devices[memberKey] ?? {}) : null;
+  return history || device?.firstKey !== undefined ? device : null;
+}
+
+/** Stores a device that the endpoint admits while `generation` is the active key generation. */
+export function admitDevice(
+  state: StreamState,
+  member: StoredMember,
+  memberKey: string,
+  generation: number,
+  { history, envelopes }: { history: boolean; envelopes: boolean },
+): void {
+  const isKnown = member.memberKeys.includes(memberKey);
+  const served: Device = generation > 0 ? { lastEnvelope: generation } : {};
+  // The endpoint serves this member, so the devices that an earlier release has stored must be admitted again too.
+  member.devices ??= Object.fromEntries(member.memberKeys.map((key) => [key, served]));
+  const firstKey = isKnown ? (member.devices[memberKey]?.firstKey ?? state.firstKeys?.[memberKey]) : generation;
+  addDevice(member, memberKey, {
+    ...(!isKnown && envelopes && served),
+    ...(!history && (firstKey === undefined ? { firstKey: generation, hasEarlierKeys: true } : { firstKey })),
+  });
+}
+
+/** Whether a rotation has left out this stored device. */
+export function lacksEnvelope({ members }: StreamState, memberKey: string, generation: number): boolean {
+  return members.some(({ memberKeys, devices }) => {
+    if (!devices || !memberKeys.includes(memberKey)) return false;
+    const { isEnrolled, lastEnvelope = 0 } = devices[memberKey] ?? {};
+    return !isEnrolled && lastEnvelope < generation;
+  });
+}
+
+export function noteEnvelope({ members }: StreamState, memberKey: string, generation: number): void {
+  for (const member of members)
+    if (member.devices && member.memberKeys.includes(memberKey))
+      addDevice(member, memberKey, { lastEnvelope: generation });
+}
+
+function addDevice(member: StoredMember, memberKey: string, fields: Device): void {
+  const isKnown = member.memberKeys.includes(memberKey);
+  if (!isKnown) member.memberKeys = [...member.memberKeys, memberKey].slice(-MAX_DEVICES);
+  const devices = { ...member.devices, [memberKey]: { ...(isKnown && member.devices?.[memberKey]), ...fields } };
+  const isKept = ([key, device]: [string, Device]): boolean =>
+    member.memberKeys.includes(key) && Object.keys(device).length > 0;
+  member.devices = Object.fromEntries(Object.entries(devices).filter(isKept));
+}

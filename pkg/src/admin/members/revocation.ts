@@ -1,0 +1,146 @@
+/** Voiding grants and replacing data keys (§9.4). Each intent is stored before the provider sees it. */
+
+import { toId } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { hasCode } from "../../common/failure.js";
+import { adminError } from "../base/error.js";
+import type { Instruction, StreamRecord } from "../base/types.js";
+import { publishKeys } from "../owner/key-batches.js";
+import type { Owner } from "../owner/owner.js";
+import { placeRemovals } from "../owner/removal-place.js";
+import { noteAdminKey } from "../state/facts.js";
+import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "../state/generation.js";
+import type { Change, StreamState } from "../state/state.js";
+import { enrolledKeys } from "./devices.js";
+import { freeShares } from "./shares.js";
+
+/** A generation that every stream has passed. */
+const NONE = -1;
+
+/**
+ * Stores `edit`, voids every grant, and replaces every data key that has been given out.
+ */
+export async function revoke(
+  owner: Owner,
+  change: Change,
+  edit: (state: StreamState) => void = () => undefined,
+  { keepsKey = false } = {},
+): Promise<void> {
+  const { stream } = await owner.read();
+  await change((state) => {
+    account(state, stream);
+    const wasDoubted = state.isDoubted;
+    edit(state);
+    // A stream that is being copied takes no more records.
+    if (state.authors && !keepsKey && !state.migration) state.authors.lacksRevocationPlace = true;
+    if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
+    // An interrupted rotation may have published the next key already.
+    const key = keepsKey ? NONE : Math.max(ownKey(state, stream), state.published);
+    state.revoked = { key: Math.max(key, state.revoked?.key ?? NONE), authorization: state.generation ?? NONE };
+    if (state.isDoubted && !keepsKey) state.revoked.claimedKey = possiblyPublished(stream);
+  });
+  await settle(owner, change);
+}
+
+/** Finishes a revocation, if one is stored. Several processes may do so at once. */
+export async function settle(owner: Owner, change: Change): Promise<void> {
+  for (let hasRevoked = false; ; hasRevoked = true) {
+    const { stream } = await owner.read();
+    const step = await change((state) => nextStep(state, stream));
+    if (!step) {
+      await placeRemovals(owner, change, stream);
+      if (hasRevoked) await freeShares(owner);
+      return;
+    }
+    try {
+      const instruction: Instruction = step.recipients
+        ? {
+            type: "ActivateKeyGeneration",
+            receipt: await publishKeys(owner, stream.encryptionGeneration + 1n, step.recipients),
+            bumpAuthorizationGeneration: true,
+          }
+        : { type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true };
+      await submitAccounted(owner, change, instruction);
+    } catch (thrown) {
+      // Another process may have taken the same step first.
+      if (await hasAdvanced(owner, stream)) continue;
+      throw thrown;
+    }
+    if (!(await hasAdvanced(owner, stream))) throw adminError("admin/not-finalized");
+  }
+}
+
+export function effectsOf(instruction: Instruction): Effects {
+  const { type, bumpAuthorizationGeneration, adminKey } = { ...instruction } as Record<string, unknown>;
+  return {
+    voidsGrants: Boolean(bumpAuthorizationGeneration || (type === "UpdateStream" && adminKey)),
+    activatesKey: type === "ActivateKeyGeneration",
+  };
+}
+
+/** Submits an instruction that raises a generation, and accounts for that in the state. */
+export async function submitAccounted(owner: Owner, change: Change, instruction: Instruction): Promise<void> {
+  const effects = effectsOf(instruction);
+  const count = Number(effects.voidsGrants);
+  const { stream: before } = await owner.read();
+  await change((state) => {
+    account(state, before);
+    state.submitted = (state.submitted ?? 0) + count;
+    if (effects.activatesKey) notePublished(state, before);
+  });
+  try {
+    await owner.submit(instruction);
+  } catch (thrown) {
+    // After any other failure the instruction may still take effect.
+    if (hasCode(RemudaError.from(thrown), ["admin/refused", "admin/operator-token"]))
+      await change((state) => {
+        state.submitted = Math.max(0, (state.submitted ?? 0) - count);
+      });
+    throw thrown;
+  }
+  const { stream } = await owner.read();
+  const adminKey =
+    instruction.type === "UpdateStream" && instruction.adminKey && toId(instruction.adminKey, "adminKey");
+  await change((state) => {
+    // A process that finished the same revocation first has cleared the count.
+    if (!state.submitted && isStale(state, stream)) state.submitted = count;
+    account(state, stream);
+    const hasEffect =
+      stream.authorizationGeneration + stream.encryptionGeneration >
+      before.authorizationGeneration + before.encryptionGeneration;
+    if (state.isDoubted && hasEffect) countOwn(state, effects);
+    if (adminKey === stream.adminKey) noteAdminKey(state, adminKey);
+  });
+}
+
+/** Returns null once nothing is left to do. `recipients` get the next data key. */
+function nextStep(state: StreamState, stream: StreamRecord): { recipients?: string[] } | null {
+  if (!state.revoked) return null;
+  account(state, stream);
+  const { key, authorization, claimedKey = NONE } = state.revoked;
+  if (
+    stream.encrypted &&
+    (ownKey(state, stream) <= key || (state.isDoubted && stream.encryptionGeneration <= claimedKey))
+  ) {
+    notePublished(state, stream);
+    return { recipients: enrolledKeys(state) };
+  }
+  if (Math.min(Number(stream.authorizationGeneration), state.generation ?? NONE) <= authorization) return {};
+  delete state.revoked;
+  delete state.submitted;
+  return null;
+}
+
+/** The stream's key generation, as far as the state explains it. A claim alone therefore never ends a rotation. */
+function ownKey({ facts }: StreamState, { encryptionGeneration }: StreamRecord): number {
+  return Math.min(Number(encryptionGeneration), facts?.keyGeneration ?? Infinity);
+}
+
+/** In doubt, a batch has no member among its recipients. */
+function notePublished(state: StreamState, { encryptionGeneration }: StreamRecord): void {
+  if (!state.isDoubted) state.published = Math.max(state.published, Number(encryptionGeneration) + 1);
+}
+
+async function hasAdvanced(owner: Owner, before: StreamRecord): Promise<boolean> {
+  return (await owner.read()).stream.authorizationGeneration > before.authorizationGeneration;
+}

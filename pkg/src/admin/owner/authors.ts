@@ -1,0 +1,209 @@
+/** The owner's side of verified authors: it issues certificates, stores them with their rights, and stamps snapshots. */
+import {
+  COPY_TENURE,
+  certificateId,
+  certificateMessage,
+  OWNER_ID,
+  STAMP_REQUEST,
+  type Statement,
+  sign,
+} from "../../authors/format.js";
+import { AuthorLayer } from "../../authors/layer.js";
+import { rightsOf } from "../../cbqs/access.js";
+import type { AuthorCertificate, AuthorsAnswer } from "../../cbqs/author-types.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import { concatenate } from "../../common/concatenate.js";
+import { bytesToHex, hexToBytes } from "../../common/hex.js";
+import type { PlaceKey } from "../../common/place.js";
+import { HourlyLimit } from "../base/hourly-limit.js";
+import type { StreamRecord } from "../base/types.js";
+import type { AuthorsState, StateFile } from "../state/state.js";
+import { CertificateCopies, type StoredCertificate } from "./certificate-copies.js";
+import type { Owner } from "./owner.js";
+import { headPlace } from "./removal-place.js";
+import {
+  covers,
+  encodeRights,
+  type Granted,
+  hasRecorded,
+  isUnlimited,
+  joinRights,
+  UNRECORDED,
+  withGrant,
+} from "./write-rights.js";
+
+/** The key that signs a stream's certificates, and the owner's own records. */
+export interface Authority {
+  publicKey: string;
+  privateKey: CryptoKey;
+}
+
+/** A device that the endpoint admits, and the grant that it gets. */
+export interface Caller {
+  user: string;
+  key: string;
+  grant: string;
+  stream: StreamRecord;
+}
+
+/** Stores the option. It cannot be switched off, because readers would then take signatures for content. */
+export async function enableAuthors(file: StateFile): Promise<void> {
+  if ((await file.load()).authors) return;
+  await file.change((state) => {
+    state.authors ??= { isStrict: false, removals: [], format2After: 0 };
+  });
+}
+
+/** A copy has the clients of its source, so it takes that stream's format. Only `upgradeAuthors` raises it. */
+export async function inheritAuthors(source: AuthorsState | undefined, target: StateFile): Promise<void> {
+  if (!source) return;
+  await target.change((state) => {
+    state.authors ??= { isStrict: true, removals: [], format2After: 0 };
+    if (source.isUpgraded) state.authors.isUpgraded = true;
+    if (state.authors.isUpgraded) state.authors.format2After ??= 0;
+    else if (source.format2After === undefined) delete state.authors.format2After;
+  });
+}
+
+/** The new devices of one member that get a stored certificate although they cannot write. */
+const NEW_VIEWERS_PER_HOUR = 256;
+
+export class Certificates {
+  readonly #copies: CertificateCopies;
+  readonly #newViewers = new HourlyLimit(NEW_VIEWERS_PER_HOUR);
+
+  constructor(
+    private readonly owner: Owner,
+    private readonly authority: Authority,
+  ) {
+    this.#copies = new CertificateCopies(owner);
+  }
+
+  /** Certifies a member's key and records its grant. It adds the certificates of `ids`, or the stamp that they ask for. */
+  async answer(state: AuthorsState, caller: Caller, ids: readonly string[]): Promise<AuthorsAnswer> {
+    const { user, key, stream } = caller;
+    const { verbs, lanes } = rightsOf(user, hexToBytes(caller.grant));
+    const granted = {
+      lanes: verbs.includes("APPEND") ? lanes : [],
+      generation: Number(stream.authorizationGeneration),
+    };
+    const statement = { user, key, tenure: state.removals.filter((removal) => removal.user === user).length };
+    const id = await certificateId(this.owner.streamId, statement);
+    const own = await this.#record(id, statement, granted, state, stream);
+    if (ids[0] !== STAMP_REQUEST) return this.#signed(state, [own, ...(await this.#find(ids, state))]);
+    const [lane, digest] = [ids.slice(1, 3).join(""), ids.slice(3).join("")];
+    const stamp = digest.length === 64 && covers(granted.lanes, lane) && (await this.#stamp(lane, id, digest));
+    return { ...(await this.#signed(state, [own])), ...(stamp && { stamp }) };
+  }
+
+  /** Makes the owner's client sign and check payloads. */
+  attach(remuda: Remuda, first: AuthorsState): void {
+    const { publicKey, privateKey } = this.authority;
+    const load = async (): Promise<AuthorsState> => (await this.owner.state.load()).authors ?? first;
+    const copies = new Map<string, string>();
+    const source = {
+      current: async () => this.#signed(await load(), []),
+      fetch: async (ids: string[]) => {
+        const state = await load();
+        return this.#signed(state, await this.#find(ids, state));
+      },
+    };
+    new AuthorLayer(remuda, source, {
+      key: privateKey,
+      isOwner: true,
+      certificateId: async (user) => {
+        if (user === undefined) return OWNER_ID;
+        const id = copies.get(user) ?? (await this.#register({ user, key: publicKey, tenure: COPY_TENURE }));
+        copies.set(user, id);
+        return id;
+      },
+      stamp: (lane, digest) => this.#stamp(lane, OWNER_ID, digest),
+    });
+  }
+
+  /** Stores a certificate of the owner's own key, which has no rights to record. */
+  async #register(statement: Statement): Promise<string> {
+    const id = await certificateId(this.owner.streamId, statement);
+    if (await this.#entry(id)) return id;
+    await this.#copies.store(id, statement);
+    await this.owner.state.changeEntry(this.#entryKey(id), async () => ({ version: 1, ...statement }));
+    return id;
+  }
+
+  /** Each certificate has an entry of its own, so a new device costs the same in a team of any size. */
+  async #record(
+    id: string,
+    statement: Statement,
+    granted: Granted,
+    state: AuthorsState,
+    stream: StreamRecord,
+  ): Promise<StoredCertificate> {
+    const known = await this.#entry(id);
+    if (known?.rights && hasRecorded(known.rights, granted)) return known;
+    // Only its presence needs a viewer's certificate, so a flood of devices is served without growing the state.
+    if (!known && granted.lanes.length === 0 && !this.#newViewers.take(statement.user))
+      return { ...statement, rights: { spans: [], generation: granted.generation } };
+    // The copy has the rights that a lost or restored state lacks. It can add nothing to those of a new editor.
+    const [copy] = known || granted.lanes !== "all" ? await this.#copies.find([id]) : [];
+    let head: Promise<PlaceKey> | undefined;
+    return this.owner.state.changeEntry<StoredCertificate>(this.#entryKey(id), async (entry) => {
+      const earlier = joined(entry, copy)?.rights ?? ((entry ?? copy) && UNRECORDED);
+      const rights = earlier
+        ? await withGrant(earlier, granted, state, () => (head ??= headPlace(this.owner, stream)))
+        : {
+            spans: granted.lanes.length > 0 ? [{ ...granted, after: "" }] : [],
+            generation: granted.generation,
+            ...(state.format2After !== undefined && { needsStamps: true as const }),
+          };
+      await this.#copies.store(id, { ...statement, rights });
+      return { version: 1, ...statement, rights };
+    });
+  }
+
+  async #find(ids: readonly string[], state: AuthorsState): Promise<StoredCertificate[]> {
+    const entries = await Promise.all(ids.map((id) => this.#entry(id)));
+    const mayLack = (entry?: StoredCertificate | null): boolean =>
+      !entry || (entry.tenure !== COPY_TENURE && !isUnlimited(entry.rights ?? UNRECORDED, state));
+    const wanted = ids.filter((_, index) => mayLack(entries[index]));
+    const copies = await this.#copies.find(wanted);
+    return ids.flatMap((id, index) => joined(entries[index], copies[wanted.indexOf(id)]) ?? []);
+  }
+
+  #entry(id: string): Promise<StoredCertificate | null> {
+    return this.owner.state.entry(this.#entryKey(id));
+  }
+
+  /** 64 hexadecimal digits, like every other key of the store. */
+  #entryKey(id: string): string {
+    return this.owner.streamId.slice(0, 32) + id;
+  }
+
+  async #stamp(lane: string, id: string, digest: string): Promise<string> {
+    const domain = new TextEncoder().encode("remuda/snapshot-stamp/v1\n");
+    const message = concatenate([domain, hexToBytes(this.owner.streamId + lane + id + digest)]);
+    return bytesToHex(await sign(this.authority.privateKey, message));
+  }
+
+  async #signed(state: AuthorsState, stored: StoredCertificate[]): Promise<AuthorsAnswer> {
+    const { isStrict, removals, revocations = [] } = state;
+    const certify = async ({ user, key, tenure, rights }: StoredCertificate): Promise<AuthorCertificate> => {
+      const message = certificateMessage(this.owner.streamId, { user, key, tenure });
+      const signature = bytesToHex(await sign(this.authority.privateKey, message));
+      const until = removals.filter((removal) => removal.user === user)[tenure]?.until ?? null;
+      const limits = tenure !== COPY_TENURE && { rights: encodeRights(rights ?? UNRECORDED, state) };
+      return { user, key, tenure, signature, ...(until !== null && { until }), ...limits };
+    };
+    return {
+      authority: this.authority.publicKey,
+      isStrict,
+      ...(state.format2After !== undefined && { format: state.isUpgraded ? 3 : 2 }),
+      revision: removals.filter(({ until }) => until !== null).length + revocations.length,
+      certificates: await Promise.all(stored.map(certify)),
+    };
+  }
+}
+
+function joined(entry?: StoredCertificate | null, copy?: StoredCertificate | null): StoredCertificate | undefined {
+  if (!entry || !copy) return entry ?? copy ?? undefined;
+  return { ...entry, rights: joinRights(entry.rights ?? UNRECORDED, copy.rights ?? UNRECORDED) };
+}

@@ -1,0 +1,109 @@
+/** Creating a stream at the provider. The intent is stored first, so a state can tell its own streams from others. */
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../base/config.js";
+import { adminError } from "../base/error.js";
+import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
+import { isDeletedAtProvider } from "../provider/operator.js";
+import type { Owner } from "./owner.js";
+import { settingsOf } from "./settings.js";
+
+export interface Creation {
+  class?: StreamClass;
+  encrypted?: boolean;
+  config?: ConfigChanges;
+  authors?: boolean;
+  provider?: string;
+  initialEscrow?: Whole;
+  priceQuote?: Uint8Array;
+}
+
+/** What the name's record says about the stream. */
+export interface Background {
+  /** The stream has existed, so it must not be created again. */
+  isKnown?: boolean;
+  /** The stream that has the name now. */
+  awaits?: string | undefined;
+  startedAtMs?: number;
+}
+
+export function wasDeleted(streamId: string): RemudaError {
+  return adminError("admin/refused", `The stream ${streamId} was deleted. Use another name or owner nonce.`);
+}
+
+/** Creates the stream unless it exists, and returns its record. */
+export async function create(
+  owner: Owner,
+  nonce: bigint,
+  options: Creation,
+  background: Background = {},
+): Promise<StreamRecord> {
+  const { class: deliveryClass = "fast", encrypted = false } = options;
+  if (deliveryClass !== "fast" && deliveryClass !== "standard")
+    throw invalid("class", '"fast" or "standard"', deliveryClass);
+  const config = changeConfig(defaultConfig(deliveryClass), options.config);
+  if (!(await owner.chain.find(owner.streamId))) {
+    const { redirection, members } = await owner.state.load();
+    if (background.isKnown || redirection || members.length > 0)
+      throw (await isDeletedAtProvider(owner))
+        ? wasDeleted(owner.streamId)
+        : adminError("admin/stream-lost", owner.streamId);
+    const { adminKey, rotationKey } = await owner.publicKeys();
+    // A chain that names several providers has no registry.
+    const { provider, hasPredecessors } = options.provider
+      ? { provider: options.provider }
+      : await owner.chain.registry();
+    await owner.state.change((state) => {
+      // Another process has finished creating it meanwhile.
+      if (state.config && !state.creations) return;
+      state.creations = (state.creations ?? 0) + 1;
+      state.config = toNumbers(config);
+      state.expiry ??= {
+        createdAtMs: Date.now(),
+        removedBeforeMs: 0,
+        ...(hasPredecessors === true && { hasPredecessors: true }),
+      };
+      state.declared = {
+        config: settingsOf({ deliveryClass }, options.config),
+        atMs: background.startedAtMs ?? Date.now(),
+      };
+      if (options.authors) state.authors ??= { isStrict: true, removals: [], format2After: 0 };
+      if (background.awaits) state.awaits = background.awaits;
+    });
+    await owner
+      .submit({
+        type: "CreateStream",
+        ownerNonce: nonce,
+        initialEscrow: options.initialEscrow ?? 0,
+        adminKey,
+        rotationKey: encrypted ? rotationKey : null,
+        deliveryClass,
+        encrypted,
+        provider,
+        config,
+        priceQuote: options.priceQuote ?? null,
+      })
+      .catch(async (thrown: unknown) => {
+        if (RemudaError.from(thrown).code === "admin/refused") await withdraw(owner);
+        // Another process may have been first, or only the answer was lost.
+        if (!(await owner.chain.find(owner.streamId))) throw thrown;
+      });
+  }
+  const { stream } = await owner.read();
+  if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
+    throw adminError(
+      "admin/stream-exists",
+      `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
+    );
+  }
+  return stream;
+}
+
+/** Once every attempt with this state was refused, a stream of this id belongs to another state. */
+function withdraw(owner: Owner): Promise<void> {
+  return owner.state.change((state) => {
+    if (!state.creations || --state.creations > 0) return;
+    for (const field of ["creations", "config", "expiry", "declared", "authors", "awaits"] as const)
+      delete state[field];
+  });
+}

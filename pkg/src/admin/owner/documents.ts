@@ -1,0 +1,96 @@
+/** Finding and deleting the lanes of a Yjs document. */
+import { laneId } from "../../access/lineage.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { Lane } from "../../cbqs/types.js";
+import { invalid, toHex } from "../../common/arguments.js";
+import { keepsHistory } from "../base/config.js";
+import { adminError } from "../base/error.js";
+import type { StreamRecord } from "../base/types.js";
+import { deleteLanes } from "../provider/operator.js";
+import { allowExpiry } from "../state/facts.js";
+import { isClosed } from "../state/generation.js";
+import { requireArrived, requireInCharge } from "../state/standing.js";
+import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
+import type { Owner } from "./owner.js";
+
+const NOW_DELETES_HISTORY =
+  "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.";
+
+/**
+ * The name that `RemudaProvider` was given, which stands for the document's lane and its presence lane.
+ * `{ lane }` is the document's lane alone: its id, or eight or more first digits that no other lane has.
+ */
+export type DocumentName = string | { lane: string };
+
+/** The result of `StreamAdmin.deleteDocument`: the document's lanes, and when their records leave the disk. */
+export interface DeletedDocument {
+  lanes: string[];
+  /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. Infinity if the stream keeps its records. */
+  goneAtMs: number;
+}
+
+export interface FoundDocument {
+  /** The lane of the edits. It may not exist yet. */
+  lane: string;
+  /** Those of the document's lanes that exist. */
+  existing: Lane[];
+}
+
+export function requireFast({ deliveryClass }: StreamRecord): void {
+  if (deliveryClass !== "fast") throw invalid("stream", "a fast stream, which documents need", deliveryClass);
+}
+
+/** Throws `admin/no-document` if the stream has none of the document's lanes, so a mistyped name never succeeds. */
+export async function findDocument(owner: Owner, remuda: Remuda, document: DocumentName): Promise<FoundDocument> {
+  requireArrived(await owner.state.load());
+  const wanted = await lanesOf(owner, document);
+  const existing: Lane[] = [];
+  for await (const entry of remuda.lanes()) if (wanted.some((it) => entry.lane.startsWith(it))) existing.push(entry);
+  const [first] = existing;
+  if (!first) throw adminError("admin/no-document", JSON.stringify(document));
+  if (typeof document === "string") return { lane: wanted[0], existing };
+  if (existing.length > 1) throw invalid("lane", "the start of one lane only", wanted[0]);
+  return { lane: first.lane, existing };
+}
+
+export async function deleteDocument(
+  owner: Owner,
+  document: DocumentName,
+  { now = false }: { now?: boolean },
+): Promise<DeletedDocument> {
+  if (typeof now !== "boolean") throw invalid("now", "true or false", now);
+  const { stream } = await owner.read();
+  requireFast(stream);
+  if (isClosed(stream))
+    throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
+  // A call that the provider would refuse must not leave a decision behind.
+  if (now && keepsHistory("fast", Number(stream.config.retentionMs)))
+    throw adminError("admin/refused", NOW_DELETES_HISTORY);
+  await owner.chain.registry();
+  await settleDeletions(owner, await owner.state.load());
+  const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
+  const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
+  const { count, wasSettled } = await owner.state.change((state) => {
+    requireInCharge(state);
+    const wasSettled = !state.deletedLanes?.length || state.appliedDeletions !== undefined;
+    markDeleted(state, lanes, typeof document === "string" ? [document] : []);
+    // `now` prunes the stream through the document's last record.
+    if (now) allowExpiry(state, 0);
+    return { count: state.deletedLanes?.length ?? 0, wasSettled };
+  });
+  const goneAtMs = await deleteLanes(owner, lanes, now);
+  if (wasSettled) await noteApplied(owner, count);
+  return { lanes, goneAtMs: Number.isSafeInteger(goneAtMs) ? goneAtMs : Infinity };
+}
+
+/** The ids of a named document's lanes, or the given start of a lane's id. */
+async function lanesOf(owner: Owner, document: DocumentName): Promise<[string, ...string[]]> {
+  if (typeof document === "string") {
+    const [edits, presence] = await noncesOf(owner, document);
+    return [laneId(owner.streamId, edits), laneId(owner.streamId, presence)];
+  }
+  if (typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
+  const lane = toHex(document.lane);
+  if (!/^[0-9a-f]{8,64}$/.test(lane)) throw invalid("lane", "8 to 64 hex digits", document.lane);
+  return [lane];
+}

@@ -1,0 +1,351 @@
+/** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
+import type { OwnerFacts, Predecessor, Redirection } from "../../access/types.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { DataKey, KeyBatch } from "../../cbqs/types.js";
+import { bytesToHex } from "../../common/hex.js";
+import type { MemberKey } from "../../keys/agreement.js";
+import { generateHolderKey } from "../../keys/holder-key.js";
+import { adminError } from "../base/error.js";
+import type { OwnerKeys } from "../base/keys.js";
+import { checkSecret, deriveSecret, signingKey } from "../base/keys.js";
+import type { BrokerState, Instruction, StreamRecord, Verb } from "../base/types.js";
+import type { Chain } from "../provider/chain.js";
+import { type Holder, memberTag } from "../provider/grant-nonce.js";
+import type { GrantRequest } from "../provider/grants.js";
+import { issueGrant } from "../provider/grants.js";
+import { whenOpen } from "../provider/session.js";
+import { Directory } from "../state/directory.js";
+import { expiredBeforeMs, type PinnedFacts, pin, requireFacts } from "../state/facts.js";
+import { isClosed } from "../state/generation.js";
+import { unknownStream } from "../state/standing.js";
+import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
+import { Certificates } from "./authors.js";
+
+const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
+/** An answer with this many data keys is larger than a client accepts. */
+const MAX_KEY_GENERATION = 65_536n;
+
+/** How the application has opened a stream. It also applies to the stream's successors. */
+export interface Opening {
+  isByName: boolean;
+  /** Certificates and the removals of a stream set are only in the state, so no second state may admit members. */
+  needsOwnState: boolean;
+  /** The application describes the stream in its code, so its first change makes a state without a record the stream's own. */
+  takesOver: boolean;
+  /** Throws for a user whom a stream set has removed. */
+  guard: ((user: string) => Promise<void>) | undefined;
+  /** Stores the name and the options in the state. */
+  record(owner: Owner, stream: StreamRecord): Promise<void>;
+}
+
+export class Owner {
+  readonly directory: Directory;
+  #isRegistered = false;
+  readonly #tags = new Map<string, Promise<string>>();
+  readonly #keys: OwnerKeys;
+  readonly state: StateFile;
+  #certificates: Certificates | undefined;
+  /** Only the fields that never change are used. */
+  #facts: PinnedFacts | undefined;
+  #rotationKey: string | null = null;
+
+  constructor(
+    readonly chain: Chain,
+    readonly streamId: string,
+    keys: OwnerKeys,
+    private readonly store: StateStore | string | undefined,
+    readonly opening?: Opening,
+  ) {
+    this.#keys = keys;
+    this.directory = new Directory(toStore(chain.platform, store), keys.owner);
+    this.state = this.directory.stream(streamId);
+  }
+
+  /** The same owner, for another stream. */
+  of(streamId: string): Owner {
+    return new Owner(this.chain, streamId, this.#keys, this.store, this.opening);
+  }
+
+  async ofNonce(ownerNonce: bigint): Promise<Owner> {
+    const of = { owner: this.#keys.owner, ownerNonce, context: await this.chain.context() };
+    return this.of(await this.chain.platform.use((wasm) => wasm.streamId(of)));
+  }
+
+  /** The same stream, as the application has opened it. */
+  with(opening: Opening | undefined): Owner {
+    return Object.assign(new Owner(this.chain, this.streamId, this.#keys, this.store, opening), { state: this.state });
+  }
+
+  /** Stores the stream's facts, name and options. Later calls return false, unless the state `isGone`. */
+  async register(stream: StreamRecord, isGone = false): Promise<boolean> {
+    if (this.#isRegistered && !isGone) return false;
+    await this.pin(stream);
+    await this.opening?.record(this, stream);
+    this.#isRegistered = true;
+    return true;
+  }
+
+  async #isKnown(): Promise<boolean> {
+    if (this.#isRegistered || !this.state.isDurable || !isBlank(await this.state.load())) return true;
+    if (this.opening?.takesOver) await this.register((await this.read()).stream);
+    return this.#isRegistered;
+  }
+
+  /** Throws `admin/state-stale` for a state that has never had the stream. A change of members would lock out those of the state that does. */
+  async requireKnown(): Promise<void> {
+    if (!(await this.#isKnown())) throw unknownStream(this.streamId);
+  }
+
+  /**
+   * The owner for a change that harms no other state. A state that has never had the stream does not store it,
+   * because it would then pass for the stream's own.
+   */
+  async withAnyState(): Promise<Owner> {
+    if (!this.store || (await this.#isKnown())) return this;
+    console.warn(
+      `remuda: \`state\` has no record of ${this.streamId}. The change is made, but a recovery with your servers' state can undo it.`,
+    );
+    const owner = new Owner(this.chain, this.streamId, this.#keys, scratchStore(this.chain.platform, this.store));
+    owner.#isRegistered = true;
+    return owner;
+  }
+
+  /** Throws `admin/wrong-key` unless the keys are those that the stream names. */
+  async requireKeys(stream: StreamRecord): Promise<void> {
+    await this.adminSeed(stream);
+    await this.requireRoot(stream);
+  }
+
+  async requireRoot({ encrypted, rotationKey }: StreamRecord): Promise<void> {
+    if (encrypted && rotationKey !== (await this.publicKeys()).rotationKey)
+      throw adminError("admin/wrong-key", "`keys.root`");
+  }
+
+  /** A secret in hexadecimal, which only the root can derive. */
+  derive(purpose: string): Promise<string> {
+    return deriveSecret(this.#keys.root, purpose);
+  }
+
+  /** The streams that this one has replaced, oldest first. */
+  async predecessors(): Promise<Predecessor[]> {
+    return (await this.state.load()).redirection?.predecessors ?? [];
+  }
+
+  /** Signs with every admin seed, because a client's last grant may be from before a rotation. */
+  signAsAdmin(message: Uint8Array<ArrayBuffer>): Promise<Redirection["signatures"]> {
+    const { adminSeed, earlierAdminSeeds = [] } = this.#keys;
+    return Promise.all(
+      [adminSeed, ...earlierAdminSeeds].map(async (seed) => ({
+        adminKey: await this.chain.platform.use((wasm) => wasm.publicKey(seed)),
+        signature: bytesToHex(new Uint8Array(await crypto.subtle.sign("Ed25519", await signingKey(seed), message))),
+      })),
+    );
+  }
+
+  /** The authority's key derives from the root, so certificates outlast a change of the admin key. */
+  async certificates(): Promise<Certificates> {
+    if (this.#certificates) return this.#certificates;
+    const seed = await deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
+    const publicKey = await this.chain.platform.use((wasm) => wasm.publicKey(seed));
+    const authority = { publicKey, privateKey: await signingKey(seed) };
+    this.#certificates = new Certificates(this, authority);
+    return this.#certificates;
+  }
+
+  /** The provider's record. Throws `admin/registry-mismatch` if it contradicts the pinned facts. */
+  async read(): Promise<BrokerState> {
+    const current = await this.chain.read(this.streamId);
+    await this.#check(current.stream);
+    return current;
+  }
+
+  /** Stores the stream's facts at first use, and compares the record with them. */
+  async pin(stream: StreamRecord): Promise<void> {
+    await this.#check(stream);
+    if (this.#facts || this.chain.isIndependent) return;
+    const context = await this.chain.context();
+    await this.state.change((state) => pin(state, context, stream));
+    await this.#check(stream);
+  }
+
+  async #check(stream: StreamRecord): Promise<void> {
+    this.#facts ??= (await this.state.load()).facts;
+    if (this.#facts) requireFacts(this.#facts, await this.chain.context(), stream);
+    // Each generation costs a derived key.
+    if (stream.encryptionGeneration > MAX_KEY_GENERATION)
+      throw adminError("admin/registry-mismatch", `it names the key generation ${stream.encryptionGeneration}`);
+  }
+
+  /** The facts that a client compares its chain reads with. */
+  async clientFacts(state: StreamState): Promise<OwnerFacts | undefined> {
+    const [{ facts }, beforeMs] = [state, expiredBeforeMs(state)];
+    if (!facts) return undefined;
+    this.#rotationKey ??= facts.encrypted ? (await this.publicKeys()).rotationKey : null;
+    return {
+      class: facts.class,
+      providerKey: facts.providerKey,
+      rotationKey: this.#rotationKey,
+      adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
+      ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
+      ...(state.expiry?.hasPredecessors && { hasPredecessors: true }),
+      ...(state.expiry?.undatedFloor && { undatedFloor: state.expiry.undatedFloor }),
+    };
+  }
+
+  submit(instruction: Instruction): Promise<void> {
+    return this.chain.submit(instruction, this.#keys.owner);
+  }
+
+  publicKeys(): Promise<{ adminKey: string; rotationKey: string }> {
+    return this.chain.platform.use(async (wasm) => ({
+      adminKey: wasm.publicKey(this.#keys.adminSeed),
+      rotationKey: wasm.publicKey(await this.#rotationSeed()),
+    }));
+  }
+
+  /** Whether the keys hold a replaced admin seed. */
+  get hasEarlierAdminSeeds(): boolean {
+    return Boolean(this.#keys.earlierAdminSeeds?.length);
+  }
+
+  /** The seed of the admin key that the stream names. During a rotation that is an earlier one. */
+  adminSeed({ adminKey }: StreamRecord): Promise<string> {
+    const { adminSeed, earlierAdminSeeds = [] } = this.#keys;
+    return this.chain.platform.use((wasm) => {
+      const seed = [adminSeed, ...earlierAdminSeeds].find((it) => wasm.publicKey(it) === adminKey);
+      if (seed) return seed;
+      throw adminError("admin/wrong-key", "`keys.adminSeed`; if it was rotated, load the new keys");
+    });
+  }
+
+  async grant(stream: StreamRecord, request: GrantRequest, holder: Holder = "member"): Promise<Uint8Array> {
+    if (isClosed(stream)) throw adminError("admin/stream-closed", this.streamId);
+    return issueGrant(
+      this.chain.platform,
+      { context: await this.chain.context(), stream, adminSeed: await this.adminSeed(stream), root: this.#keys.root },
+      request,
+      this.chain.providerLagMs,
+      request.documents && (await this.predecessors()),
+      holder,
+    );
+  }
+
+  /** The tag by which the provider knows a user of this stream. */
+  memberTag(user: string): Promise<string> {
+    const tag = this.#tags.get(user) ?? memberTag(this.#secret, this.streamId, user);
+    this.#tags.set(user, tag);
+    return tag;
+  }
+
+  /** A digest that only the owner can compute. Unlike `derive`, it needs no root. */
+  keyedDigest(text: string): Promise<string> {
+    return deriveSecret(this.#secret, text);
+  }
+
+  get #secret(): string {
+    const { root, adminSeed } = this.#keys;
+    return checkSecret(root ?? adminSeed, root ? "root" : "adminSeed");
+  }
+
+  async readKeyStream(): Promise<StreamRecord> {
+    const id = await this.chain.platform.use((wasm) => wasm.keyStreamId(this.streamId));
+    return (await this.chain.read(id)).stream;
+  }
+
+  /** The data keys from generation `first` to the active one. */
+  async dataKeys({ encryptionGeneration }: Pick<StreamRecord, "encryptionGeneration">, first = 0n): Promise<DataKey[]> {
+    const keys: DataKey[] = [];
+    for (let generation = first; generation <= encryptionGeneration; generation++)
+      keys.push({ generation, key: await this.#dataKey(generation) });
+    return keys;
+  }
+
+  /** A client in memory, with every verb and every data key. With `follower` it also connects to the key stream. */
+  async connect(
+    follower?: { memberKey: MemberKey; onlyPublishes: boolean },
+    isOwner = false,
+    onlyReads = false,
+  ): Promise<Remuda> {
+    const { chain, streamId } = this;
+    const { client } = chain.platform;
+    const [state, holder, member] = await Promise.all([
+      this.read(),
+      generateHolderKey(),
+      follower?.memberKey ?? client.generateMemberKey(),
+    ]);
+    const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
+    const kind = isOwner ? "owner" : "server";
+    // A record that the application appends during a copy could miss it.
+    const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
+      const isLocked = onlyReads || (!isOwner && !follower && (await this.state.load()).migration);
+      return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
+    };
+    const endpoint = chain.ownEndpoint(state);
+    const own = await this.state.load();
+    const { authors } = own;
+    // A client waits while the provider lacks its newest key. A rotation or a recovery must work on a restored provider.
+    const keysFor = async ({ encryptionGeneration }: StreamRecord): Promise<DataKey[]> => {
+      const { facts, migration } = await this.state.load();
+      // A publisher of keys reads no record.
+      if (follower) return this.dataKeys({ encryptionGeneration }, encryptionGeneration);
+      const activated = BigInt(migration ? 0 : (facts?.keyGeneration ?? 0));
+      return this.dataKeys({
+        encryptionGeneration: activated > encryptionGeneration ? activated : encryptionGeneration,
+      });
+    };
+    const certificates = authors && (await this.certificates());
+    const connecting: Promise<Remuda> = client.connect({
+      node: chain.node,
+      context: await chain.context(),
+      streamId,
+      class: state.stream.deliveryClass,
+      providerKey: state.stream.providerSigningKey,
+      facts: await this.clientFacts(own),
+      signer: holder.privateKey,
+      grant: await grantFor(state.stream),
+      renewGrant: async () => {
+        const { stream } = await this.read();
+        (await connecting).session.facts = await this.clientFacts(await this.state.load());
+        if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
+        return grantFor(stream);
+      },
+      storage: "memory",
+      laneNames: true,
+      staleAppends: "reseal",
+      ...(chain.readChain && { readChain: chain.readChain }),
+      ...(endpoint && { allowLoopback: true, endpoint: [endpoint.replace("http", "ws"), endpoint] }),
+      ...(state.stream.encrypted && { dataKeys: await keysFor(state.stream) }),
+      ...(follower && {
+        keyStream: { ...follower, grant: await this.grant(await this.readKeyStream(), request, "server") },
+      }),
+    });
+    if (authors) certificates?.attach(await connecting, authors);
+    return connecting;
+  }
+
+  /** Runs `task` with a client of `connect` that has a session and no member's share, and closes that client afterwards. */
+  async withClient<T>(task: (remuda: Remuda) => Promise<T>): Promise<T> {
+    const remuda = await this.connect(undefined, true);
+    try {
+      await whenOpen(remuda);
+      return await task(remuda);
+    } finally {
+      await remuda.close();
+    }
+  }
+
+  /** The data key of a generation, and the key that signs its batches. */
+  async batchKeys(generation: bigint): Promise<Pick<KeyBatch, "dataKey" | "rotationKey">> {
+    return { dataKey: await this.#dataKey(generation), rotationKey: await signingKey(await this.#rotationSeed()) };
+  }
+
+  #dataKey(generation: bigint): Promise<Uint8Array> {
+    return this.chain.platform.use((wasm) =>
+      wasm.dataKey({ root: this.#keys.root, streamId: this.streamId, generation }),
+    );
+  }
+
+  #rotationSeed(): Promise<string> {
+    return this.chain.platform.use((wasm) => wasm.rotationSeed({ root: this.#keys.root, streamId: this.streamId }));
+  }
+}

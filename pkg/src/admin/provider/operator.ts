@@ -1,0 +1,88 @@
+/** The operator routes of Remuda's provider. They take the operator token, and are not part of CIP-39. */
+import { RemudaError } from "../../common/error.js";
+import { adminError } from "../base/error.js";
+import type { StreamClass } from "../base/types.js";
+import type { Chain } from "./chain.js";
+
+/** These requests copy or rewrite whole files. */
+const SLOW_TIMEOUT_MS = 3_600_000;
+
+/** What a stream holds, in bytes. Records, snapshots, the archive and files each have a budget of `limitBytes`. */
+export interface StreamUsage {
+  streamId: string;
+  status: "active" | "closed" | "quarantined";
+  /** Why the stream is quarantined. */
+  problem?: string;
+  /** Absent if the stream is quarantined. */
+  class?: StreamClass;
+  /** The stream's `retainedBytesLimit`. */
+  limitBytes: number;
+  /** Records within retention, with their overhead. */
+  recordBytes: number;
+  /** Current and earlier snapshots. */
+  snapshotBytes: number;
+  /** Records of documents that are stored beyond retention. */
+  archiveBytes: number;
+  /** The provider's other data about the stream. */
+  bookkeepingBytes: number;
+  /** Files of `remuda/files`, and the whole size of each unfinished upload. */
+  fileBytes: number;
+  /** The size of the stream's database files. */
+  diskBytes: number;
+  lanes: number;
+  /** @internal Absent on a provider of release 0.4.0. */
+  deletedLanes?: number;
+  sessions: number;
+}
+
+/** The result of `backUpProvider`. The copy is complete only if `skipped` is empty. */
+export interface Backup {
+  /** The copy, as a path on the provider's machine. */
+  folder: string;
+  /** The ids of the streams that the copy lacks. */
+  skipped: string[];
+}
+
+export interface Target {
+  chain: Chain;
+  streamId: string;
+}
+
+export async function listStreams(chain: Chain): Promise<StreamUsage[]> {
+  await chain.registry();
+  return expectField<{ streams: StreamUsage[] }>(await chain.operate("GET", "/streams"), "streams").streams;
+}
+
+export async function readUsage({ chain, streamId }: Target): Promise<StreamUsage> {
+  return expectField<StreamUsage>(await chain.operate("GET", `/streams/${streamId}`), "diskBytes");
+}
+
+export async function deleteStream({ chain, streamId }: Target): Promise<void> {
+  await chain.operate("DELETE", `/streams/${streamId}`, undefined, SLOW_TIMEOUT_MS);
+}
+
+/** Remuda's provider tells a deleted stream from a lost one. */
+export async function isDeletedAtProvider({ chain, streamId }: Target): Promise<boolean> {
+  const saysDeleted = (thrown: unknown): boolean => RemudaError.from(thrown).message.includes("was deleted");
+  return !chain.isIndependent && chain.operate("GET", `/streams/${streamId}`).then(() => false, saysDeleted);
+}
+
+/** Returns the time by which the lanes' last records have left the disk. */
+export async function deleteLanes({ chain, streamId }: Target, lanes: string[], now: boolean): Promise<number> {
+  const answer = await chain.operate("POST", `/streams/${streamId}/delete-lanes`, { lanes, now }, SLOW_TIMEOUT_MS);
+  return expectField<{ goneAtMs: number }>(answer, "goneAtMs").goneAtMs;
+}
+
+export async function reopenLanes({ chain, streamId }: Target, lanes: string[]): Promise<void> {
+  await chain.operate("POST", `/streams/${streamId}/reopen-lanes`, { lanes });
+}
+
+export async function backUp(chain: Chain): Promise<Backup> {
+  await chain.registry();
+  return expectField<Backup>(await chain.operate("POST", "/backups", undefined, SLOW_TIMEOUT_MS), "folder");
+}
+
+function expectField<T>(answer: Record<string, unknown> | null, field: keyof T & string): T {
+  if (answer?.[field] === undefined) throw adminError("admin/unreachable", `its answer has no \`${field}\``);
+  return answer as T;
+}

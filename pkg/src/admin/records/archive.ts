@@ -1,0 +1,120 @@
+/** Verified access to the snapshot and the archived batches of one lane. It does not interpret the content. */
+
+import type { StoreClient } from "../../cbqs/store/client.js";
+import type { Batch, Checkpoint, HistoryPage, LaneHead, OpenedSnapshot, PlaceKey } from "../../cbqs/store/types.js";
+import { RemudaError } from "../../common/error.js";
+import { isDamage } from "../../common/failure.js";
+import { jsonObject } from "../../common/http.js";
+import { earlier, later, NEVER } from "../../common/place.js";
+import { entriesOf } from "../../documents/content.js";
+import type { Entry } from "../../documents/message.js";
+import { adminError } from "../base/error.js";
+
+/** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
+const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
+
+/** One kept snapshot, by the provider's unsigned word. */
+export interface SnapshotVersion {
+  number: number;
+  place: PlaceKey;
+  storedAtMs: number;
+}
+
+/** A readable snapshot. */
+export interface Snapshot {
+  entries: Entry[];
+  end: Checkpoint;
+}
+
+/** The provider's unsigned index of a lane, and its last checkpoint of the stream. */
+export interface LaneIndex extends LaneHead {
+  checkpoint: Checkpoint | null;
+}
+
+/** The current snapshot and the kept batches, through any client. The provider chooses which of them it shows. */
+export class LaneStore {
+  constructor(
+    readonly client: StoreClient,
+    readonly lane: string,
+  ) {}
+
+  async index(): Promise<LaneIndex> {
+    const { checkpoint, lanes } = await this.client.heads({ lanes: [this.lane] });
+    if (!lanes[0]) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
+    return { ...lanes[0], checkpoint };
+  }
+
+  /** The current snapshot. Null if there is none, or if no member can use it. */
+  async snapshot(index: LaneIndex): Promise<Snapshot | null> {
+    const file = await this.client.getSnapshot(this.lane);
+    if (!file && index.snapshot)
+      throw adminError("admin/copy-incomplete", `the snapshot of lane ${this.lane} is listed, but not served`);
+    const opened = file && (await this.open(file));
+    if (!opened || opened instanceof RemudaError) return null;
+    const entries = entriesOf(opened.content);
+    return entries && { entries, end: opened.end };
+  }
+
+  /** Verifies and decrypts a file. Returns the error of a snapshot that no member can use. */
+  async open(file: Uint8Array): Promise<OpenedSnapshot | RemudaError> {
+    for (const waitsMs = [...SIGNER_WAITS_MS]; ; ) {
+      try {
+        return await this.client.openSnapshot(this.lane, file);
+      } catch (thrown) {
+        const error = RemudaError.from(thrown);
+        if (!isDamage(error)) throw error;
+        const waitMs = error.code === "admission/snapshot-signer" ? waitsMs.shift() : undefined;
+        if (waitMs === undefined) return error;
+        await this.client.wait(waitMs);
+      }
+    }
+  }
+
+  /** The batches that the index lists between two places. Nothing proves that it lists them all. */
+  async batches(index: LaneIndex, after: PlaceKey, through: PlaceKey = NEVER): Promise<HistoryPage> {
+    const found: Batch[] = [];
+    let { expired } = index;
+    for (let place = after; place < earlier(index.last, through); ) {
+      const page = await this.client.history(this.lane, place);
+      const [first, last] = [page.batches[0], page.batches.at(-1)];
+      if (first ? first.end.place <= place : page.expired < index.last)
+        throw RemudaError.client("client/snapshot-store", "its history does not match its index");
+      expired = later(expired, page.expired);
+      if (!last) break;
+      found.push(...page.batches.filter(({ end }) => end.place <= through));
+      place = last.end.place;
+    }
+    return { batches: found, expired: earlier(expired, through) };
+  }
+
+  /** Stores `content`, which must be complete through `end`, as the lane's snapshot under the active data key. */
+  async publish(content: Uint8Array, end: Checkpoint): Promise<void> {
+    const { client, lane } = this;
+    const { generation } = await client.heads({ lanes: [] });
+    await client.putSnapshot(lane, await client.sealSnapshot(lane, end.receipt, content, generation));
+  }
+}
+
+/** Adds the earlier snapshots. `request` posts to a route of the store with the owner's own signature. */
+export class LaneArchive extends LaneStore {
+  constructor(
+    client: StoreClient,
+    lane: string,
+    private readonly request: (route: string, body: string) => Promise<Uint8Array>,
+  ) {
+    super(client, lane);
+  }
+
+  /** Oldest first. The last is the current one. */
+  async versions(): Promise<SnapshotVersion[]> {
+    const versions = jsonObject(await this.request(`${this.lane}/versions`, ""))?.versions;
+    if (!Array.isArray(versions)) throw RemudaError.client("client/snapshot-store", "its answer lists no versions");
+    return versions;
+  }
+
+  /** The file of a version, by default the current one. Null if there is none. */
+  async file(version?: number): Promise<Uint8Array | null> {
+    const file = await this.request(`${this.lane}/get`, String(version ?? ""));
+    return file.length > 0 ? file : null;
+  }
+}

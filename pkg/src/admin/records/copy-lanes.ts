@@ -1,0 +1,81 @@
+/** Creates the lanes of one stream in another. */
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { LaneMutation, NewLane } from "../../cbqs/types.js";
+import { RemudaError } from "../../common/error.js";
+import { bytesToHex } from "../../common/hex.js";
+import { adminError } from "../base/error.js";
+
+export const DEFAULT_LANE = "0".repeat(64);
+
+export interface LaneCopy {
+  from: string;
+  to: string;
+  isNamed: boolean;
+  isClosed: boolean;
+  /** The owner has deleted its document. Its copy stays empty. */
+  isDeleted?: boolean;
+  creation: NewLane;
+}
+
+/** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. Without a target, ids stay. */
+export async function copyLanes(source: Remuda, target: Remuda | null): Promise<LaneCopy[]> {
+  if (!target) return (await mapLanes(source, source)).map((copy) => ({ ...copy, to: copy.from }));
+  const copies = await mapLanes(source, target);
+  await createMissing(target, copies);
+  return copies;
+}
+
+export async function createMissing(target: Remuda, copies: LaneCopy[]): Promise<void> {
+  const existing = new Set<string>([DEFAULT_LANE]);
+  for await (const { lane } of target.lanes()) existing.add(lane);
+  for (const { to, creation } of copies) if (!existing.has(to)) await target.createLane(creation);
+}
+
+/** The id that each lane of `source` has in `target`, whether it exists there or not. */
+export async function mapLanes(source: Remuda, target: Remuda): Promise<LaneCopy[]> {
+  const copies: LaneCopy[] = [{ from: DEFAULT_LANE, to: DEFAULT_LANE, isNamed: true, isClosed: false, creation: {} }];
+  for await (const { lane, metadataHash, status } of source.lanes()) {
+    if (lane === DEFAULT_LANE) continue;
+    // A named lane carries its nonce as its metadata hash. The nonce of any other lane is unknown.
+    const isNamed = (await source.laneId(metadataHash)) === lane;
+    const laneNonce = isNamed ? metadataHash : lane;
+    const to = await target.laneId(laneNonce);
+    copies.push({ from: lane, to, isNamed, isClosed: status === "closed", creation: { laneNonce, metadataHash } });
+  }
+  return copies;
+}
+
+/**
+ * The provider's list of lanes is not signed, but each retained `LaneEventV1` is.
+ * A false metadata hash would file a named lane's records under no name.
+ */
+export function requireListedAsCreated(copies: LaneCopy[], events: Uint8Array[]): void {
+  const listed = new Map(copies.map(({ from, creation }) => [from, creation.metadataHash]));
+  for (const event of events) {
+    const [lane, signed] = [bytesToHex(event.subarray(32, 64)), bytesToHex(event.subarray(65, 97))];
+    const claimed = listed.get(lane) ?? signed;
+    if (claimed !== signed)
+      throw adminError(
+        "admin/copy-incomplete",
+        `lane ${lane} has the metadata ${signed}, but is listed with ${claimed}`,
+      );
+  }
+}
+
+/** Call it once the copies are verified. Returns the new id of each lane by its old id. */
+export async function finishLanes(target: Remuda, copies: LaneCopy[]): Promise<Record<string, string>> {
+  for (const { to, isClosed } of copies) if (isClosed) await closeOnce(target, to);
+  return Object.fromEntries(copies.map(({ from, to }) => [from, to]));
+}
+
+/** Resolves to null if the lane was closed already. */
+export function closeOnce(remuda: Remuda, lane: string): Promise<LaneMutation | null> {
+  return remuda.closeLane(lane).catch((thrown: unknown) => {
+    if (RemudaError.from(thrown).code !== "provider/lane-closed") throw thrown;
+    return null;
+  });
+}
+
+export function isEqual(a: Uint8Array, b: Uint8Array | undefined): boolean {
+  return a.length === b?.length && a.every((byte, index) => byte === b[index]);
+}

@@ -1,0 +1,85 @@
+/** Builds the {@link PlaceMap} of a copy. */
+import { EVIDENCE_DIGITS } from "../../access/place-map.js";
+import { placeBefore } from "../../access/stored-items.js";
+import type { PlaceMap, Run } from "../../access/types.js";
+import type { GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
+import { NEVER, placeKey } from "../../common/place.js";
+import type { Places } from "../state/state.js";
+
+/** Every access answer carries the maps, so they hold only the latest runs, digests and moves. */
+const MAX_RUNS = 512;
+const MAX_TAIL = 256;
+const MAX_MAPS = 4;
+
+export type AnyRecord = RecordItem | StandardRecordItem;
+
+/** The map of a stream whose provider is lost. */
+export const ALL_LOST: Places = { floor: "", known: "", runs: [], ends: [] };
+/** The map after an application's own copy. Clients can only look for their message ids. */
+export const UNKNOWN_PLACES: Places = { floor: "", known: NEVER, runs: [] };
+
+function numbers(record: AnyRecord): [epoch: number, sequence: number] {
+  return [record.kind === "record" ? Number(record.brokerEpoch) : 0, Number(record.sequence)];
+}
+
+export function withMap(earlier: readonly PlaceMap[] = [], map: PlaceMap): PlaceMap[] {
+  return [...earlier, map].slice(-MAX_MAPS);
+}
+
+export class PlaceRecorder {
+  /** On a standard stream only a lane event or an unreadable record ends a run. Groups need all of those runs. */
+  readonly runs: Run[] = [];
+  #floor = "";
+  #known = "";
+  readonly #ends = new Map<number, number>();
+  /** The digests of the latest records, and how many of them follow the last application record. */
+  #tail: string[] = [];
+  #after = 0;
+  #epoch = 0;
+
+  /** Takes each record and gap of the source, in order. */
+  see(item: AnyRecord | GapItem): void {
+    if (item.kind === "gap") {
+      this.#floor = placeBefore(placeKey(item.before.brokerEpoch, item.before.sequence));
+      return;
+    }
+    const [epoch, sequence] = numbers(item);
+    if (item.record === "application") {
+      if (epoch !== this.#epoch) this.#tail = [];
+      this.#ends.set(epoch, sequence);
+      [this.#epoch, this.#after] = [epoch, 0];
+    } else this.#after += 1;
+    this.#tail.push((item.kind === "record" ? item.checkpoint : item.receipt).slice(0, EVIDENCE_DIGITS));
+    if (this.#after === 0 && this.#tail.length > 2 * MAX_TAIL) this.#tail = this.#tail.slice(-MAX_TAIL);
+  }
+
+  add(original: AnyRecord, copy: AnyRecord): void {
+    const [[epoch, sequence], [toEpoch, to]] = [numbers(original), numbers(copy)];
+    const run = this.runs.at(-1);
+    if (run?.[0] === epoch && run[1] + run[4] === sequence && run[2] === toEpoch && run[3] + run[4] === to) run[4] += 1;
+    else this.runs.push([epoch, sequence, toEpoch, to, 1]);
+    if (original.kind === "record" && this.runs.length > 2 * MAX_RUNS) this.#trim();
+  }
+
+  /** Takes a copy whose original has expired since. An empty run moves readers and groups at earlier places past it. */
+  skip(copy: AnyRecord): void {
+    const [toEpoch, to] = numbers(copy);
+    const [epoch = 0, sequence = 0, , , count = 0] = this.runs.at(-1) ?? [];
+    if (count === 0) this.runs.pop();
+    this.runs.push([epoch, sequence + count, toEpoch, to + 1, 0]);
+  }
+
+  /** Only a restored provider may lack records that a client has. */
+  finish(isRecovery: boolean): Places {
+    this.#trim();
+    const tail = this.#tail.slice(0, this.#tail.length - this.#after).slice(-MAX_TAIL);
+    const history = isRecovery && { ends: [...this.#ends], tail: tail.join("") };
+    return { floor: this.#floor, known: this.#known, runs: this.runs, ...history };
+  }
+
+  #trim(): void {
+    if (this.runs.splice(0, this.runs.length - MAX_RUNS).length === 0) return;
+    const [epoch, sequence] = this.runs[0] as Run;
+    this.#known = placeKey(epoch, sequence);
+  }
+}

@@ -1,0 +1,100 @@
+/** The entries of the state that belong to an owner and to no single stream. */
+import { sha256Hex } from "../base/keys.js";
+import { NameRecord } from "./names.js";
+import { StateFile, type StateStore, type StreamState } from "./state.js";
+import { StateList } from "./state-list.js";
+
+/** Release 0.4.0 spread the names of a stream set over this many entries. */
+const RELEASED_SHARDS = 64;
+
+export type Summary = StreamState & {
+  /** The addresses of the keys from which streams were migrated to these keys, newest first. */
+  earlierOwners?: string[];
+  /** Whether the members of the streams of release 0.4.0 are in the users' lists. */
+  isIndexed?: true;
+  /** The id of a recovery of all tenants that has not reached its end. */
+  recoveryRun?: string;
+};
+
+export class Directory {
+  /** Every name that has had a stream, except those of {@link releasedNames}. */
+  readonly names: StateList;
+
+  constructor(
+    private readonly store: StateStore | undefined,
+    readonly address: string,
+  ) {
+    this.names = new StateList((page) => this.#file("tenants", page));
+  }
+
+  stream(streamId: string): StateFile {
+    return new StateFile(this.store, streamId);
+  }
+
+  async record(name: string): Promise<NameRecord> {
+    const key = await sha256Hex(`remuda/name-record/v1\n${this.address}\n${name.normalize()}`);
+    return new NameRecord(new StateFile(this.store, key), name, this.names);
+  }
+
+  summary(): Promise<StateFile> {
+    return this.#file("summary", "");
+  }
+
+  /** The entry with a stream set's removal of the user. */
+  user(user: string): Promise<StateFile> {
+    return this.#file("user", user);
+  }
+
+  /** The names in a stream set whose member list has had the user. */
+  namesOf(user: string): StateList {
+    return new StateList((page) => this.#file("memberships", `${page}\n${user}`));
+  }
+
+  async releasedNames(): Promise<string[]> {
+    const all: string[] = [];
+    for (let shard = 0; shard < RELEASED_SHARDS; shard++) {
+      const { names = [] }: StreamState & { names?: string[] } = await (await this.#file("names", shard)).load();
+      all.push(...names);
+    }
+    return all;
+  }
+
+  /** The directories of the keys that these keys have replaced, newest first. */
+  async earlier(): Promise<Directory[]> {
+    const { earlierOwners = [] }: Summary = await (await this.summary()).load();
+    return earlierOwners.map((address) => new Directory(this.store, address));
+  }
+
+  /** Makes the names, deletions and set-wide removals of other keys count for these keys. */
+  async inherit(other: Directory): Promise<void> {
+    if (other.address === this.address) return;
+    const addresses = [other, ...(await other.earlier())].map(({ address }) => address);
+    await (await this.summary()).change((summary: Summary) => {
+      const all = new Set([...addresses, ...(summary.earlierOwners ?? [])]);
+      summary.earlierOwners = [...all].filter((address) => address !== this.address);
+    });
+  }
+
+  /** Adds a stream's new members to {@link namesOf}, if it belongs to a stream set. Members are only ever appended. */
+  async indexMembers(file: Pick<StateFile, "change">, { name, members, indexedMembers }: StreamState): Promise<void> {
+    if (name === undefined || indexedMembers === undefined || indexedMembers >= members.length) return;
+    for (const { user } of members.slice(indexedMembers)) await this.namesOf(user).add(name);
+    await file.change((state) => {
+      state.indexedMembers = Math.max(state.indexedMembers ?? 0, members.length);
+    });
+  }
+
+  /** Makes a stream part of the stream set. */
+  async enlist(file: StateFile, name: string): Promise<void> {
+    const state = await file.change((stored) => {
+      stored.name ??= name.normalize();
+      stored.indexedMembers ??= 0;
+      return stored;
+    });
+    await this.indexMembers(file, state);
+  }
+
+  async #file(kind: string, id: string | number): Promise<StateFile> {
+    return new StateFile(this.store, await sha256Hex(`remuda/stream-set/v1\n${this.address}\n${kind}\n${id}`));
+  }
+}

@@ -1,0 +1,76 @@
+/// <reference types="node" />
+/** Stream state in a folder, shared safely by servers and the command line. */
+import { mkdir, open, readdir, readFile, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { lockFile } from "../../node/file-lock.js";
+import { adminError } from "../base/error.js";
+import type { StateStore } from "./state.js";
+
+const LOCK_WAIT_MS = 80_000;
+
+export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
+  const file = (key: string): string => join(folder, `${key}.json`);
+  const get = (key: string): Promise<string | null> => readFile(file(key), "utf8").catch(ifMissing(null));
+  return {
+    get,
+    /**
+     * A writer creates its draft, deletes all other drafts, compares, and renames its draft.
+     * Of two writers, one therefore loses its draft or sees the other's value, however long either pauses.
+     */
+    async compareAndSet(key, expected, value) {
+      // A folder of their own spares each write a listing of every key.
+      const [drafts, draft] = [`${file(key)}.drafts`, crypto.randomUUID()];
+      const remove = (name: string): Promise<void> => rm(join(drafts, name), { force: true });
+      const write = async (): Promise<boolean> => {
+        await mkdir(drafts, { recursive: true });
+        await writeFile(join(drafts, draft), value, { flush: true });
+        for (const name of await readdir(drafts)) if (name !== draft) await remove(name);
+        if ((await get(key)) !== expected) return false;
+        await rename(join(drafts, draft), file(key));
+        return true;
+      };
+      await mkdir(folder, { recursive: true });
+      try {
+        // Another writer has removed the draft or its folder.
+        const isStored = await write().catch(ifMissing(false));
+        if (isStored) await syncFolder(folder);
+        return isStored;
+      } finally {
+        await remove(draft);
+        // The folder stays while another writer has a draft in it.
+        await Promise.allSettled([rmdir(drafts)]);
+      }
+    },
+    async lock(key, task) {
+      const lock = await mkdir(folder, { recursive: true })
+        .then(() => lockFile(file(key), LOCK_WAIT_MS))
+        .catch((thrown: unknown) => Promise.reject(adminError("admin/state", String(thrown), thrown)));
+      try {
+        // No write depends on the lock, so a task that has lost it continues.
+        return await task();
+      } finally {
+        await lock.release();
+      }
+    },
+  };
+}
+
+/** The keys that a folder has values for. */
+export async function folderKeys(folder: string): Promise<string[]> {
+  const names = await readdir(folder).catch(ifMissing([]));
+  return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+}
+
+function ifMissing<T>(result: T): (error: NodeJS.ErrnoException) => T {
+  return (error) => {
+    if (error.code === "ENOENT") return result;
+    throw error;
+  };
+}
+
+/** Makes a rename durable. Windows cannot open a folder. */
+async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const handle = await open(folder, "r");
+  await handle.sync().finally(() => handle.close());
+}

@@ -1,0 +1,69 @@
+/** What the owner's state says about a stream's place in its tenant: current, replaced, awaited or deleted. */
+import type { RemudaError } from "../../common/error.js";
+import { adminError } from "../base/error.js";
+import type { Directory } from "./directory.js";
+import type { NamedStream } from "./names.js";
+import type { StreamState } from "./state.js";
+
+export interface StoredStream {
+  streamId: string;
+  state: StreamState;
+}
+
+/** The stream to which a migration has moved this one. Only a migration stores a node, or passes the step `redirect`. */
+export function movedTo({ migration }: StreamState): string | undefined {
+  if (!migration || migration.step === "copy") return undefined;
+  return migration.node !== undefined || migration.step !== "redirect" ? migration.target : undefined;
+}
+
+/** Follows recoveries and migrations to the stream that has the tenant's members and decisions now. */
+export async function findCurrent(directory: Directory, first: string): Promise<StoredStream> {
+  const visited = new Set<string>();
+  for (let streamId = first; ; ) {
+    const state = await directory.stream(streamId).load();
+    const next = state.successor ?? movedTo(state) ?? state.awaits;
+    visited.add(streamId);
+    // A migration's target and its source name each other for a moment.
+    if (!next || visited.has(next)) return { streamId, state };
+    streamId = next;
+  }
+}
+
+/** The current stream of a name's record, if it has any. */
+export async function findCurrentOf(directory: Directory, streams: NamedStream[]): Promise<StoredStream | undefined> {
+  const last = streams.at(-1);
+  return last && findCurrent(directory, last.streamId);
+}
+
+const DELETED = "it was deleted";
+
+/** Whether the owner has deleted the stream. A provider that merely lacks it may have lost it. */
+export function isDeletion({ code, details }: RemudaError): boolean {
+  return code === "admin/no-stream" && details === DELETED;
+}
+
+export function requireNotDeleted({ isDeleted }: StreamState): void {
+  if (isDeleted) throw adminError("admin/no-stream", DELETED);
+}
+
+/** Throws unless the stream has the tenant's data. */
+export function requireArrived(state: StreamState): void {
+  requireNotDeleted(state);
+  if (state.awaits)
+    throw adminError(
+      "admin/migrating",
+      `the name still stands for ${state.awaits}, at another provider or under other keys; migrate that stream, or run \`remuda stream recover\` with --lost if it is gone`,
+    );
+}
+
+/** Throws unless a decision that is stored in this state holds for the tenant. */
+export function requireInCharge(state: StreamState): void {
+  requireArrived(state);
+  const target = movedTo(state);
+  if (target && !state.successor)
+    throw adminError("admin/migrating", `it has moved to ${target} at ${state.migration?.node ?? "its new provider"}`);
+}
+
+export function unknownStream(streamId: string): RemudaError {
+  return adminError("admin/state-stale", `it has no record of ${streamId}, which was created with another state`);
+}

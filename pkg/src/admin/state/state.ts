@@ -1,0 +1,335 @@
+/** The owner's own record of a stream: members, unfinished rotations and migration. It holds no secret. */
+import type { PlaceMap, Redirection } from "../../access/types.js";
+import { invalid } from "../../common/arguments.js";
+import { describe } from "../../common/common-error.js";
+import { adminError } from "../base/error.js";
+import type { PinnedFacts } from "./facts.js";
+import type { NameState } from "./names.js";
+
+/** Where a copy has put the records of its source. */
+export type Places = Omit<PlaceMap, "streamId">;
+
+/** Durable strings by key. A store needs `compareAndSet` or `set`. A write must resolve only once it is durable. */
+export interface StateStore {
+  get(key: string): string | null | undefined | Promise<string | null | undefined>;
+  /**
+   * Atomically stores `value` if the key still has the value `expected`, or has none when `expected` is null.
+   * Returns whether it did. With it, any number of processes may share the store.
+   */
+  compareAndSet?(key: string, expected: string | null, value: string): boolean | Promise<boolean>;
+  /** Used only without `compareAndSet`. Without `lock` too, only one process may change the stream. */
+  set?(key: string, value: string): unknown;
+  /** Runs `task` while no other process does for this key. With `compareAndSet` it only prevents duplicate work. */
+  lock?<T>(key: string, task: () => Promise<T>): Promise<T>;
+}
+
+/** A user in the owner's state, as `StreamAdmin.members` lists it. */
+export interface Member {
+  user: string;
+  /** The X25519 public keys of the user's most recent devices. */
+  memberKeys: string[];
+  isRemoved: boolean;
+}
+
+/** How a device gets its data keys. */
+export interface Device {
+  /** The owner has passed it to `addMember`, so each rotation encrypts the new key to it on the key stream. */
+  isEnrolled?: true;
+  /** The last key generation that it has an envelope for, or was first admitted in. Absent means zero. */
+  lastEnvelope?: number;
+  /** The first key generation that the endpoint gives it, if it gets no history. */
+  firstKey?: number;
+  /** It may have keys from before `firstKey`, which only the key stream gives. */
+  hasEarlierKeys?: true;
+}
+
+export interface StoredMember extends Member {
+  /** By member key, unless there is nothing to record. Release 0.4.0 had no such field, and enrolled every device. */
+  devices?: Record<string, Device>;
+}
+
+export interface StreamState extends NameState {
+  version: 1;
+  members: StoredMember[];
+  /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
+  name?: string;
+  /** How many instructions to create the stream were submitted and not refused. It goes when the stream is opened. */
+  creations?: number;
+  /** The stream that has the name. This one admits nobody before a migration or recovery has replaced that one. */
+  awaits?: string;
+  /** The owner has deleted the tenant, with every earlier stream. */
+  isDeleted?: true;
+  /** The owner has closed the stream. */
+  isClosed?: true;
+  /** In a stream set: how many of `members` have this tenant in their list of names. */
+  indexedMembers?: number;
+  /** Absent on a real chain, and until a release after 0.3.0 has opened the stream. */
+  facts?: PinnedFacts;
+  /** The highest key generation for which a batch may have been published. */
+  published: number;
+  /** The stream's authorization generation that this state accounts for. Release 0.2.0 did not store it. */
+  generation?: number;
+  /** How many instructions that raise the authorization generation were submitted since it was stored. */
+  submitted?: number;
+  /** An unfinished removal: the highest generations that the removed member may hold. `claimedKey` counts while `isDoubted`. */
+  revoked?: { key: number; authorization: number; claimedKey?: number };
+  /** Removals may be missing from `members`, so nobody is admitted before `confirmMembers`. */
+  isStale?: true;
+  /** The provider has named generations that the state cannot explain. It ends like `isStale`, or when the provider takes them back. */
+  isDoubted?: true;
+  /** Only users in `members` are admitted. */
+  isListOnly?: true;
+  /** By member key: the `firstKey` of a device that an earlier release has admitted. */
+  firstKeys?: Record<string, number>;
+  migration?: {
+    target: string;
+    /** The URL of the target. A recovery stores none. */
+    node?: string;
+    step: "copy" | "redirect" | "close" | "done";
+    result?: MigrationResult;
+    places?: Places;
+  };
+  /** The stream whose records are copied into this one. It is set once this one is known to hold no others. */
+  copiedFrom?: string;
+  /** Held by the call that is migrating or recovering the stream. */
+  copyLease?: { holder: string; renewals: number };
+  /** The stream that a recovery has put in this one's place. */
+  successor?: string;
+  /** Present if this stream has replaced another. */
+  redirection?: Redirection;
+  /** The configuration that the owner has last set. A copy takes its retention, and a recovery without the provider all of it. */
+  config?: Record<string, number>;
+  /** The `config` in the application's code when it was last applied, and the start of the server that applied it. */
+  declared?: { config: Record<string, number>; atMs: number };
+  /** The names of deleted documents. */
+  deletedDocuments?: string[];
+  /** How many deleted lanes the provider had after it applied `deletedLanes`. Absent until then. */
+  appliedDeletions?: number;
+  /** A time before the stream's creation, and the time before which an earlier retention or a deletion may have removed records. */
+  expiry?: {
+    createdAtMs: number;
+    removedBeforeMs: number;
+    /** Whether the provider has promised to keep the receipt before each floor. */
+    hasPredecessors?: boolean;
+    /** The floor that a standard stream had before that promise. */
+    undatedFloor?: number;
+    /** The provider's retention at that time, for a state without a `config`. */
+    retentionMs?: number;
+  };
+  /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
+  deletedLanes?: string[];
+  /** Present if the stream has verified authors. */
+  authors?: AuthorsState;
+}
+
+export interface AuthorsState {
+  /** Whether the stream has had authors since its first record. */
+  isStrict: boolean;
+  /** Oldest first. `until` is the stream's last place after the member's grants became void, or null until that is known. */
+  removals: { user: string; until: string | null }[];
+  /** Oldest first. */
+  revocations?: Revocation[];
+  /** The last revocation is not in `revocations` yet. */
+  lacksRevocationPlace?: true;
+  /** The last authorization generation whose clients wrote format 1. Absent while they still do. */
+  format2After?: number;
+  /** The owner has said that no client of release 0.4.0 or earlier is left. The stream has format 3. */
+  isUpgraded?: true;
+}
+
+/** Every grant before `generation` was void at `place`. */
+export interface Revocation {
+  generation: number;
+  place: string;
+}
+
+/** The data that a migration or recovery copied to the new stream. */
+export interface MigrationResult {
+  /** Records that were copied, then read back and verified. Zero with a custom `copy`. */
+  records: number;
+  /**
+   * How many of `records` are proven: signatures show that none is missing between them.
+   * The others belong to documents whose older history rests on the provider's index. Absent with a custom `copy`.
+   */
+  proven?: number;
+  /** Records that no data key decrypts, and that were therefore not copied. Absent with a custom `copy`. */
+  unreadable?: number;
+  /** True if retention had already removed older records. */
+  hasGap: boolean;
+  /** The new id of each lane, by its old id. Named lanes keep their names. Empty after a dry run. */
+  lanes: Record<string, string>;
+  /** How many documents of a fast stream were copied. */
+  documents?: number;
+  /** How many files were copied. Absent if there were none. */
+  files?: number;
+  /**
+   * The groups that were copied, with their unfinished jobs and dead letters. Absent if there were none.
+   * The provider says which jobs are finished. No signature proves it.
+   */
+  groups?: { count: number; waiting: number; deadLetters: number };
+  /** What the old provider could not export. Absent if nothing. */
+  leftOut?: "groups"[];
+  /** The new lanes of documents that had lost history. A member who has a copy adds the rest. A dry run names the old lanes. */
+  incomplete?: string[];
+  /**
+   * On a fast stream, whether signatures prove that the copy lacks no record.
+   *
+   * - `proven`: they do.
+   * - `expired`: they do for all retained records. Older ones rest on the provider's index.
+   */
+  completeness?: "proven" | "expired";
+}
+
+/** Applies `mutate` to the stored state and stores the result. After a conflict it runs again on the newer state. */
+export type Change = <T>(mutate: (state: StreamState) => T) => Promise<T>;
+
+/** A stream's authorization generation starts here, and every removal raises it. */
+const FIRST_GENERATION = 1;
+const MAX_CONFLICTS = 100;
+
+export interface StoreFactory {
+  /** The store for a `state` that is a string. */
+  store(name: string): StateStore;
+}
+
+export function toStore(platform: StoreFactory, store: StateStore | string | undefined): StateStore | undefined {
+  return typeof store === "string" ? platform.store(store) : store;
+}
+
+/** Whether the state has no record of its own of the stream. The links of a rediscovered recovery do not count. */
+export function isBlank({
+  version,
+  members,
+  published,
+  generation,
+  redirection,
+  successor,
+  ...rest
+}: StreamState): boolean {
+  return members.length + published + Object.keys(rest).length === 0 && generation === FIRST_GENERATION;
+}
+
+/** A store that reads `store`, and keeps every change in memory. */
+export function scratchStore(platform: StoreFactory, store: StateStore | string): StateStore {
+  const stored = typeof store === "string" ? platform.store(store) : store;
+  const changed = new Map<string, string>();
+  return { get: (key) => changed.get(key) ?? stored.get(key), set: (key, value) => changed.set(key, value) };
+}
+
+export class StateFile {
+  readonly #store: StateStore;
+  readonly #writes = new Queue();
+  readonly #tasks = new Queue();
+  readonly #entries = new Queue();
+  readonly isDurable: boolean;
+
+  constructor(
+    store: StateStore | undefined,
+    private readonly key: string,
+  ) {
+    if (store !== undefined && (typeof store?.get !== "function" || !(store.compareAndSet ?? store.set)))
+      throw invalid("state", "a string, or an object with `get` and `compareAndSet`", `this ${typeof store}`);
+    this.#store = store ?? new Map<string, string>();
+    this.isDurable = store !== undefined;
+  }
+
+  async load(): Promise<StreamState> {
+    return parse(await this.#get());
+  }
+
+  /** Reads another entry of the same store. */
+  entry<T>(key: string): Promise<T | null> {
+    return guarded(async () => JSON.parse((await this.#store.get(key)) ?? "null"));
+  }
+
+  /** Replaces another entry by the result of `replace`, which runs again after a conflict. */
+  async changeEntry<T>(key: string, replace: (entry: T | null) => Promise<T>): Promise<T> {
+    let result: T | undefined;
+    const write = (): Promise<void> =>
+      untilStored(async () => {
+        const expected = await this.#get(key);
+        result = await replace(await guarded(async () => JSON.parse(expected ?? "null")));
+        return this.#swap(key, expected, JSON.stringify(result));
+      });
+    await (this.#store.compareAndSet ? write() : this.#entries.add(() => this.#store.lock?.(key, write) ?? write()));
+    return result as T;
+  }
+
+  /** A single change. It takes the lock only if the store has no `compareAndSet`. */
+  readonly change: Change = (mutate) =>
+    this.#store.compareAndSet ? this.#write(mutate) : this.exclusive((change) => change(mutate));
+
+  /** Runs a task of several changes under the lock. The lock may expire, so each change checks the state again. */
+  exclusive<T>(task: (change: Change) => Promise<T>): Promise<T> {
+    const run = (): Promise<T> => task((mutate) => this.#write(mutate));
+    return this.#tasks.add(() => this.#store.lock?.(this.key, run) ?? run());
+  }
+
+  #write<T>(mutate: (state: StreamState) => T): Promise<T> {
+    return this.#writes.add(async () => {
+      let result: T | undefined;
+      await untilStored(async () => {
+        const expected = await this.#get();
+        const state = parse(expected);
+        result = mutate(state);
+        const value = JSON.stringify(state);
+        return value === expected || this.#swap(this.key, expected, value);
+      });
+      return result as T;
+    });
+  }
+
+  #get(key = this.key): Promise<string | null> {
+    return guarded(async () => (await this.#store.get(key)) ?? null);
+  }
+
+  #swap(key: string, expected: string | null, value: string): Promise<boolean> {
+    return guarded(async () => {
+      if (!this.#store.compareAndSet) {
+        await this.#store.set?.(key, value);
+        return true;
+      }
+      const isStored = await this.#store.compareAndSet(key, expected, value);
+      if (typeof isStored !== "boolean") throw new Error("`compareAndSet` must return true or false");
+      return isStored;
+    });
+  }
+}
+
+/** Repeats `attempt` while it returns false, which stands for a conflict. */
+async function untilStored(attempt: () => Promise<boolean>): Promise<void> {
+  for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+    if (await attempt()) return;
+    await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(2 ** conflicts, 200)));
+  }
+  throw adminError("admin/state", `${MAX_CONFLICTS} writes in a row met a conflict; check \`compareAndSet\``);
+}
+
+class Queue {
+  #last: Promise<unknown> = Promise.resolve();
+
+  add<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(task);
+    this.#last = Promise.allSettled([result]);
+    return result;
+  }
+}
+
+function parse(text: string | null): StreamState {
+  if (text === null) return { version: 1, members: [], published: 0, generation: FIRST_GENERATION };
+  let state: StreamState | null;
+  try {
+    state = JSON.parse(text);
+  } catch (thrown) {
+    throw adminError("admin/state", `it is damaged (${describe(thrown)}); restore or delete it`, thrown);
+  }
+  if (state && state.version > 1)
+    throw adminError("admin/state", `version ${state.version} needs a newer release of Remuda`);
+  if (state?.version !== 1 || !Array.isArray(state.members))
+    throw adminError("admin/state", "it has no member list; restore or delete it");
+  return state;
+}
+
+function guarded<T>(task: () => Promise<T>): Promise<T> {
+  return task().catch((thrown: unknown) => Promise.reject(adminError("admin/state", describe(thrown), thrown)));
+}

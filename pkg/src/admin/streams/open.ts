@@ -1,0 +1,205 @@
+/** Resolving a name to its stream, and opening that stream as its owner. */
+import { invalid, toId } from "../../common/arguments.js";
+import type { ConfigChanges } from "../base/config.js";
+import { adminError } from "../base/error.js";
+import type { OwnerKeys } from "../base/keys.js";
+import { checkOwnerKeys } from "../base/keys.js";
+import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
+import { enableAuthors } from "../owner/authors.js";
+import { create, wasDeleted } from "../owner/create.js";
+import { pinExpiry } from "../owner/expiry.js";
+import { type Opening, Owner } from "../owner/owner.js";
+import { applyDeclared } from "../owner/settings.js";
+import type { ChainOptions } from "../provider/chain.js";
+import { Chain } from "../provider/chain.js";
+import type { Platform } from "../provider/platform.js";
+import { requireKind } from "../state/facts.js";
+import { type NamedStream, requireSameName } from "../state/names.js";
+import { findCurrentOf, requireNotDeleted, type StoredStream } from "../state/standing.js";
+import { isBlank, type StateStore } from "../state/state.js";
+import { StreamAdmin } from "./stream.js";
+import { rediscover } from "./successor-link.js";
+
+/** What an owner needs to manage a stream: the provider's address, the owner keys and a store for members. */
+export interface OwnerOptions extends ChainOptions {
+  keys: OwnerKeys;
+  /** Where members are recorded. A string is a folder or a `postgres://` URL in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
+  state?: StateStore | string;
+  /**
+   * Switches on verified authors for good: clients sign their records, and readers get `item.author`. It needs `state`.
+   * The state stores the option. Pass it at every start, so that it also outlasts a loss of the state.
+   */
+  authors?: boolean;
+}
+
+/** Options of `openStream`. After a recovery, `name` selects the successor. `streamId` always selects that stream. */
+export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
+
+/** A stream by its id, or by its owner's keys and its name. */
+export type LocateOptions = ChainOptions &
+  ({ streamId: string } | { name: string; keys: OwnerKeys; state?: StateStore | string });
+
+/** Options of `createStream`. An existing stream of this name must have the same `class` and `encrypted`. */
+export interface CreateStreamOptions extends OwnerOptions {
+  /** The owner nonce derives from it, so the same owner and name always give the same stream. */
+  name: string;
+  /** Defaults to `fast`. */
+  class?: StreamClass;
+  /** Defaults to false. */
+  encrypted?: boolean;
+  /** An existing stream gets the fields that have changed since the last start. Until then, `configure` overrides them. */
+  config?: ConfigChanges;
+  /** The provider's account address. Defaults to the registry's. */
+  provider?: string;
+  initialEscrow?: Whole;
+  priceQuote?: Uint8Array;
+}
+
+/** The stream set that opens a stream. */
+export interface SetMembership {
+  startedAtMs: number;
+  guard: NonNullable<Opening["guard"]>;
+}
+
+export async function ownerNonce({ use }: Platform, name: string): Promise<bigint> {
+  if (typeof name !== "string" || !name) throw invalid("name", "a string that is not empty", name);
+  return use((wasm) => BigInt(`0x${wasm.nameDigest(name.normalize()).slice(0, 16)}`));
+}
+
+/** The owner of the stream that a name has at this provider before any recovery. */
+export async function findFirst(platform: Platform, options: OwnerOptions & { name: string }): Promise<Owner> {
+  const [chain, keys] = [new Chain(platform, options), checkOwnerKeys(options.keys)];
+  const of = {
+    owner: keys.owner,
+    ownerNonce: await ownerNonce(platform, options.name),
+    context: await chain.context(),
+  };
+  return new Owner(chain, await platform.use((wasm) => wasm.streamId(of)), keys, options.state);
+}
+
+/** Resolves a name from the state alone, so it also works for a stream that the provider cannot serve. */
+export async function findOwner(platform: Platform, options: OpenStreamOptions): Promise<Owner> {
+  if ("streamId" in options) {
+    const chain = new Chain(platform, options);
+    return new Owner(chain, toId(options.streamId, "streamId"), checkOwnerKeys(options.keys), options.state);
+  }
+  let owner = await findFirst(platform, options);
+  const [context, record] = [await owner.chain.context(), await owner.directory.record(options.name)];
+  const latest = (await record.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1);
+  if (latest) owner = owner.of(latest.streamId);
+  for (;;) {
+    const { successor, name = options.name.normalize() } = await owner.state.load();
+    // An owner nonce has only 64 bits of the name's digest.
+    requireSameName(name, options.name.normalize());
+    if (!successor) return owner;
+    owner = owner.of(successor);
+  }
+}
+
+/** A handle that stays with this stream. */
+export async function manage(owner: Owner, stream: StreamRecord): Promise<StreamAdmin> {
+  await owner.requireKeys(stream);
+  await owner.pin(stream);
+  return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+}
+
+export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
+  const owner = await findOwner(platform, options);
+  const state = await owner.state.load();
+  requireNotDeleted(state);
+  const { stream } = await owner.read();
+  const known = "streamId" in options ? undefined : await knownStream(owner, options);
+  // The first answer for a stream is pinned, so it must fit what the name has stood for.
+  if (known && !state.facts) requireKind(known, stream);
+  return open(owner, stream, opening(platform, options), known?.streamId === owner.streamId);
+}
+
+export async function createStream(
+  platform: Platform,
+  options: CreateStreamOptions,
+  set?: SetMembership,
+): Promise<StreamAdmin> {
+  const startedAtMs = set?.startedAtMs ?? Date.now();
+  const how = opening(platform, options, { config: options?.config, startedAtMs, set });
+  const owner = await findOwner(platform, options);
+  const isKnown = (await knownStream(owner, options))?.streamId === owner.streamId;
+  const current = isKnown ? undefined : await findElsewhere(owner, options.name);
+  if ((current?.state ?? (await owner.state.load())).isDeleted) throw wasDeleted(owner.streamId);
+  const awaits = current?.streamId === owner.streamId ? undefined : current?.streamId;
+  const stream = await create(owner, await ownerNonce(platform, options.name), options, {
+    isKnown,
+    awaits,
+    startedAtMs,
+  });
+  return open(owner, stream, how, isKnown);
+}
+
+/** A state that has no record of the stream stays unchanged, until it admits or confirms a member. */
+async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: boolean): Promise<StreamAdmin> {
+  const owner = found.with(how);
+  const successor = how.isByName ? await rediscover(owner, stream) : null;
+  if (successor) return open(successor, (await successor.read()).stream, how, false);
+  await owner.requireKeys(stream);
+  if (isKnown || !owner.state.isDurable || !isBlank(await owner.state.load())) await owner.register(stream);
+  return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+}
+
+/** `code` is given for `createStream`, whose options describe the stream. */
+function opening(
+  platform: Platform,
+  options: OpenStreamOptions,
+  code?: { config: ConfigChanges | undefined; startedAtMs: number; set: SetMembership | undefined },
+): Opening {
+  const { authors = false, state } = { ...options };
+  if (typeof authors !== "boolean") throw invalid("authors", "true or false", authors);
+  if (authors && state === undefined)
+    throw invalid("state", "set with `authors`, so that certificates outlast this process", undefined);
+  return {
+    isByName: !("streamId" in { ...options }),
+    needsOwnState: authors || code?.set !== undefined,
+    takesOver: code !== undefined && !authors && !code.set,
+    guard: code?.set?.guard,
+    async record(owner, stream) {
+      await pinExpiry(owner, stream);
+      if (authors) await enableAuthors(owner.state);
+      if ("streamId" in options) return;
+      const [name, record] = [options.name.normalize(), await owner.directory.record(options.name)];
+      if (code) await record.claim();
+      const stored = await owner.state.load();
+      if (stored.name !== name || stored.creations)
+        await owner.state.change((state) => {
+          state.name ??= name;
+          requireSameName(state.name, name);
+          delete state.creations;
+        });
+      await record.add(owner.chain, stream, stream.ownerNonce !== (await ownerNonce(platform, name)));
+      if (code?.set && stored.indexedMembers === undefined) await owner.directory.enlist(owner.state, name);
+      if (code) await applyDeclared(owner, stream, code.config, code.startedAtMs);
+    },
+  };
+}
+
+/**
+ * The name's entry for this stream, or else its latest one at another provider.
+ * Throws `admin/stream-lost` if the provider at this URL has had another stream of the name, as before its data went missing.
+ */
+async function knownStream(owner: Owner, options: OwnerOptions & { name: string }): Promise<NamedStream | undefined> {
+  const { chain, streamId } = owner;
+  const streams = await (await owner.directory.record(options.name)).streams();
+  const own = streams.find((it) => it.streamId === streamId);
+  // A recovery lists its successor a moment after it has linked to it.
+  if (own || (await owner.state.load()).redirection) return own;
+  // Without a stored URL, only a pinned key shows that the caller means another provider.
+  const lost = streams.filter(({ nodes }) => nodes?.includes(chain.node) ?? !options.providerKey).at(-1);
+  if (!lost) return streams.at(-1);
+  throw adminError("admin/stream-lost", `the name stands for ${lost.streamId}, but ${chain.node} gives it ${streamId}`);
+}
+
+/** The stream that has the name now, at any provider, under these keys or those that they have replaced. */
+async function findElsewhere({ directory }: Owner, name: string): Promise<StoredStream | undefined> {
+  for (const keys of [directory, ...(await directory.earlier())]) {
+    const current = await findCurrentOf(directory, await (await keys.record(name)).streams());
+    if (current) return current;
+  }
+  return undefined;
+}

@@ -1,0 +1,357 @@
+/** One stream, as its owner manages it. */
+import { inheritLanes } from "../../access/lineage.js";
+import { origins } from "../../access/origin.js";
+import type { AccessAnswer } from "../../access/types.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { Abortable } from "../../common/abort.js";
+import { abortable } from "../../common/abort.js";
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { allowProxy } from "../../common/proxy.js";
+import type { ConfigChanges } from "../base/config.js";
+import { toNumbers } from "../base/config.js";
+import { adminError } from "../base/error.js";
+import { publicKeyHex } from "../base/keys.js";
+import { sharedRead } from "../base/shared-read.js";
+import type { BrokerState, Instruction } from "../base/types.js";
+import type { Admission, AuthorLookup } from "../members/access.js";
+import { Access } from "../members/access.js";
+import type { AdminKeyRotation } from "../members/admin-key.js";
+import { rotateAdminKey } from "../members/admin-key.js";
+import { enrolDevice } from "../members/devices.js";
+import { effectsOf, revoke, settle, submitAccounted } from "../members/revocation.js";
+import { freeShares } from "../members/shares.js";
+import type { DeletedDocument, DocumentName } from "../owner/documents.js";
+import { deleteDocument } from "../owner/documents.js";
+import { publishKeys } from "../owner/key-batches.js";
+import type { Owner } from "../owner/owner.js";
+import { configure, ownerToConfigure } from "../owner/settings.js";
+import type { GrantRequest } from "../provider/grants.js";
+import type { StreamUsage } from "../provider/operator.js";
+import { readUsage } from "../provider/operator.js";
+import { allowExpiry, storeConfig } from "../state/facts.js";
+import { account, isClosed, requireCurrent } from "../state/generation.js";
+import { checkUser, checkUsers, confirmList, markRemoved, memberOf } from "../state/members.js";
+import { requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
+import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
+import { deleteSelected, replacedHere } from "./delete-stream.js";
+
+/**
+ * Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`.
+ * After a recovery, its methods act on the successor, so a running server needs no restart.
+ * For a stream that was opened by its id, only the methods for grants and members do.
+ * A method that changes members or keys, or deletes records early, throws `admin/state-stale` if `state` has no record of the stream.
+ */
+export class StreamAdmin {
+  readonly streamId: string;
+  /** @internal */
+  readonly state: StateFile;
+  /** @internal It was passed to `migrateStream` as `from`, so the application means this stream and not its tenant. */
+  isMigrationSource = false;
+  readonly #access: Access;
+  #successor: StreamAdmin | undefined;
+  readonly #successorId = sharedRead(async () => (await this.state.load()).successor);
+
+  /** @internal */
+  constructor(
+    /** @internal */
+    readonly owner: Owner,
+    /** The chain's signing context. */
+    readonly context: string,
+    private readonly isEncrypted: boolean,
+  ) {
+    allowProxy(this);
+    this.streamId = owner.streamId;
+    this.state = owner.state;
+    this.#access = new Access(owner, owner.state, isEncrypted);
+  }
+
+  /** The stream's configuration and status, and its provider. */
+  read(options: Abortable = {}): Promise<BrokerState> {
+    return abortable(options, async () => (await this.selected()).owner.read());
+  }
+
+  /** Signs a grant, without regard to the member list. A device that `access` has stored also gets the active data key on the key stream. */
+  issueGrant(request: GrantRequest & Abortable): Promise<Uint8Array> {
+    return abortable(request, async () => {
+      const latest = await this.latest();
+      const { owner } = latest;
+      const state = await owner.state.load();
+      requireInCharge(state);
+      if (state.migration) throw adminError("admin/migrating");
+      const { stream } = await owner.read();
+      const grant = await owner.grant(stream, request);
+      if (request.memberKey)
+        await latest.#access.envelopes.send(state, stream, publicKeyHex(request.memberKey, "memberKey"));
+      return grant;
+    });
+  }
+
+  /**
+   * The answer of an access endpoint. It adds a new user or device, and refuses a removed member.
+   * Throws `admin/state-stale` if the state may lack a removal, and `admin/rolled-back` if the provider lacks one.
+   */
+  access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
+    return abortable(request, async () => {
+      await this.owner.opening?.guard?.(checkUser(request.user));
+      const answer = await (await this.latest()).#access.answer(request);
+      // The answer has stored the member, so a later removal finds them.
+      await this.owner.opening?.guard?.(request.user);
+      return answer;
+    });
+  }
+
+  /** Every user who was ever admitted or removed. */
+  members(options: Abortable = {}): Promise<Member[]> {
+    return abortable(options, async () =>
+      (await (await this.latest()).state.load()).members.map(({ devices, ...member }) => member),
+    );
+  }
+
+  /**
+   * Adds or readmits a user. With `memberKey`, that device receives the active data key on the key stream, and every later one
+   * until the user is removed. A client of `connect(url)` needs no `memberKey`.
+   */
+  addMember({
+    user,
+    memberKey,
+    ...options
+  }: { user: string; memberKey?: string | Uint8Array } & Abortable): Promise<void> {
+    return this.#changeMembers(options, async (owner, change) => {
+      checkUser(user);
+      await settle(owner, change);
+      const { stream } = await owner.read();
+      const device = memberKey && stream.encrypted ? publicKeyHex(memberKey, "memberKey") : null;
+      if (device) await owner.chain.platform.use((wasm) => wasm.checkMemberKey(device));
+      let wasRemoved = false;
+      const stored = await change((state) => {
+        requireInCharge(state);
+        requireCurrent(state, stream);
+        account(state, stream);
+        const member = memberOf(state, user);
+        [wasRemoved, member.isRemoved] = [member.isRemoved, false];
+        if (device) enrolDevice(member, device);
+        return state;
+      });
+      // The index has its own writes, which must not wait for this task.
+      await owner.directory.indexMembers({ change }, stored);
+      if (device) await publishKeys(owner, stream.encryptionGeneration, [device]);
+      if (wasRemoved) await freeShares(owner);
+    });
+  }
+
+  /**
+   * Voids every grant and rotates the data key. The other members renew by themselves.
+   * It also works for a user whom the state has not seen, and while the state is stale.
+   * The removed user keeps what they have already received. If this throws, call it again.
+   */
+  removeMember(user: string, options: Abortable = {}): Promise<void> {
+    return this.#changeMembers(options, async (owner, change) => {
+      checkUser(user);
+      this.#requireDurable();
+      await revoke(owner, change, (state) => {
+        requireInCharge(state);
+        markRemoved(state, user);
+      });
+      // A store without `compareAndSet` can lose the write to a process whose lock has expired.
+      if (!(await owner.state.load()).members.some((member) => member.user === user && member.isRemoved))
+        throw adminError("admin/state", "another write replaced the removal; remove the member again");
+    });
+  }
+
+  /**
+   * Ends `admin/state-stale`. It admits `users`, removes all other members, voids every grant and rotates the data key.
+   * A forgotten removal would look like a new user, so later users need `addMember`.
+   * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
+   */
+  confirmMembers(users: readonly string[], options: { admitNew?: boolean } & Abortable = {}): Promise<void> {
+    return abortable(options, async () => {
+      const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
+      if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
+      this.#requireDurable();
+      const { owner } = await this.latest();
+      await owner.register((await owner.read()).stream, isBlank(await owner.state.load()));
+      await this.#changeMembers(options, (owner, change) =>
+        revoke(owner, change, (state) => {
+          requireInCharge(state);
+          confirmList(state, listed, admitNew);
+        }),
+      );
+    });
+  }
+
+  /**
+   * Voids every grant and rotates the data key, for instance after a user's rights were reduced or a device was lost.
+   * A client of the access endpoint gets the new key only once `authorize` has admitted it again.
+   */
+  revokeGrants(options: Abortable = {}): Promise<void> {
+    return this.#changeMembers(options, (owner, change) => revoke(owner, change, requireInCharge));
+  }
+
+  /**
+   * Switches on the protections of `authors` that release 0.4.0 and earlier cannot read, and revokes every grant.
+   * Call it once no page, bot or server runs such a release. A new stream lacks only one of them: a signed date for
+   * a record that has your own `messageId` and is not JSON.
+   */
+  upgradeAuthors(options: Abortable = {}): Promise<void> {
+    return this.#changeMembers(options, (owner, change) =>
+      revoke(owner, change, (state) => {
+        requireInCharge(state);
+        if (!state.authors) throw invalid("authors", "true where the stream is opened", false);
+        state.authors.format2After ??= state.generation ?? 0;
+        state.authors.isUpgraded = true;
+      }),
+    );
+  }
+
+  /**
+   * Makes the stream name `keys.adminSeed` instead of an earlier seed, which voids every grant. Members renew by themselves.
+   * Store the keys of `withNewAdminKey` and give them to every access endpoint first. If this throws, call it again.
+   *
+   * It first reads each document's snapshot, and publishes it again if only the outgoing key vouches for it. `now` skips that.
+   */
+  rotateAdminKey(options: { now?: boolean } & Abortable = {}): Promise<AdminKeyRotation> {
+    return this.#changeStream(options, async (owner) => {
+      await owner.requireKnown();
+      return rotateAdminKey(owner, owner.state, options);
+    });
+  }
+
+  /**
+   * Changes fields of the configuration.
+   * Without `retentionMs`, it throws `admin/registry-mismatch` if the provider names another one than the state.
+   */
+  configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
+    return this.#changeStream(options, async (found) => {
+      const owner = await ownerToConfigure(found, changes);
+      await configure(owner, changes);
+      // A migration that has finished meanwhile has taken the earlier configuration.
+      const state = await owner.state.load();
+      if (!state.awaits) requireInCharge(state);
+    });
+  }
+
+  /** Closes the stream for good. Nobody can read or append afterwards. */
+  closeStream(options: Abortable = {}): Promise<void> {
+    return this.#changeStream(options, async (found) => {
+      const owner = await found.withAnyState();
+      const { stream } = await owner.read();
+      await owner.state.change((state) => {
+        state.isClosed = true;
+      });
+      if (isClosed(stream)) return;
+      await owner.submit({ type: "CloseStream", streamId: owner.streamId }).catch(async (thrown: unknown) => {
+        if (RemudaError.from(thrown).code === "admin/operator-token")
+          await owner.state.change((state) => delete state.isClosed);
+        throw thrown;
+      });
+    });
+  }
+
+  /** The bytes that the stream holds on Remuda's provider. It needs the operator token. */
+  usage(options: Abortable = {}): Promise<StreamUsage> {
+    return abortable(options, async () => readUsage((await this.selected()).owner));
+  }
+
+  /**
+   * Stops an active, closed or quarantined stream, and deletes it and the streams that it has replaced from Remuda's provider.
+   * Its name cannot be used again, even after a restore. After a migration, it deletes only the old streams.
+   * After `recoverStream` in this process, an earlier result of `createStream` or `openStream` deletes only its own stream.
+   * Backups, `state` and the copies of members remain. It needs the operator token.
+   */
+  deleteStream(options: Abortable = {}): Promise<void> {
+    const { isByName, guard } = { ...this.owner.opening };
+    const isTenant = guard !== undefined && !this.isMigrationSource;
+    const isReplaced = isByName && !isTenant && replacedHere.has(this.streamId);
+    if (isReplaced)
+      console.warn(
+        `remuda: Only the recovered stream ${this.streamId} is deleted. Open its name again to delete the successor.`,
+      );
+    const selection = isTenant ? "tenant" : isByName && !isReplaced ? "name" : "id";
+    return abortable(options, () => deleteSelected(this.owner, selection));
+  }
+
+  /**
+   * Closes a Yjs document for good, and deletes its snapshots and archived records from Remuda's provider.
+   * Records within retention leave the disk by `goneAtMs`. `now` prunes the stream through them at once, so a subscriber
+   * of another lane who is behind gets a gap. A stream with over a day of retention refuses `now`. It needs the operator token.
+   * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
+   */
+  deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
+    return this.#changeStream(options, async (owner) => {
+      // Readers accept an early deletion of records only if their owner's state has it.
+      if (options.now) await owner.requireKnown();
+      return deleteDocument(await owner.withAnyState(), document, options);
+    });
+  }
+
+  /** Encodes any instruction and submits it as the owner. */
+  async submit(instruction: Instruction, options: Abortable = {}): Promise<void> {
+    const { voidsGrants, activatesKey } = effectsOf(instruction);
+    const config = instruction.type === "UpdateStream" && instruction.streamId === this.streamId && instruction.config;
+    if (voidsGrants || activatesKey) await this.owner.requireKnown();
+    const { state: file } = config ? await ownerToConfigure(this.owner, config) : this.owner;
+    // The provider may prune by a shorter retention before the state has it.
+    if (config) await file.change((state) => allowExpiry(state, Number(config.retentionMs)));
+    await (voidsGrants || activatesKey
+      ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
+      : abortable(options, () => this.owner.submit(instruction)));
+    if (config) await file.change((state) => storeConfig(state, toNumbers(config)));
+  }
+
+  /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */
+  connect(options: Abortable = {}): Promise<Remuda> {
+    return abortable(options, async () => {
+      const { owner } = await this.selected();
+      requireArrived(await owner.state.load());
+      const client = inheritLanes(await owner.connect(), await owner.predecessors());
+      client.session.originOf = origins(owner.streamId, (await owner.state.load()).redirection);
+      if (options.signal?.aborted) await client.close();
+      return client;
+    });
+  }
+
+  #exclusive(options: Abortable, task: (change: Change) => Promise<void>): Promise<void> {
+    return abortable(options, () => this.state.exclusive(task));
+  }
+
+  /** @internal The last successor of this stream. */
+  async latest(): Promise<StreamAdmin> {
+    if (!this.#successor) {
+      const id = await this.#successorId();
+      if (!id) return this;
+      this.#successor ??= new StreamAdmin(this.owner.of(id), this.context, this.isEncrypted);
+    }
+    return this.#successor.latest();
+  }
+
+  /** @internal The stream that the name or id stands for now. */
+  async selected(): Promise<StreamAdmin> {
+    return this.owner.opening?.isByName ? this.latest() : this;
+  }
+
+  #changeMembers(options: Abortable, task: (owner: Owner, change: Change) => Promise<void>): Promise<void> {
+    const run = async (owner: Owner): Promise<void> => {
+      await owner.requireKnown();
+      await owner.state.exclusive((change) => task(owner, change));
+      await owner.directory.indexMembers(owner.state, await owner.state.load());
+    };
+    return this.#changeStream(options, run, () => this.latest());
+  }
+
+  /** Repeats the task on the successor if a recovery has finished meanwhile. */
+  #changeStream<T>(options: Abortable, task: (owner: Owner) => Promise<T>, find = () => this.selected()): Promise<T> {
+    return abortable(options, async () => {
+      for (let stream = await find(); ; ) {
+        requireNotDeleted(await stream.state.load());
+        const [result, next] = [await task(stream.owner), await find()];
+        if (next === stream) return result;
+        stream = next;
+      }
+    });
+  }
+
+  #requireDurable(): void {
+    if (!this.state.isDurable) throw invalid("state", "set, so that a removal outlasts this process", undefined);
+  }
+}

@@ -1,0 +1,153 @@
+/** Any number of streams of one owner, created on demand. */
+import { type Abortable, abortable } from "../../common/abort.js";
+import { invalid, toOptions } from "../../common/arguments.js";
+import { each } from "../base/each.js";
+import { adminError, nullFor, nullIfLost } from "../base/error.js";
+import { checkOwnerKeys } from "../base/keys.js";
+import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
+import { Chain } from "../provider/chain.js";
+import { isDeletedAtProvider, listStreams } from "../provider/operator.js";
+import type { Platform } from "../provider/platform.js";
+import { Directory } from "../state/directory.js";
+import { isClosed } from "../state/generation.js";
+import { checkUser } from "../state/members.js";
+import { SetState } from "../state/set-state.js";
+import { findCurrent, requireInCharge, unknownStream } from "../state/standing.js";
+import { isBlank, type StateStore, toStore } from "../state/state.js";
+import { type CreateStreamOptions, createStream, findOwner, openStream } from "../streams/open.js";
+import type { StreamAdmin } from "../streams/stream.js";
+import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
+
+/** The options of `createStream`, without a name. They apply to every stream of the set. */
+export interface StreamSetOptions extends Omit<CreateStreamOptions, "name" | "state"> {
+  /** Shared by all servers. A store of your own needs `compareAndSet`. */
+  state: StateStore | string;
+}
+
+/** Made by `streamSet`. Sets with the same `keys` and `state` share their streams and removals, in any process. */
+export interface StreamSet {
+  /**
+   * Creates or opens the stream of this name, which has 1 to 256 characters. Call it for each request.
+   * Concurrent calls share one opening, and the 1,000 most recently used streams stay in memory.
+   * Throws `client/invalid-argument`, or an `admin/…` code such as `admin/refused` when the provider is full.
+   */
+  get(name: string, options?: Abortable): Promise<StreamAdmin>;
+  /**
+   * Removes a user from every stream that `get` has ever returned, and refuses the user in later streams.
+   * Only streams that had the user void their grants and rotate their key. It resolves to their names.
+   * If it throws or the process dies, call it again in any process.
+   */
+  removeMember(user: string, options?: Abortable): Promise<string[]>;
+  /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
+  addMember(member: { user: string } & Abortable): Promise<void>;
+  /**
+   * The changes of every named stream of these keys and this state since a cursor, in pages. Store each page's `cursor`
+   * after handling it. A lane that has changed many times appears once, and an idle tenant costs nothing.
+   * It needs Remuda's provider and its operator token.
+   * Iterating throws `client/invalid-argument`, `admin/operator-token`, `admin/state`, and without `follow` `admin/unreachable`.
+   */
+  changes(options?: ChangesOptions): ChangePages;
+  /**
+   * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
+   * It needs Remuda's provider and its operator token.
+   */
+  unreadHandler(options: UnreadHandlerOptions): (request: Request) => Promise<Response>;
+}
+
+const MAX_OPEN_STREAMS = 1_000;
+const PARALLEL_READS = 8;
+/** Each rotation runs a client in a thread of its own. */
+const PARALLEL_CHANGES = 2;
+
+export function streamSet(platform: Platform, given: StreamSetOptions): StreamSet {
+  const options = { ...toOptions(given) };
+  const [{ owner: address }, store] = [checkOwnerKeys(options.keys), toStore(platform, options.state)];
+  if (typeof store?.compareAndSet !== "function")
+    throw invalid("state", "a string, or an object with `get` and `compareAndSet`", options.state);
+  const [state, startedAtMs] = [new SetState(new Directory(store, address)), Date.now()];
+  /** Least recently used first. */
+  const streams = new Map<string, Promise<StreamAdmin>>();
+
+  function open(spelling: string): Promise<StreamAdmin> {
+    const name = spelling.normalize();
+    const guard = async (user: string): Promise<void> => {
+      if (!(await state.removalOf(user)).isRemoved) return;
+      // A request that overlaps the removal may have added the user after the removal read this stream.
+      if (await state.involves(name, user)) await state.startRemoval([name], user);
+      throw adminError("admin/member-removed");
+    };
+    return createStream(platform, { ...options, name: spelling }, { startedAtMs, guard });
+  }
+
+  function get(name: string): Promise<StreamAdmin> {
+    const stream = streams.get(name) ?? open(name);
+    if (!streams.delete(name)) stream.catch(() => streams.get(name) === stream && streams.delete(name));
+    streams.set(name, stream);
+    if (streams.size > MAX_OPEN_STREAMS) streams.delete(streams.keys().next().value as string);
+    return stream;
+  }
+
+  /** A closed or deleted stream takes no change. Its state has the removal, in case the provider's word is false. */
+  async function ifOpen(name: string, change: (stream: StreamAdmin) => Promise<void>): Promise<void> {
+    // The stream may belong to a set with other options.
+    const named = { ...options, name: await (await state.directory.record(name)).spelling(), authors: false };
+    const owner = await findOwner(platform, named);
+    const { state: current } = await findCurrent(state.directory, owner.streamId);
+    if (current.isDeleted || (current.name ?? name) !== name) return;
+    requireInCharge(await owner.state.load());
+    const stream = await openStream(platform, named).catch(nullFor("admin/no-stream"));
+    if (!stream && !(await isDeletedAtProvider(owner))) throw adminError("admin/no-stream", owner.streamId);
+    if (stream && !isClosed((await stream.read()).stream)) await change(stream);
+  }
+
+  /** A removal in a state without tenants would reach nobody. That is a mistake if the provider has streams of these keys. */
+  async function requireOwnState(): Promise<void> {
+    const [{ directory }, chain] = [state, new Chain(platform, options)];
+    if (chain.isIndependent || !(await directory.names.isEmpty()) || (await directory.releasedNames()).length > 0)
+      return;
+    for (const { streamId } of await listStreams(chain)) {
+      const isOwn = (await chain.find(streamId).catch(nullIfLost))?.stream.owner === address;
+      if (isOwn && isBlank(await directory.stream(streamId).load())) throw unknownStream(streamId);
+    }
+  }
+
+  /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */
+  async function removeMember(user: string): Promise<string[]> {
+    await requireOwnState();
+    await state.setRemoved(user, true);
+    const involved: string[] = [];
+    const check = async (name: string): Promise<unknown> => (await state.involves(name, user)) && involved.push(name);
+    await each(await state.namesOf(user), PARALLEL_READS, check);
+    if (involved.length > 0) await state.startRemoval(involved, user);
+    const { unfinished, removedFrom } = await state.removalOf(user);
+    await each(unfinished, PARALLEL_CHANGES, async (name) => {
+      await ifOpen(name, (stream) => stream.removeMember(user));
+      await state.forget(user, name, "unfinished");
+    });
+    return removedFrom.sort();
+  }
+
+  async function addMember(user: string): Promise<void> {
+    await state.setRemoved(user, false);
+    await each((await state.removalOf(user)).removedFrom, PARALLEL_CHANGES, async (name) => {
+      // This finishes an unfinished rotation first.
+      await ifOpen(name, (stream) => stream.addMember({ user }));
+      await state.forget(user, name, "unfinished", "removedFrom");
+    });
+  }
+
+  return {
+    get: (name, options = {}) => abortable(options, async () => (await get(checkName(name))).latest()),
+    removeMember: (user, options = {}) =>
+      abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user))),
+    addMember: (member) =>
+      abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
+    changes: (given) => followChanges(new Chain(platform, options), state.directory, given),
+    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
+  };
+}
+
+function checkName(name: string): string {
+  if (typeof name === "string" && name && name.length <= 256) return name;
+  throw invalid("name", "a string of 1 to 256 characters", name);
+}

@@ -1,0 +1,59 @@
+/** Listing the names in the owner's state. */
+import type { Abortable } from "../../common/abort.js";
+import { invalid, toId } from "../../common/arguments.js";
+import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
+import type { Platform } from "../provider/platform.js";
+import { Directory } from "../state/directory.js";
+import { findCurrentOf } from "../state/standing.js";
+import { type StateStore, toStore } from "../state/state.js";
+
+/** Options of `listTenants`. */
+export interface ListTenantsOptions extends Abortable {
+  keys: OwnerKeys;
+  state: StateStore | string;
+  /** @internal Lists only the tenant of this name. */
+  only?: string;
+  /** Lists only the tenant that has or had this stream. */
+  streamId?: string;
+}
+
+/** A name and its streams, as the owner's state records them. */
+export interface Tenant {
+  name: string;
+  /** `moved` means that a migration has given it another name or other keys. */
+  status: "active" | "migrating" | "moved" | "closed" | "deleted";
+  /** The stream that has its data now. */
+  streamId: string;
+  /** The URL under which that stream was last opened, if the state has it. */
+  node?: string;
+  /** Its other streams: earlier ones, and the targets of unfinished copies. */
+  otherStreamIds: string[];
+}
+
+export async function listTenants(platform: Platform, options: ListTenantsOptions): Promise<Tenant[]> {
+  if (options.state === undefined) throw invalid("state", "set, because only it has the names", undefined);
+  const directory = new Directory(toStore(platform, options.state), checkOwnerKeys(options.keys).owner);
+  const wanted = options.streamId === undefined ? undefined : toId(options.streamId, "streamId");
+  const known = options.only ?? (wanted && (await directory.stream(wanted).load()).name);
+  const names = known ? [known] : new Set([...(await directory.names.all()), ...(await directory.releasedNames())]);
+  const tenants: Tenant[] = [];
+  for (const name of [...names].sort()) {
+    options.signal?.throwIfAborted();
+    const tenant = await describe(directory, name);
+    if (tenant && (!wanted || [tenant.streamId, ...tenant.otherStreamIds].includes(wanted))) tenants.push(tenant);
+  }
+  return tenants;
+}
+
+async function describe(directory: Directory, name: string): Promise<Tenant | undefined> {
+  const { spelling = name, streams = [], copies = [] } = await (await directory.record(name)).file.load();
+  const current = await findCurrentOf(directory, streams);
+  if (!current) return undefined;
+  const { streamId, state } = current;
+  const ids = new Set([...streams.map((it) => it.streamId), ...copies]);
+  const node = streams.find((it) => it.streamId === streamId)?.nodes?.at(-1);
+  const whileOwn = state.isClosed ? "closed" : state.migration ? "migrating" : "active";
+  const status = state.isDeleted ? "deleted" : ids.has(streamId) ? whileOwn : "moved";
+  ids.delete(streamId);
+  return { name: spelling, status, streamId, ...(node && { node }), otherStreamIds: [...ids] };
+}
