@@ -41,3 +41,16 @@ export function killConnections({ realm }: Tab, fault: (typeof STORAGE_FAULTS)[n
     return made;
   };
 }
+
+/** Makes one method of the documents' object store throw, until the returned function is called. */
+export function breakDocumentStore({ realm }: Tab, method: "put" | "getAll", errorName: string): () => void {
+  const { prototype } = realm.scope.IDBObjectStore;
+  const original = prototype[method];
+  prototype[method] = function (...args: unknown[]): IDBRequest {
+    if (this.transaction.db.name === "remuda-documents") throw new DOMException("broken", errorName);
+    return original.apply(this, args);
+  };
+  return () => {
+    prototype[method] = original;
+  };
+}
