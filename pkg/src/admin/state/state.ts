@@ -115,6 +115,10 @@ export interface StreamState extends NameState {
     undatedFloor?: number;
     /** The provider's retention at that time, for a state without a `config`. */
     retentionMs?: number;
+    /** The owner has accepted that the records before this point are gone. */
+    acceptedFloor?: string;
+    /** Oldest first. The records from `point` on were written after `atMs`, by the owner's clock. */
+    heads?: { atMs: number; point: string }[];
   };
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];
@@ -126,7 +130,9 @@ export interface AuthorsState {
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
   /** Oldest first. `until` is the stream's last place after the member's grants became void, or null until that is known. */
-  removals: { user: string; until: string | null }[];
+  removals: { user: string; until: string | null; digest?: string }[];
+  /** The provider has not proven the last place. Members are admitted meanwhile. */
+  isPlaceOpen?: true;
   /** Oldest first. */
   revocations?: Revocation[];
   /** The last revocation is not in `revocations` yet. */
@@ -141,6 +147,8 @@ export interface AuthorsState {
 export interface Revocation {
   generation: number;
   place: string;
+  /** The checkpoint or receipt that has `place`. Release 0.5.0 stored none. */
+  digest?: string;
 }
 
 /** The data that a migration or recovery copied to the new stream. */
@@ -169,6 +177,8 @@ export interface MigrationResult {
   groups?: { count: number; waiting: number; deadLetters: number };
   /** What the old provider could not export. Absent if nothing. */
   leftOut?: "groups"[];
+  /** The records that readers refuse and the copy therefore lacks, by their `authorship`. `deleted` counts those of deleted documents. Absent if there is none. */
+  dropped?: Partial<Record<"forged" | "repeated" | "removed" | "deleted", number>>;
   /** The new lanes of documents that had lost history. A member who has a copy adds the rest. A dry run names the old lanes. */
   incomplete?: string[];
   /**
