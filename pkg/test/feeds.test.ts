@@ -4,17 +4,21 @@ import { RemudaError } from "../src/common/error.js";
 import { Feed } from "../src/watchtower/feed.js";
 import { feedsService } from "../src/feeds/service.js";
 import { Host } from "../src/runtime/host.js";
-import { LEASE_MS, POLL_MS } from "../src/runtime/leader.js";
+import { type Channel, LEASE_MS, POLL_MS } from "../src/runtime/leader.js";
 import type { FromWorker, ToWorker } from "../src/runtime/service.js";
 import type { Spawn, WorkerLike } from "../src/runtime/supervisor.js";
 import { Publisher } from "../src/bps/cohort.js";
-import { FakeChannel, Origin as Tabs } from "./fakes.js";
+import { ThreadLocks } from "../src/node/storage/locks.js";
+import "./stepped-clock.js";
 
 afterEach(() => vi.useRealTimers());
 
 /** A database, and the sources that are open on it. */
 class Origin {
-  readonly tabs = new Tabs();
+  readonly locks = new ThreadLocks();
+  readonly channels = new Set<Channel>();
+  /** The type of the messages that are lost between tabs. */
+  loses = "";
   readonly rows: bigint[] = [];
   readonly sources: FakeSource[] = [];
 
@@ -33,9 +37,21 @@ class Origin {
       return source;
     };
     const module = { Feed: { open }, Subscriber: { open }, Publisher: { open } };
-    const host = new Host(feedsService(async () => module), { locks: this.tabs.locks({ isDead: false, releases: [] }), channel: () => new FakeChannel(this.tabs) }, post);
+    const host = new Host(feedsService(async () => module), { locks: this.locks, channel: () => this.channel() }, post);
     return worker;
   };
+
+  channel(): Channel {
+    const channel: Channel = {
+      onmessage: null,
+      postMessage: (data) => {
+        for (const other of this.channels) if (other !== channel && data.type !== this.loses) queueMicrotask(() => other.onmessage?.({ data }));
+      },
+      close: () => this.channels.delete(channel),
+    };
+    this.channels.add(channel);
+    return channel;
+  }
 
   feed(): Promise<Feed> {
     return Feed.open({ endpoint: "https://a.example", stream: "s" }, this.spawn);
@@ -166,7 +182,7 @@ describe("a feed", () => {
     vi.useFakeTimers();
     const origin = new Origin();
     const [one, two] = [await origin.feed(), await origin.feed()];
-    origin.tabs.loses = "alive";
+    origin.loses = "alive";
     await vi.advanceTimersByTimeAsync(LEASE_MS + 1_000);
     expect([one.role, two.role, origin.sources.length]).toEqual(["follower", "owner", 3]);
   });

@@ -7,13 +7,8 @@ import { generateMemberKey } from "../src/index.js";
 import { keptMemberKey } from "../src/keys/member-key.js";
 import type { Vault } from "../src/keys/member-vault.js";
 import { openVault } from "../src/keys/member-vault.js";
-import type { BetweenTabs } from "../src/runtime/leader.js";
-import type { WorkerLike } from "../src/runtime/supervisor.js";
-import { Remuda } from "../src/cbqs/remuda.js";
-import type { KeyBatch, KeyEvent } from "../src/cbqs/types.js";
 import type { Wrapped } from "../src/keys/wrapping.js";
 import { unwrap, wrap, wrappingKey } from "../src/keys/wrapping.js";
-import { CONNECT, OPTIONS, noWasm, Origin, Tab, settle } from "./fakes.js";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -165,121 +160,6 @@ describe("data keys at rest", () => {
     expect(await unwrap(key!, first, "p")).toEqual(SECRET);
     await expect(unwrap(key!, first, "q")).rejects.toThrow();
   });
-});
-
-describe("a host with a key stream", () => {
-  async function pair() {
-    const memberKey = await generateMemberKey();
-    const keyStream = { memberKey, grant: new Uint8Array([7]), renewsGrant: true };
-    const origin = new Origin();
-    const asked: Uint8Array[] = [];
-    const vaults: string[] = [];
-    const shelf = new Shelf();
-    const around = {
-      agree: async (key: MemberKey, publicKey: Uint8Array) => {
-        asked.push(publicKey);
-        return agree(key, publicKey, none);
-      },
-      vault: (name: string) => {
-        vaults.push(name);
-        return openVault(name, async () => shelf);
-      },
-    };
-    const tabs = [new Tab(origin, around), new Tab(origin, around)];
-    return { tabs, keyStream, asked, vaults, shelf };
-  }
-
-  test("agrees by the member's key, keeps what it is given, and has the other tabs read it", async () => {
-    const { tabs: [owner, follower], keyStream, asked, vaults } = await pair();
-    for (const tab of [owner!, follower!]) await tab.open({ keyStream });
-    expect(vaults).toEqual([`["d","u"]:${OPTIONS.streamId}`, `["d","u"]:${OPTIONS.streamId}`]);
-    const members = owner!.client.options.members!;
-    expect([members.publicKey, members.grant]).toEqual([keyStream.memberKey.publicKey, new Uint8Array([7])]);
-    const other = await generateMemberKey();
-    expect(await members.agree(other.publicKey)).toEqual(await agree(other, keyStream.memberKey.publicKey, none));
-    expect(asked).toEqual([other.publicKey]);
-    expect(await members.load()).toBe(null);
-    const heard: BetweenTabs[] = [];
-    const listen = follower!.channel.onmessage!;
-    follower!.channel.onmessage = (event) => {
-      heard.push(event.data);
-      listen(event);
-    };
-    const secret = crypto.getRandomValues(new Uint8Array(40));
-    await members.keep(new Uint8Array(secret));
-    await settle();
-    expect([owner!.client.restored, follower!.client.restored]).toEqual([1, 2]);
-    expect(heard.filter(({ type }) => type !== "alive")).toEqual([{ type: "service", message: { type: "keys-stored" }, from: owner!.host.tab }]);
-    expect(await follower!.client.options.members!.load()).toEqual(secret);
-  });
-
-  test("asks its page for the next grant of the key stream", async () => {
-    const { tabs: [tab], keyStream } = await pair();
-    await tab!.open({ keyStream });
-    const grant = tab!.client.options.members!.renewGrant!();
-    expect(tab!.posted.at(-1)).toMatchObject({ type: "call", name: "renewKeyGrant" });
-    const { id } = tab!.posted.at(-1) as { id: number };
-    tab!.host.receive({ type: "result", id, value: new Uint8Array([8]) });
-    expect(await grant).toEqual(new Uint8Array([8]));
-    const { tabs: [another] } = await pair();
-    await another!.open({ keyStream: { ...keyStream, renewsGrant: false } });
-    expect(another!.client.options.members!.renewGrant).toBe(null);
-  });
-
-  test("has no members without a key stream", async () => {
-    const { tabs: [plain] } = await pair();
-    await plain!.open({ database: "e" });
-    expect(plain!.client.options.members).toBe(null);
-  });
-
-  test("signs a batch with the rotation key, for whichever tab publishes it", async () => {
-    const { tabs: [owner, follower], keyStream } = await pair();
-    for (const tab of [owner!, follower!]) await tab.open({ keyStream });
-    const { privateKey: rotationKey } = (await crypto.subtle.generateKey("Ed25519", false, ["sign", "verify"])) as CryptoKeyPair;
-    const argument: KeyBatch = { generation: 3n, recipients: [], dataKey: new Uint8Array(32), rotationKey };
-    for (const tab of [owner!, follower!]) {
-      expect(await tab.call("publishKeyBatch", argument)).toEqual(new Uint8Array(64));
-    }
-  });
-
-  test("tells what became of a key in every tab", async () => {
-    const { tabs: [owner, follower], keyStream } = await pair();
-    for (const tab of [owner!, follower!]) await tab.open({ keyStream });
-    const removed: KeyEvent = { type: "key", state: "removed", generation: 2n, lastReadable: 1n, failure: null };
-    owner!.client.emit(removed);
-    await settle();
-    expect([owner!.events("key"), follower!.events("key")]).toEqual([[removed], [removed]]);
-  });
-});
-
-test("a page gives the grants of the key stream, and hears of keys", async () => {
-  const memberKey = await generateMemberKey();
-  const origin = new Origin();
-  let tab!: Tab;
-  const remuda = new Remuda(
-    () => {
-      tab = new Tab(origin);
-      const worker: WorkerLike = {
-        onmessage: null,
-        onerror: null,
-        postMessage: (message) => tab.host.receive(message),
-        terminate: () => tab.kill(),
-      };
-      tab.onPost = (data) => queueMicrotask(() => worker.onmessage?.({ data }));
-      return worker;
-    },
-    { ...CONNECT, keyStream: { memberKey, grant: new Uint8Array([1]), renewGrant: async () => new Uint8Array([2]) } },
-    noWasm,
-  );
-  await remuda.open();
-  expect(await tab.client.options.members!.renewGrant!()).toEqual(new Uint8Array([2]));
-  const heard: KeyEvent[] = [];
-  remuda.addEventListener("key", ({ detail }) => heard.push(detail));
-  const opened: KeyEvent = { type: "key", state: "opened", generation: 0n, lastReadable: null, failure: null };
-  tab.client.emit(opened);
-  await settle();
-  expect(heard).toEqual([opened]);
-  await remuda.close();
 });
 
 /** Whether the bytes are in anything that a store holds. */

@@ -5,7 +5,26 @@ import type { LiveItem } from "../src/cbqs/live.js";
 import type { PushListener } from "../src/runtime/pushed.js";
 import { TailIterator } from "../src/cbqs/tail.js";
 import type { Boundary, Item, PaintedRecord, TransitionItem } from "../src/cbqs/types.js";
-import { record, settle } from "./fakes.js";
+import { settle } from "./stepped-clock.js";
+
+function record(item: bigint, bytes = 1): Item {
+  return {
+    kind: "record",
+    item,
+    record: "application",
+    encryptionGeneration: 0n,
+    sealed: null,
+    brokerEpoch: 0n,
+    sequence: item - 1n,
+    checkpoint: "33".repeat(32),
+    lane: "11".repeat(32),
+    messageId: item.toString(16).padStart(64, "0"),
+    createdAtMs: 1n,
+    expiresAtMs: 2n,
+    payload: new Uint8Array(bytes),
+    assurance: "lane-set",
+  };
+}
 
 const message = (sequence: bigint) => (sequence + 1n).toString(16).padStart(64, "0");
 

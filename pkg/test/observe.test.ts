@@ -1,10 +1,9 @@
 import { expect, test, vi } from "vitest";
 import { observe, redact } from "../src/observe.js";
-import { Remuda } from "../src/cbqs/remuda.js";
-import { DURABLE, FAILED, CONNECT, noWasm, status } from "./fakes.js";
+import { UNKNOWN } from "../src/cbqs/options.js";
 
 function client() {
-  const remuda = new Remuda(() => ({ postMessage: () => undefined, onmessage: null, onerror: null, terminate: () => undefined }), CONNECT, noWasm);
+  const remuda = Object.assign(new EventTarget(), { status: UNKNOWN });
   const emit = (type: string, detail: object) => remuda.dispatchEvent(new CustomEvent(type, { detail }));
   return { remuda, emit };
 }
@@ -19,12 +18,12 @@ test("counts what happens, hands it on to a meter, and stops", () => {
   };
   const measure = vi.spyOn(performance, "measure");
   const observation = observe(remuda, { meter, marks: true });
-  emit("status", { ...status(), connection: "open" });
-  emit("status", { ...status(), connection: "open" });
+  emit("status", { ...UNKNOWN, connection: "open" });
+  emit("status", { ...UNKNOWN, connection: "open" });
   emit("batch", { records: 7 });
   emit("append", { entry: 1n, state: "sent" });
-  emit("append", { entry: 1n, ...DURABLE });
-  emit("append", { entry: 2n, ...FAILED });
+  emit("append", { entry: 1n, state: "durable" });
+  emit("append", { entry: 2n, state: "failed", failure: { code: "provider/verb-denied" } });
   emit("failure", { failure: { code: "verify/signature" } });
   expect(observation.counters).toEqual({
     ...{ records: 7, batches: 1, transitions: 0, appends: 2, appendsDurable: 1, appendsFailed: 1, connections: 1, failures: 1 },

@@ -3,7 +3,7 @@ import { TailIterator, WAITING_RECORDS } from "../src/cbqs/tail.js";
 import type { PushListener, PushSource } from "../src/runtime/pushed.js";
 import type { PaintedRecord } from "../src/cbqs/types.js";
 import { RemudaError } from "../src/common/error.js";
-import { LANE, Origin, Tab, settle } from "./fakes.js";
+import { settle } from "./stepped-clock.js";
 
 function painted(sequence: bigint): PaintedRecord {
   return {
@@ -12,7 +12,7 @@ function painted(sequence: bigint): PaintedRecord {
     sequence,
     assurance: "none",
     record: "application",
-    lane: LANE,
+    lane: "11".repeat(32),
     messageId: "44".repeat(32),
     createdAtMs: 1n,
     expiresAtMs: 0n,
@@ -87,21 +87,5 @@ describe("a tail", () => {
     const second = await begun();
     second.source.listener!.ended(null);
     expect((await second.first).done).toBe(true);
-  });
-
-  test("is painted in a tab that does not hold the connection", async () => {
-    const origin = new Origin();
-    const [owner, follower] = [new Tab(origin), new Tab(origin)];
-    await owner.open();
-    await follower.open();
-    const key = await follower.call("subscribe", { lanes: [LANE], verification: "none" });
-    await settle();
-    expect(owner.client.open).toContain(key);
-    owner.client.emit({ type: "painted", key: key as string, record: painted(9n) });
-    await settle();
-    expect(follower.posted).toContainEqual({ type: "event", event: { type: "painted", key, record: painted(9n) } });
-    await follower.call("unsubscribe", key as string);
-    await settle();
-    expect(owner.client.open).not.toContain(key);
   });
 });

@@ -22,9 +22,9 @@ export class Device {
   /** The running workers, each with the page that started it. */
   readonly workers = new Map<Realm, Realm>();
   readonly localStorage = new Storage();
+  readonly channels = new Channels();
   readonly #browser: Realm;
   readonly #databases: Databases;
-  readonly #channels = new Channels();
   readonly #locks = new Locks();
   readonly #modules = new Set<string>();
   #isOnline = true;
@@ -68,7 +68,7 @@ export class Device {
       packageUrl: `${this.origin}/remuda/`,
       location: new URL(url),
       navigator: Object.defineProperty(navigator, "onLine", { get: () => this.#isOnline }),
-      BroadcastChannel: this.#channels.classFor(realm),
+      BroadcastChannel: this.channels.classFor(realm),
       refuseImport: (file: string): Promise<never> | undefined => {
         if (this.link.reaches(this.origin)) this.#modules.add(file);
         if (this.hasEveryModule || this.#modules.has(file)) return undefined;

@@ -5,11 +5,14 @@ import { clone } from "./clone.js";
 import { emit, messageEvent, type Realm } from "./realm.js";
 
 export class Channels {
+  /** Chooses messages that reach nobody. */
+  loses: ((message: { type?: string }) => boolean) | null = null;
   readonly #open = new Map<EventTarget & { name: string }, (message: unknown) => void>();
 
   /** The `BroadcastChannel` class of a realm. */
   classFor(realm: Realm): unknown {
     const [open, deliver] = [this.#open, realm.inbox()];
+    const isLost = (message: unknown): boolean => this.loses?.(message);
     return class extends EventTarget {
       constructor(readonly name: string) {
         super();
@@ -20,6 +23,7 @@ export class Channels {
       postMessage(message: unknown): void {
         if (realm.isEnded) return;
         if (!open.has(this)) throw new DOMException("The channel is closed.", "InvalidStateError");
+        if (isLost(message)) return;
         for (const [other, receive] of open) if (other !== this && other.name === this.name) receive(clone(message));
       }
 
