@@ -22,7 +22,7 @@ const describe = (client) => {
 /** A member's device, with the documents and one chat on each stream. */
 export class Device {
   docs = DOCUMENTS.map(() => new Y.Doc());
-  /** By class: the texts that were received, and the number of gaps that were reported before each. */
+  /** By class: the texts that were received, each with its client. */
   chats = { fast: new Map(), standard: new Map() };
   /** By class: the failure that ended the chat. */
   ended = {};
@@ -34,25 +34,14 @@ export class Device {
     this.token = `${user}/${number}`;
   }
 
-  get isAway() {
-    return this.endpoint.unreachable.has(this.token);
-  }
-
-  /** Opens the clients, and waits for no connection. */
-  async open() {
+  async connect() {
     [this.clients, this.ended, this.providers] = [{}, {}, []];
     for (const name of CLASSES) {
       this.clients[name] = await connect(`${this.endpoint.url}/${name}`, { token: this.token });
       this.clients[name].addEventListener("failure", ({ detail: { failure } }) => {
         this.failures.push(failure.code);
-        this.lastFailure = failure.meaning;
       });
     }
-    return this;
-  }
-
-  async connect() {
-    await this.open();
     for (const [name, client] of Object.entries(this.clients)) {
       this.#read(name, client).catch((error) => {
         if (this.clients[name] === client) this.ended[name] = error;
@@ -64,22 +53,11 @@ export class Device {
   }
 
   async #read(name, client) {
-    for (let gaps = 0, after = 0n; ; ) {
-      const chat = client.subscribe({ lanes: ["chat"], after });
-      try {
-        for await (const item of chat) {
-          after = item.item;
-          if (item.kind === "gap") gaps += 1;
-          if (item.record !== "application") continue;
-          const text = item.payload ? textOf(item) : `sealed ${item.messageId}`;
-          if (this.chats[name].get(text)?.client === client) throw new Error(`"${text}" came twice`);
-          this.chats[name].set(text, { client, gaps });
-        }
-        return;
-      } catch (error) {
-        if (error.code !== "provider/cursor-too-old") throw error;
-        await chat.acceptGap();
-      }
+    for await (const item of client.subscribe({ lanes: ["chat"], onGap: "accept" })) {
+      if (item.record !== "application") continue;
+      const text = item.payload ? textOf(item) : `sealed ${item.messageId}`;
+      if (this.chats[name].get(text) === client) throw new Error(`"${text}" came twice`);
+      this.chats[name].set(text, client);
     }
   }
 

@@ -59,8 +59,6 @@ export class Provider {
 /** A bearer token is `user/device`, and the path is the stream's class. */
 export class Endpoint {
   isDown = false;
-  /** The tokens of devices that cannot reach the endpoint. */
-  unreachable = new Set();
   streams = {};
   errors = [];
   #handlers = {};
@@ -82,9 +80,8 @@ export class Endpoint {
     const refused = new Set();
     const server = createServer(async (request, response) => {
       const [name, token] = [request.url.slice(1), request.headers.authorization.slice(7)];
-      const isCut = () => this.isDown || this.unreachable.has(token);
-      if (isCut() && !refused.has(name + token)) return refused.add(name + token) && request.destroy();
-      while (isCut() && !request.socket.destroyed) await sleep(50);
+      if (this.isDown && !refused.has(name + token)) return refused.add(name + token) && request.destroy();
+      while (this.isDown && !request.socket.destroyed) await sleep(50);
       if (request.socket.destroyed) return;
       refused.delete(name + token);
       this.#handlers[name](request, response);

@@ -20,20 +20,12 @@ export class Folder {
   restore(backup) {
     replace("data", backup);
   }
-
-  lose() {
-    rmSync("data", { recursive: true });
-  }
 }
 
 export class Database {
   constructor(url) {
     this.url = url;
     this.flags = ["--database", url, "--key-file", "provider.key"];
-    this.#newKey();
-  }
-
-  #newKey() {
     writeFileSync("provider.key", randomBytes(32).toString("hex"));
   }
 
@@ -57,10 +49,5 @@ export class Database {
     this.#empty();
     replace("data", backup);
     execFileSync(process.env.REMUDA_PROVIDER, [...this.flags, "--import", "data"], { stdio: "pipe" });
-  }
-
-  lose() {
-    this.#empty();
-    this.#newKey();
   }
 }

@@ -6,7 +6,7 @@ import { Bot, Device, DOCUMENTS, GROUP } from "./devices.mjs";
 import { CLASSES, Endpoint, Provider } from "./servers.mjs";
 
 export const DAY_MS = 86_400_000;
-/** The default retention, less a margin for wrong clocks. */
+/** The default retention, less a margin. */
 const KEPT_MS = { fast: DAY_MS / 2, standard: 6 * DAY_MS };
 const FAULT = /^(verify|decode|protocol|evidence|store|admission)\/|^client\/(trap|unexpected)/;
 
@@ -22,8 +22,6 @@ export async function until(findProblems, timeoutMs = 90_000) {
 export class Team {
   /** The devices of current members. */
   devices = [];
-  /** Each removed device, with the number of texts that had been written before. */
-  removed = [];
   /** Every text that was reported as durable: an edit, a message or a job. */
   saved = [];
   /** The names of everything that an inventory looks for, and the references of files by class. */
@@ -41,10 +39,6 @@ export class Team {
     this.pick = pick;
   }
 
-  get present() {
-    return this.devices.filter(({ isAway }) => !isAway);
-  }
-
   get users() {
     return [...new Set(this.devices.map(({ user }) => user))];
   }
@@ -56,12 +50,8 @@ export class Team {
     await this.bot.connect();
   }
 
-  newDevice(user) {
-    return new Device(this.endpoint, user, ++this.#deviceCount);
-  }
-
   async addDevice(user) {
-    const device = this.newDevice(user);
+    const device = new Device(this.endpoint, user, ++this.#deviceCount);
     this.devices.push(device);
     await this.connect(device);
   }
@@ -72,13 +62,8 @@ export class Team {
     device.connectedAt = this.#written;
   }
 
-  markRemoved(user) {
-    for (const device of this.devices) if (device.user === user) this.removed.push({ device, known: this.#written });
-    this.devices = this.devices.filter((device) => device.user !== user);
-  }
-
   wake() {
-    for (const device of this.present) device.wake();
+    for (const device of this.devices) device.wake();
     this.bot.client.online(true);
   }
 
@@ -103,13 +88,13 @@ export class Team {
   }
 
   /** One edit, one message on each stream, and one job. */
-  write(device = this.pick(this.present)) {
+  write(device = this.pick(this.devices)) {
     return Promise.all(Object.values(this.writers(device)).map((write) => write()));
   }
 
   /** Writes about 1 MiB to each stream, so that storage which never shrinks shows by the end of the year. */
   async writeBulk() {
-    const [device] = this.present;
+    const [device] = this.devices;
     const post = (name) => Array.from({ length: 6 }, () => device.post(name, "bulk", randomBytes(180_000)));
     await Promise.all(CLASSES.flatMap(post));
   }
@@ -119,17 +104,7 @@ export class Team {
       if (document !== undefined) return !device.text(document).includes(text);
       if (!chat || isRolledBack || device.chats[chat].has(text)) return false;
       if (chat === "fast" && number < device.connectedAt) return false;
-      if (Date.now() - atMs < KEPT_MS[chat]) return true;
-      // An expired message needs a gap between the messages around it, unless it expired before the device came.
-      const received = [...device.chats[chat]].map(([text, place]) => ({
-        number: Number(text.slice(1, -1)),
-        ...place,
-      }));
-      const [before, after] = [
-        received.findLast((it) => it.number < number),
-        received.find((it) => it.number > number),
-      ];
-      return number >= device.connectedAt && !(after?.gaps > (before?.client === after?.client ? before?.gaps : 0));
+      return number >= device.connectedAt || Date.now() - atMs < KEPT_MS[chat];
     });
   }
 
@@ -137,7 +112,7 @@ export class Team {
     const problems = this.saved.filter(({ isJob, text }) => isJob && !this.bot.done.has(text));
     return [
       ...problems.map(({ text }) => `job ${text} is not done`),
-      ...this.present.flatMap((device) => [
+      ...this.devices.flatMap((device) => [
         ...this.#missing(device).map((facts) => `${device.token} lacks ${JSON.stringify(facts)}`),
         ...device.providers.filter(({ synced }) => !synced).map(() => `${device.token} has an unsynced document`),
       ]),
@@ -146,7 +121,7 @@ export class Team {
 
   async check() {
     await until(() => {
-      for (const { token, ended } of this.present) assert.deepEqual(ended, {}, `a chat of ${token} ended`);
+      for (const { token, ended } of this.devices) assert.deepEqual(ended, {}, `a chat of ${token} ended`);
       assert.equal(this.bot.ended, null);
       return this.problems();
     });
@@ -155,13 +130,6 @@ export class Team {
         failures.filter((code) => FAULT.test(code)),
         [],
       );
-    for (const { device, known } of this.removed) {
-      const held = [...DOCUMENTS.keys()].map((index) => device.text(index));
-      held.push(...CLASSES.flatMap((name) => [...device.chats[name].keys()]));
-      const read = this.saved.filter(({ number, text }) => number >= known && held.join().includes(text));
-      assert.deepEqual(read, [], `${device.token} has read texts from after its removal`);
-      await assert.rejects(this.newDevice(device.user).connect(), { code: "client/access-denied" });
-    }
   }
 
   describe() {

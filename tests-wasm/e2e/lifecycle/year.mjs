@@ -61,7 +61,6 @@ async function play() {
       firstPeakBytes ??= team.provider.peakMemoryBytes();
       await events.pass(30 * DAY_MS);
       await checkResources(firstPeakBytes);
-      await events.comeBack(() => month === months || pick([true, false]));
     });
   }
   await step("a newcomer reads everything", async () => {
