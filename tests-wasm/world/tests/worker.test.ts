@@ -59,17 +59,15 @@ test("the page signs and renews, their errors are reported, and the next worker 
   await first.close();
   const holderKey = Buffer.from((await tab.imports.remuda.holderKey()).publicKey).toString("hex");
   const grants = [Uint8Array.from(Buffer.from((await demo(provider, "grant", { holderKey })).grant, "hex"))];
-  const failures: object[] = [];
+  const locked = await tab.imports.remuda.connect({ ...options, signer: () => Promise.reject(new Error("locked")) });
+  await world.eventually(() => expect(locked.status.halted?.code).toBe("session/signing-failed"));
   const client = await tab.imports.remuda.connect({
     ...options,
     renewGrant: async () => grants.pop() ?? Promise.reject(new Error("signed out")),
     async signer(digest) {
-      if (failures.length === 0) throw new Error("the wallet is locked");
       return new Uint8Array(await tab.realm.scope.crypto.subtle.sign("Ed25519", options.signer, digest));
     },
   });
-  client.addEventListener("failure", ({ detail }) => failures.push(detail.failure));
-  await world.eventually(() => expect(JSON.stringify(failures)).toContain("session/signing-failed"));
   await client.renew();
   await expect(client.renew()).rejects.toThrow("signed out");
   throwInWorker(tab);
