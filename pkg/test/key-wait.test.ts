@@ -9,9 +9,12 @@ function outbox() {
   const box = {
     code: "encryption/no-key",
     stored: [],
+    attempts: 0,
+    wait,
     append: (text) =>
       wait
         .run(async () => {
+          box.attempts += 1;
           if (box.code) throw { code: box.code, remedy: "surface", meaning: "" };
           return box.stored.push(text);
         })
@@ -49,4 +52,13 @@ test("another failure is thrown at once", async () => {
   const box = outbox();
   box.code = "store/quota";
   expect(await box.append("a")).toBe("store/quota");
+});
+
+test("an append tries again when a key arrives, and not before", async () => {
+  const box = outbox();
+  const appended = box.append("a");
+  await vi.advanceTimersByTimeAsync(4_000);
+  box.code = null;
+  box.wait.changed();
+  expect([await appended, box.attempts]).toEqual([1, 3]);
 });

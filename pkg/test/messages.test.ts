@@ -22,7 +22,7 @@ const SEALED = { payload: null, sealed: "encryption/no-key" };
 /** Messages over a subscription whose answers the test chooses. */
 function scripted(subscription: object, session: object = {}) {
   const skipped: string[] = [];
-  const remuda = { checkLane: String, session, subscribe: () => subscription, wait: async () => {} };
+  const remuda = { checkLane: String, session, subscribe: () => subscription, port: { call: async () => 0 } };
   const messages = openMessages(remuda as never, RemudaError, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
   return { messages, skipped };
 }

@@ -41,7 +41,7 @@ export async function follow(following: Following): Promise<void> {
   let failures: unknown[] | undefined = [];
   const report = (thrown: unknown): void => void (failures ? failures.push(thrown) : following.report(thrown));
   const sources: { old: AccessAnswer; documents: StoredDocuments }[] = [];
-  remuda.session.originOf = origins(answer.streamId, answer.redirection);
+  remuda.session.extend({ originOf: origins(answer.streamId, answer.redirection) });
   // This covers documents whose new lane only their name can give.
   inheritLanes(remuda, answer.redirection?.predecessors ?? [], async (nonce, derived) => {
     for (const { old, documents } of sources) {

@@ -37,10 +37,11 @@ export function inheritLanes(
 ): Remuda {
   const derive = (nonce: string): string =>
     nonce.startsWith?.(DERIVED) ? nonce.slice(DERIVED.length) : derivedNonce(predecessors, toId(nonce, "laneNonce"));
-  remuda.session.laneNonce = async (nonce, isLookup) => {
+  const laneNonce = async (nonce: string, isLookup: boolean): Promise<string> => {
     const derived = derive(nonce);
     if (isLookup) await onLane?.(nonce, derived);
     return derived;
   };
+  remuda.session.extend({ laneNonce });
   return remuda;
 }

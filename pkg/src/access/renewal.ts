@@ -75,7 +75,7 @@ export class Renewal {
     remuda.addEventListener("grant", () => {
       this.reading = this.#readStored().catch(report);
     });
-    session.refresh = async () => {
+    const refresh = async (): Promise<void> => {
       const known = this.answer;
       await this.#readStored().catch(report);
       if (this.answer === known) return;
@@ -83,6 +83,7 @@ export class Renewal {
       session.grant = hexToBytes(this.answer.grant);
       session.facts = this.answer.facts;
     };
+    session.extend({ refresh });
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.

@@ -45,7 +45,7 @@ export class AuthorLayer implements Layer {
     const port: LayerPort = remuda.port;
     this.#link = port.use(this);
     this.#call = this.#link.call as Supervisor<StreamMethods>["send"];
-    remuda.session.authors = this;
+    remuda.session.extend({ authors: this });
     this.#signer = new Signer(remuda, source, identity);
     this.verifier = new Verifier(remuda, source);
     this.#recall = new Recall(remuda, this.#link, this.verifier);

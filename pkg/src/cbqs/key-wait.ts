@@ -1,15 +1,36 @@
-/** A member's data key arrives shortly after a start or a rotation. Appends wait for it, in order. */
+/** A member's data key arrives shortly after a start or a rotation. Reads and appends wait for it. */
 import { WorkerError } from "../common/worker-error.js";
 
-const POLL_MS = 50;
-const POLLS = 100;
+const WAIT_MS = 5_000;
 
 export class KeyWait {
   #waiting: Promise<unknown> | null = null;
   /** The last wait was in vain, so calls fail at once until one succeeds. */
   #isExhausted = false;
+  #changes = 0;
+  readonly #listeners = new Set<() => void>();
 
-  /** Runs `seal`, and repeats it for five seconds while it throws `encryption/no-key`. */
+  /** A key has arrived, or another one may be the active one. */
+  changed(): void {
+    this.#changes += 1;
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Resolves to the number of changes once it differs from `seen`, or after `ms`. A caller starts with -1. */
+  keyChange(seen: number, ms: number): Promise<number> {
+    return new Promise((resolve) => {
+      const listener = (): void => {
+        clearTimeout(timer);
+        this.#listeners.delete(listener);
+        resolve(this.#changes);
+      };
+      const timer = setTimeout(listener, Math.ceil(ms));
+      this.#listeners.add(listener);
+      if (seen !== this.#changes) listener();
+    });
+  }
+
+  /** Runs `seal`. While it throws `encryption/no-key`, each change within five seconds repeats it. Calls keep their order. */
   async run<T>(seal: () => Promise<T>): Promise<T> {
     if (this.#waiting) await this.#waiting;
     try {
@@ -20,18 +41,18 @@ export class KeyWait {
       if (this.#isExhausted || !isNoKey(thrown)) throw thrown;
     }
     if (this.#waiting) return this.run(seal);
-    const result = this.#poll(seal);
+    const result = this.#repeat(seal);
     this.#waiting = Promise.allSettled([result]).then(() => (this.#waiting = null));
     return result;
   }
 
-  async #poll<T>(seal: () => Promise<T>): Promise<T> {
-    for (let poll = 1; ; poll++) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  async #repeat<T>(seal: () => Promise<T>): Promise<T> {
+    for (let seen = -1, dueMs = performance.now() + WAIT_MS; ; ) {
+      seen = await this.keyChange(seen, dueMs - performance.now());
       try {
         return await seal();
       } catch (thrown) {
-        this.#isExhausted = poll === POLLS;
+        this.#isExhausted = performance.now() >= dueMs;
         if (this.#isExhausted || !isNoKey(thrown)) throw thrown;
       }
     }

@@ -4,6 +4,7 @@ import type { RemudaError } from "../common/error.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import type { HistoryOptions } from "./pager.js";
+import type { Port } from "./port.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
@@ -33,8 +34,7 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
   decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
 }
 
-const KEY_POLL_MS = 50;
-const KEY_POLLS = 100;
+const KEY_WAIT_MS = 5_000;
 const RECALLED_ITEMS = 1_024n;
 const RECALL_PAGE_BYTES = 1 << 18;
 
@@ -110,6 +110,7 @@ function iterate<T>(
 /** A record can overtake its key. The first record of a newer generation waits up to five seconds for it. */
 function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Promise<Item> {
   const { session } = remuda;
+  const port: Port<"keyChange"> = remuda.port;
   let awaited = -1n;
   const isSealed = (item: Item): boolean => "record" in item && item.sealed === "encryption/no-key";
   return async (first) => {
@@ -118,8 +119,8 @@ function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Pr
     if (generation <= awaited || session.dataKeys?.some((key) => key.generation > generation)) return first;
     let item: Item = first;
     try {
-      for (let poll = 0; poll < KEY_POLLS && isSealed(item); poll++) {
-        await remuda.wait(KEY_POLL_MS);
+      for (let seen = -1, dueMs = performance.now() + KEY_WAIT_MS; isSealed(item) && performance.now() < dueMs; ) {
+        seen = await port.call("keyChange", [seen, dueMs - performance.now()]);
         item = (await subscription.read(first.item - 1n, 1)).find((it) => it.item === first.item) ?? item;
       }
     } catch (thrown) {

@@ -15,12 +15,10 @@ import { snapshotMethods } from "./store/methods.js";
 import type { Judgement, LaneCoverage } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
-const KEY_POLL_MS = 50;
-
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export function streamMethods(service: StreamService) {
-  const { client, context, subscriptions, appends, dataKeys, names } = service;
+  const { client, context, subscriptions, appends, dataKeys, keyWait, names } = service;
   /** Has the page store the evidence of a failed call. */
   const keep = (thrown: unknown): void => {
     const failure = WorkerError.from(thrown).toFailure();
@@ -38,6 +36,8 @@ export function streamMethods(service: StreamService) {
         "boundary",
         "outbox",
         "laneId",
+        "laneEvent",
+        "denies",
         "earlierKey",
         "prune",
         "usage",
@@ -46,6 +46,7 @@ export function streamMethods(service: StreamService) {
       ),
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       ...bind(names, "lane"),
+      ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),
       ...bind(service, "announce", "shareAccess"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
@@ -60,8 +61,9 @@ export function streamMethods(service: StreamService) {
       async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
         await dataKeys.received;
         let items = await client.read(key, after, maxBytes, maxItems);
+        let seen = -1;
         while (performance.now() < service.keyDueMs && items.some((item) => item.sealed === "encryption/no-key")) {
-          await wait(KEY_POLL_MS);
+          seen = await keyWait.keyChange(seen, service.keyDueMs - performance.now());
           items = await client.read(key, after, maxBytes, maxItems);
         }
         if (items.length > 0 || after === 0n) return items;
@@ -73,6 +75,7 @@ export function streamMethods(service: StreamService) {
       dismiss: (entry: bigint): Promise<void> => context.callLeader("dismissEntry", entry),
       async addDataKey(dataKey: DataKey): Promise<void> {
         client.addDataKey(dataKey.generation, dataKey.key);
+        keyWait.changed();
         // The key works in this tab even where it cannot be wrapped for the others.
         await dataKeys.share(dataKey).catch((thrown: unknown) => context.report(thrown));
       },

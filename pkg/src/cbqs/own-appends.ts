@@ -1,23 +1,17 @@
 /** This tab's unsettled appends. Any tab writes to the outbox, and the leader sends from it. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { ServiceContext } from "../runtime/service.js";
+import type { Layer, Link } from "../runtime/supervisor.js";
 import type { Enqueued, TabMessage } from "./events.js";
-import { KeyWait } from "./key-wait.js";
+import type { KeyWait } from "./key-wait.js";
 import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./types.js";
 
 /** How often a follower reminds the leader of queued appends. */
 const REMIND_MS = 5_000;
 const PAGE_BYTES = 1 << 20;
 
-/** Sees each append before the outbox does, and each later state. */
-export interface AppendFilter {
-  append(record: AppendRecord, enqueue: () => Promise<Enqueued>): Promise<Enqueued>;
-  update(event: AppendEvent): void;
-}
-
 export class OwnAppends {
-  /** A filter recognises repeats itself. */
-  filter: AppendFilter | undefined;
+  #layer: Layer | undefined;
   readonly #client: Client;
   readonly #context: ServiceContext;
   /** The state that the page was last told, by entry. */
@@ -27,15 +21,26 @@ export class OwnAppends {
   /** The entries that earlier workers stored, by message id. It is read for the first retry. */
   #earlier: Promise<Map<string, bigint>> | undefined;
 
-  constructor(client: Client, context: ServiceContext, expectsKeys: boolean) {
+  constructor(client: Client, context: ServiceContext, keyWait: KeyWait | null) {
     this.#client = client;
     this.#context = context;
-    this.#keyWait = expectsKeys ? new KeyWait() : null;
+    this.#keyWait = keyWait;
+  }
+
+  /** Puts a layer between the page and the outbox. It gets the calls of `append`, and their events. */
+  use(layer: Layer): Link {
+    this.#layer = layer;
+    return {
+      call: (_, args) => this.#append(...(args as [AppendRecord, boolean])),
+      deliver: (event) => this.#context.emit(event),
+    };
   }
 
   /** `isRetry` says that an earlier worker may have stored the record before it lost the database. */
   append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
-    return this.filter?.append(record, () => this.#append(record, false)) ?? this.#append(record, isRetry);
+    return (
+      (this.#layer?.send("append", [record, isRetry]) as Promise<Enqueued> | undefined) ?? this.#append(record, isRetry)
+    );
   }
 
   async #append(record: AppendRecord, isRetry: boolean): Promise<Enqueued> {
@@ -61,11 +66,11 @@ export class OwnAppends {
   }
 
   update(event: AppendEvent): void {
-    this.filter?.update(event);
     const { entry, state, failure } = event;
     if (state === "durable" || failure) this.#states.delete(entry);
     else if (this.#states.has(entry)) this.#states.set(entry, state);
-    this.#context.emit(event);
+    if (this.#layer) this.#layer.deliver(event as never);
+    else this.#context.emit(event);
   }
 
   async poll(): Promise<void> {

@@ -8,6 +8,7 @@ import type { MethodTable, OpenService, Service, ServiceContext } from "../runti
 import { EVICTED, pageReader } from "../runtime/service.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
+import { KeyWait } from "./key-wait.js";
 import { streamMethods } from "./methods.js";
 import { Names } from "./names.js";
 import type { WorkerOptions } from "./options.js";
@@ -73,6 +74,7 @@ export class StreamService implements Service {
   readonly names: Names;
   readonly appends: OwnAppends;
   readonly dataKeys: SharedKeys;
+  readonly keyWait: KeyWait = new KeyWait();
   readonly storeAccess: Omit<StoreAccess, "grant">;
   /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
   keyDueMs = 0;
@@ -99,7 +101,7 @@ export class StreamService implements Service {
     this.names = new Names(client, context, options);
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
-    this.appends = new OwnAppends(client, context, expectsKeys);
+    this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null);
     this.dataKeys = new SharedKeys(client, environment, context, options);
     this.storeAccess = {
       nodes: options.nodes,
@@ -133,7 +135,8 @@ export class StreamService implements Service {
     const { isLeader } = this.context;
     switch (message.type) {
       case "data-key":
-        return this.dataKeys.receive(message.generation, message.wrapped);
+        await this.dataKeys.receive(message.generation, message.wrapped);
+        return this.keyWait.changed();
       case "subscribe":
         if (isLeader) this.subscriptions.open(message.spec, from, message.wanted);
         return;
@@ -151,7 +154,8 @@ export class StreamService implements Service {
       case "lane-named":
         return void this.names.lane(message.lane);
       case "keys-stored":
-        return this.client.restoreKeys();
+        await this.client.restoreKeys();
+        return this.keyWait.changed();
       case "grant":
         // A session under the grant would meet records of the keys that were sent before it.
         await this.dataKeys.received;
@@ -267,6 +271,8 @@ export class StreamService implements Service {
 
   #show(event: ClientEvent): void {
     if (event.type === "status") this.#status = event.status;
+    // A status follows each chain read, which names the active key.
+    if (event.type === "status" || event.type === "key") this.keyWait.changed();
     if (event.type === "append") this.appends.update(event);
     else this.context.emit(event);
   }

@@ -33,6 +33,18 @@ export interface Changes {
   documents: number;
 }
 
+/** The parts that `connect(url)` or the owner adds to an open client. */
+interface Extensions {
+  /** Signs and checks payloads, on a stream with authors. */
+  authors?: object;
+  /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
+  refresh?: () => Promise<void>;
+  /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
+  laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
+  /** On a successor stream: where a record was first appended. */
+  originOf?: Lineage["originOf"];
+}
+
 export class Session {
   /** Whose documents and files these are. */
   readonly user: string;
@@ -53,14 +65,7 @@ export class Session {
   readonly askUser: ((changes: Changes) => unknown) | undefined;
   /** When the access endpoint named the user at the start. Undefined without an endpoint. */
   readonly answeredAtMs: number | undefined;
-  /** Signs and checks payloads, on a stream with authors. */
-  authors: object | undefined;
-  /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
-  refresh: (() => Promise<void>) | undefined;
-  /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
-  laneNonce: ((nonce: string, isLookup: boolean) => Promise<string>) | undefined;
-  /** On a successor stream: where a record was first appended. */
-  declare originOf: Lineage["originOf"];
+  readonly #extensions: Extensions = {};
   /** Differs from `store` if this client's records are stored apart from the user's others. */
   readonly #records: UserStore;
 
@@ -85,6 +90,26 @@ export class Session {
     this.hold = given.hold;
     this.askUser = given.askUser;
     this.answeredAtMs = given.answeredAtMs;
+  }
+
+  extend(extensions: Extensions): void {
+    Object.assign(this.#extensions, extensions);
+  }
+
+  get authors(): Extensions["authors"] {
+    return this.#extensions.authors;
+  }
+
+  get refresh(): Extensions["refresh"] {
+    return this.#extensions.refresh;
+  }
+
+  get laneNonce(): Extensions["laneNonce"] {
+    return this.#extensions.laneNonce;
+  }
+
+  get originOf(): Extensions["originOf"] {
+    return this.#extensions.originOf;
   }
 
   get facts(): OwnerFacts | undefined {

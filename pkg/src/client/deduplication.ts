@@ -8,6 +8,7 @@ import type { StreamService } from "../cbqs/service.js";
 import type { AppendEvent, AppendRecord, OutboxEntry } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
 import type { ServiceContext } from "../runtime/service.js";
+import type { Link } from "../runtime/supervisor.js";
 import type { Outbox, SentMessages } from "./sent-messages.js";
 
 const PAGE_BYTES = 1 << 20;
@@ -45,10 +46,15 @@ export class Deduplication {
       },
       rememberSent: async (sent) => this.sent.inherit(this.outbox, sent),
     } satisfies SentMethods);
-    appends.filter = {
-      append: (record, enqueue) => this.#append(service, record, enqueue),
-      update: (event) => this.#take(event, context),
-    };
+    const link: Link = appends.use({
+      // This layer recognises a repeat itself, so the outbox gets no retry.
+      send: (name, [record]) =>
+        this.#append(service, record as AppendRecord, () => link.call(name, [record, false]) as Promise<Enqueued>),
+      deliver: (event: AppendEvent) => {
+        this.#take(event, context);
+        link.deliver(event);
+      },
+    });
   }
 
   async #append(service: StreamService, record: AppendRecord, enqueue: () => Promise<Enqueued>): Promise<Enqueued> {

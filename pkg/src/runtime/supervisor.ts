@@ -74,7 +74,8 @@ const MAX_LOSSES = 4;
 /** Errors of a start whose files are missing, or belong to another release. */
 const LOAD_ERRORS = ["client/no-worker", "client/unexpected", "client/wasm-*"];
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
-const PATIENT_CALLS = /^(read|replay|standing|boundary|(un)?subscribe|key|lane|laneId|watch|wait|halt|addDataKey)$/;
+const PATIENT_CALLS =
+  /^(read|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey)$/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {

@@ -16,7 +16,9 @@ mod tests;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::StreamPoint;
+use remuda_wire::Bytes32;
 
 pub use link::{Floor, Link, Point, Step};
 pub use outline::verify_outline;
@@ -63,6 +65,11 @@ pub struct Mark {
     pub is_unprovable: bool,
 }
 
+/// Whether a claim says that a lane has no record in the batch that ends before `end` (`spec/CLAIMS.md`).
+pub fn denies(claim: &HeadClaim, lane: Bytes32, end: StreamPoint) -> bool {
+    claim.floor < end && end <= claim.head && claim.lanes.iter().any(|it| it.lane_id == lane && it.head < end)
+}
+
 /// The evidence about one lane.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
@@ -75,6 +82,7 @@ pub struct Coverage {
     /// The checkpoints of content that the provider chose.
     claimed: Vec<Point>,
     unreadable: Vec<Point>,
+    skipped: Vec<Point>,
     is_unprovable: bool,
 }
 
@@ -119,6 +127,11 @@ impl Coverage {
         self.unreadable.push(end);
     }
 
+    /// Notes a batch with records of the lane that the reader has not taken. No proof passes it.
+    pub fn add_skipped(&mut self, end: Point) {
+        self.skipped.push(end);
+    }
+
     /// Judges the lane through `goal`. The goal's position may be that of any record under its checkpoint.
     pub fn verdict(&self, goal: Point) -> Verdict {
         let is_usable = |base: &&Point| base.position < goal.position || base.digest == goal.digest;
@@ -160,7 +173,7 @@ impl Coverage {
     /// The ends of the batches that follow a base, a floor or one another.
     fn reach(&self, bases: &[Point]) -> Vec<Reached> {
         let mut reached: Vec<Reached> = Vec::new();
-        for link in &self.links {
+        for link in self.links.iter().filter(|link| !self.skipped.contains(&link.end)) {
             let is_whole = if bases.iter().any(|base| link.follows(base)) {
                 Some(true)
             } else {

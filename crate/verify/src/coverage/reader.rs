@@ -77,7 +77,7 @@ impl LaneReader {
 /// Joining them keeps the work for a lane independent of the length of the replay.
 fn run_length(chain: &[Link], coverage: &Coverage, goal: Point) -> usize {
     let mut count = chain.len();
-    for points in [&coverage.bases[..], &coverage.claimed, &coverage.unreadable, &[goal]] {
+    for points in [&coverage.bases[..], &coverage.claimed, &coverage.unreadable, &coverage.skipped, &[goal]] {
         for point in points.iter().filter(|point| point.position > chain[0].start) {
             count = count.min(1 + chain.partition_point(|link| link.end.position < point.position));
         }

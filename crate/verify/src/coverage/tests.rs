@@ -248,3 +248,21 @@ fn joining_links_changes_no_verdict() {
         }
     }
 }
+
+#[test]
+fn no_proof_passes_a_skipped_batch() {
+    for own in histories() {
+        for (skipped, goal) in own.iter().flat_map(|one| own.iter().map(move |other| (one.end, other.end))) {
+            let (mut reader, mut coverage) = (LaneReader::default(), Coverage::default());
+            coverage.add_skipped(skipped);
+            reader.add_lane(coverage, goal, StreamPoint::START);
+            for link in &own {
+                reader.take(Step::Batch(*link));
+            }
+            match reader.finish().0[0] {
+                Verdict::Pending { after, .. } => assert!(after.position < skipped.position),
+                verdict => assert_eq!((verdict, goal.position < skipped.position), (Verdict::Proven, true)),
+            }
+        }
+    }
+}

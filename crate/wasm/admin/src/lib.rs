@@ -18,6 +18,8 @@ use remuda_verify::signature::PublicKey;
 use remuda_wasm_js::object::Builder;
 use remuda_wasm_js::options::object;
 use remuda_wasm_js::thrown::{bad_argument, thrown};
+use remuda_wire::archive::SnapshotFile;
+use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::SigningContext;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::price::PriceQuote;
@@ -112,6 +114,19 @@ pub fn sign_grant(grant: &JsValue, seed: &JsValue) -> Thrown<Vec<u8>> {
 #[wasm_bindgen(js_name = decodeGrant)]
 pub fn decode_grant(grant: &JsValue) -> Thrown<JsValue> {
     Ok(decode::<StreamGrant>(grant, "grant")?.to_js())
+}
+
+/// The `{ height, hash }` of the block at which a checkpoint was served. Nothing is verified.
+#[wasm_bindgen(js_name = checkpointBlock)]
+pub fn checkpoint_block(receipt: &JsValue) -> Thrown<JsValue> {
+    let CheckpointReceipt { served_at, .. } = decode(receipt, "receipt")?;
+    Ok(Builder::new().with("height", &served_at.height).with("hash", &served_at.block_hash).build())
+}
+
+/// The authorization generation of a snapshot's grant. Nothing is verified.
+#[wasm_bindgen(js_name = snapshotGeneration)]
+pub fn snapshot_generation(file: &[u8]) -> Thrown<u64> {
+    Ok(object::<SnapshotFile>(file)?.grant.authorization_generation)
 }
 
 /// The fields of a grant that is valid for `{ context, stream, nowMs }`.

@@ -1,7 +1,9 @@
 //! The lane reader for a page. A point is its place and its digest in hexadecimal, and the start of a stream is empty.
 
 use js_sys::{Array, Uint8Array};
-use remuda_verify::coverage::{Coverage, LaneReader, Mark, Point, Request, Step, Verdict};
+use remuda_verify::coverage::{denies, Coverage, LaneReader, Mark, Point, Request, Step, Verdict};
+use remuda_web::driver::decode_claim;
+use remuda_wire::lane::LaneEvent;
 use remuda_wire::outline::OutlinePage;
 use remuda_wire::range::StreamPoint;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -12,6 +14,8 @@ use crate::client::Client;
 use crate::object::{Builder, ToJs};
 use crate::options::{flag, object, text, texts};
 use crate::thrown::{bad_argument, thrown};
+
+type AddPoint = fn(&mut Coverage, Point);
 
 #[wasm_bindgen]
 impl Client {
@@ -40,8 +44,27 @@ impl Client {
         Ok(batches.into())
     }
 
+    /// The `{ lane, metadataHash }` of a lane event.
+    ///
+    /// # Errors
+    /// Throws a `decode/…`.
+    #[wasm_bindgen(js_name = laneEvent)]
+    pub fn lane_event(&self, bytes: &Uint8Array) -> Result<JsValue, JsValue> {
+        let LaneEvent { lane_id, metadata_hash, .. } = object(&bytes.to_vec())?;
+        Ok(Builder::new().with("lane", &lane_id).with("metadataHash", &metadata_hash).build())
+    }
+
+    /// Whether a claim says that a lane has no record at a place. `at` is the place followed by the lane.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `decode/…`.
+    pub fn denies(&self, claim: &str, at: &str) -> Result<bool, JsValue> {
+        let Point { position, digest: lane } = point(at)?;
+        Ok(decode_claim(claim).is_some_and(|claim| denies(&claim, lane, position)))
+    }
+
     /// Judges lanes by the `steps` of a replay, and returns `{ verdicts, next }`. It works in every tab.
-    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipsProven }`.
+    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipped, skipsProven }`.
     ///
     /// # Errors
     /// Throws `misuse/argument` or a `decode/…`.
@@ -53,11 +76,15 @@ impl Client {
             let field = |name| point(&text(&lane, name)?);
             let (goal, proven) = (field("goal")?, field("proven")?);
             coverage.add_snapshot(field("end")?, Mark { proven, is_unprovable: flag(&lane, "isUnprovable") });
-            for end in texts(&lane, "claimed")? {
-                coverage.add_claimed(point(&end)?);
-            }
-            for end in texts(&lane, "unreadable")? {
-                coverage.add_unreadable(point(&end)?);
+            let lists: [(_, AddPoint); 3] = [
+                ("claimed", Coverage::add_claimed),
+                ("unreadable", Coverage::add_unreadable),
+                ("skipped", Coverage::add_skipped),
+            ];
+            for (name, add) in lists {
+                for end in texts(&lane, name)? {
+                    add(&mut coverage, point(&end)?);
+                }
             }
             reader.add_lane(
                 coverage,

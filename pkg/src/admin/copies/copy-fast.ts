@@ -6,13 +6,14 @@
 import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
 import type { Replayed } from "../../cbqs/store/replay.js";
 import type { Batch, PlaceKey, Point } from "../../cbqs/store/types.js";
+import { completenessOf } from "../../documents/coverage.js";
 import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
-import { isMark, pointOf } from "../../documents/proof-mark.js";
+import { isMark, type ProofState, pointOf, UNPROVABLE } from "../../documents/proof-mark.js";
 import { inParallel } from "../../yjs/scheduling.js";
 import { LaneStore } from "../records/archive.js";
 import { copiesOf } from "../records/copy-authors.js";
 import type { LaneCopy } from "../records/copy-lanes.js";
-import { type Goal, isProven, recordsOf, requireBefore } from "../records/read-lane.js";
+import { type Goal, judgeLane, recordsOf, requireBefore } from "../records/read-lane.js";
 import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
@@ -38,7 +39,8 @@ interface Survey {
 interface LaneResult {
   isDocument: boolean;
   hasGap: boolean;
-  isProven: boolean;
+  /** Null for a lane that is no document. */
+  mark: ProofState | null;
   records: number;
   /** The archived records that no key decrypts. */
   unreadable: number;
@@ -63,15 +65,15 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
     const isStored = Boolean(snapshot || index.snapshot) || batches.length > 0 || survey.registered.has(lane.from);
     // A provider may deny that it has a snapshot. The copy of such a document must still say that it is not proven.
     const isDocument = isStored || (replayed.floor !== "" && !lane.isNamed && hasOnlyEdits);
-    const isWhole = !isDocument || (await isProven(store, { goal, snapshot, replayed, unreadable }));
+    const mark = isDocument ? await judgeLane(store, { goal, snapshot, replayed, unreadable }) : null;
     // The rest of an unfinished update is among the records, so its parts are numbered alike.
     const content = (snapshot?.entries ?? []).flatMap((entry): Entry[] => {
       if (entry[0][0] === PART) return splitter.payloads(entry[0], 0).map((payload) => [payload, entry[1]]);
       return isMark(entry) ? [] : [entry];
     });
-    if (target && isDocument) {
+    if (target && mark) {
       const start = (): Promise<Batch> => (first ??= firstBatch(target, "all"));
-      await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, isWhole), start);
+      await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, mark), start);
     }
     // The new provider could withhold the snapshot, so content without a retained record becomes records too.
     const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, splitter.partBytes) : [];
@@ -85,7 +87,7 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
     results.set(lane, {
       isDocument,
       hasGap: Boolean(earlier?.hasGap) || [expired, ...sealed, ...unreadable].some(isUncovered),
-      isProven: isWhole,
+      mark,
       records: (earlier?.records ?? count) + base.length + archived.length,
       unreadable: (earlier?.unreadable ?? 0) + sealed.length,
     });
@@ -98,7 +100,7 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
   const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));
   const documents = all.filter(({ isDocument }) => isDocument).length;
   if (target) copy.progress.add("documents", documents, 0);
-  const unproven = all.filter((it) => !it.isProven);
+  const unproven = all.filter(({ mark }) => mark?.isUnprovable);
   const unreadable = all.reduce((sum, it) => sum + it.unreadable, counts.unreadable);
   return {
     records: counts.records,
@@ -111,7 +113,7 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
     documents,
     incomplete: all.filter(({ isDocument, hasGap }) => isDocument && hasGap).map(({ lane }) => lane),
     // Behind a floor, only the provider's index says which lanes had records.
-    completeness: counts.hasGap || unproven.length > 0 ? "expired" : "proven",
+    completeness: completenessOf(counts.hasGap ? [UNPROVABLE] : all.flatMap(({ mark }) => mark ?? [])),
   };
 }
 

@@ -191,7 +191,8 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
       yield item;
       continue;
     }
-    if (item.record === "lane-created" && item.payload) requireListedAsCreated(copy.lanes, [item.payload]);
+    if (item.record === "lane-created" && item.payload)
+      await requireListedAsCreated(copy.source, copy.lanes, item.payload);
     if (item.record !== "application") continue;
     if (!listed.has(item.lane))
       throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);

@@ -1,11 +1,13 @@
 /** Carries the snapshot of a lane into another stream. It needs no Yjs, and never stands in for a copied record. */
+
 import type { StoreClient } from "../../cbqs/store/client.js";
 import { historyWithheld } from "../../cbqs/store/replay.js";
 import type { Batch } from "../../cbqs/store/types.js";
 import { isTable } from "../../documents/author-table.js";
 import { pack } from "../../documents/content.js";
+import { markAfter } from "../../documents/coverage.js";
 import { decode, type Entry, encode, PART, PART_BYTES, split, UPDATE } from "../../documents/message.js";
-import { markEntries, PROVEN, readMarks, UNPROVABLE, UNPROVEN } from "../../documents/proof-mark.js";
+import { markEntries, type ProofState, readMarks, UNPROVEN } from "../../documents/proof-mark.js";
 import { adminError } from "../base/error.js";
 import type { LaneStore, Snapshot } from "../records/archive.js";
 import { type Copy, tableRecords } from "../records/copy-authors.js";
@@ -30,8 +32,8 @@ export async function snapshotRecords(entries: Entry[], hasAuthors: boolean, par
 }
 
 /** The marks that a copy inherits. The target's checkpoints can never prove what the source's have not. */
-export function marksOf(source: Snapshot | null, isProven: boolean): Entry[] {
-  return [...markEntries(isProven ? PROVEN : UNPROVABLE), ...(source?.entries.filter(acceptsGap) ?? [])];
+export function marksOf(source: Snapshot | null, mark: ProofState): Entry[] {
+  return [...markEntries(mark), ...(source?.entries.filter(acceptsGap) ?? [])];
 }
 
 /** This mark lets readers accept a gap. */
@@ -68,10 +70,10 @@ export async function ensureSnapshot(
   if (current) await target.publish(pack([...current.entries, ...marks]), current.end);
   else {
     const batch = await first();
-    const isStart = batch.previous === "";
-    const archived = isStart ? [] : (await target.batches(index, "", batch.end.place)).batches;
+    const mark = markAfter(null, batch);
+    const archived = mark ? [] : (await target.batches(index, "", batch.end.place)).batches;
     const own = { ...batch, records: batch.records.filter(({ lane }) => lane === target.lane) };
-    const covered = [...recordsOf(target, [...archived, own]), ...markEntries(isStart ? PROVEN : UNPROVEN)];
+    const covered = [...recordsOf(target, [...archived, own]), ...markEntries(mark ?? UNPROVEN)];
     await target.publish(pack([[EMPTY_UPDATE, 0], ...content, ...covered, ...marks]), batch.end);
   }
   if (!hasMarks(await target.snapshot(await target.index())))

@@ -8,7 +8,7 @@ import { earlier, type PlaceKey, placeKey } from "../../common/place.js";
 import { isTable } from "../../documents/author-table.js";
 import { documentError } from "../../documents/error.js";
 import { encode, Joiner, UPDATE } from "../../documents/message.js";
-import { readMarks } from "../../documents/proof-mark.js";
+import { readMarks, UNPROVABLE } from "../../documents/proof-mark.js";
 import { type Lanes, laneNonce, lanesOf } from "../../yjs/lanes.js";
 import type { Room } from "../../yjs/types.js";
 import { adminError } from "../base/error.js";
@@ -65,7 +65,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     const copy = async (closedAt: string | undefined): Promise<void> => {
       const snapshot = await source.snapshot(await source.index());
       const { goal, isSigned } = await endOf(from, source, oldLanes, closedAt);
-      const { batches, floor, lastLost, isProven } = await readLane(source, goal, snapshot);
+      const { batches, floor, lastLost, mark } = await readLane(source, goal, snapshot);
       if (lastLost > (snapshot?.end.place ?? "") && !include)
         throw documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
       const { hasAuthors } = target.client;
@@ -81,7 +81,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       await target.client.heads({ lanes: [], documents: [lane] });
       // A member cannot sign for others, and can only vouch for them in a snapshot.
       const tables = hasAuthors ? (snapshot?.entries.filter(isTable) ?? []) : [];
-      const marks = [...marksOf(snapshot, isProven && isSigned), ...tables];
+      const marks = [...marksOf(snapshot, isSigned ? mark : UNPROVABLE), ...tables];
       if (marks.length > 0) {
         // The snapshot needs a checkpoint before the copied records.
         await appendLacking(to, target, [{ payload: EMPTY_UPDATE, signAs: null }]);

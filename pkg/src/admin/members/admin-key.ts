@@ -11,10 +11,9 @@ import type { Checkpoint, OpenedSnapshot } from "../../cbqs/store/types.js";
 import { invalid } from "../../common/arguments.js";
 import { concatenate } from "../../common/concatenate.js";
 import { RemudaError } from "../../common/error.js";
-import { bytesToHex } from "../../common/hex.js";
 import { pack } from "../../documents/content.js";
 import { documentError } from "../../documents/error.js";
-import { markEntries, PROVEN, UNPROVABLE } from "../../documents/proof-mark.js";
+import { markEntries } from "../../documents/proof-mark.js";
 import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "../owner/owner.js";
@@ -25,10 +24,6 @@ import { noteAdminKey } from "../state/facts.js";
 import type { StateFile } from "../state/state.js";
 import { submitAccounted } from "./revocation.js";
 
-/** A `CheckpointReceiptV1` starts with a signing context, then the chain instance, height and hash of its block. */
-const BLOCK_HEIGHT_OFFSET = 41 + 32;
-/** A `StreamGrantV1` starts with a signing context and a stream id, then its authorization generation. */
-const GRANT_GENERATION_OFFSET = 41 + 32;
 const LANES_PER_QUERY = 1_024;
 
 /** The result of `StreamAdmin.rotateAdminKey`. */
@@ -78,8 +73,7 @@ async function secureSnapshots(owner: Owner, remuda: Remuda, stream: StreamRecor
     // A snapshot that nobody can open today has nothing to lose.
     if (!file || !snapshot || snapshot instanceof RemudaError) continue;
     const then = await streamAt(owner, snapshot.end);
-    // A file is a version byte, the receipt and the grant.
-    const generation = u64At(file, 1 + snapshot.end.receipt.length + GRANT_GENERATION_OFFSET);
+    const generation = await owner.chain.platform.use((wasm) => wasm.snapshotGeneration(file));
     if (then && (then.adminKey === stream.adminKey || generation <= then.authorizationGeneration)) continue;
     if (republished.length === 0) await awaitCheckpointUnder(owner, remuda, stream.adminKey);
     await republish(archive, snapshot);
@@ -114,23 +108,18 @@ async function awaitCheckpointUnder(owner: Owner, remuda: Remuda, adminKey: stri
 /** The content of a snapshot is a list of records, so later records extend it. */
 async function republish(store: LaneStore, snapshot: OpenedSnapshot): Promise<void> {
   const { checkpoint: end } = await store.index();
-  const { batches, lastLost, isProven } = await readLane(store, end, null, snapshot.end);
+  const { batches, lastLost, mark } = await readLane(store, end, null, snapshot.end);
   const entries = recordsOf(store, batches);
   if (lastLost > snapshot.end.place || !end) {
     const fix = "restore that document first, or rotate with `now`";
     throw documentError("client/history-missing", `lane ${store.lane} needs a new snapshot; ${fix}`);
   }
   // The snapshot's own marks stay in its content.
-  const marks = markEntries(isProven ? PROVEN : UNPROVABLE);
+  const marks = markEntries(mark);
   await store.publish(concatenate([snapshot.content, pack([...entries, ...marks])]), end);
 }
 
 /** The stream's record at the block of a checkpoint; undefined if the node has pruned that block. */
 async function streamAt({ chain, streamId }: Owner, { receipt }: Checkpoint): Promise<StreamRecord | undefined> {
-  const hash = bytesToHex(receipt.subarray(BLOCK_HEIGHT_OFFSET + 8, BLOCK_HEIGHT_OFFSET + 40));
-  return (await chain.find(streamId, { height: u64At(receipt, BLOCK_HEIGHT_OFFSET), hash }))?.stream;
-}
-
-function u64At({ buffer, byteOffset }: Uint8Array, offset: number): bigint {
-  return new DataView(buffer, byteOffset).getBigUint64(offset);
+  return (await chain.find(streamId, await chain.platform.use((wasm) => wasm.checkpointBlock(receipt))))?.stream;
 }

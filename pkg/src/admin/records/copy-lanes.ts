@@ -1,8 +1,8 @@
 /** Creates the lanes of one stream in another. */
+import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { LaneMutation, NewLane } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
-import { bytesToHex } from "../../common/hex.js";
 import { adminError } from "../base/error.js";
 
 export const DEFAULT_LANE = "0".repeat(64);
@@ -45,21 +45,20 @@ export async function mapLanes(source: Remuda, target: Remuda): Promise<LaneCopy
   return copies;
 }
 
+export function decodeLaneEvent(remuda: Remuda, event: Uint8Array): Promise<{ lane: string; metadataHash: string }> {
+  const port: Port<"laneEvent"> = remuda.port;
+  return port.call("laneEvent", [event]);
+}
+
 /**
  * The provider's list of lanes is not signed, but each retained `LaneEventV1` is.
  * A false metadata hash would file a named lane's records under no name.
  */
-export function requireListedAsCreated(copies: LaneCopy[], events: Uint8Array[]): void {
-  const listed = new Map(copies.map(({ from, creation }) => [from, creation.metadataHash]));
-  for (const event of events) {
-    const [lane, signed] = [bytesToHex(event.subarray(32, 64)), bytesToHex(event.subarray(65, 97))];
-    const claimed = listed.get(lane) ?? signed;
-    if (claimed !== signed)
-      throw adminError(
-        "admin/copy-incomplete",
-        `lane ${lane} has the metadata ${signed}, but is listed with ${claimed}`,
-      );
-  }
+export async function requireListedAsCreated(source: Remuda, copies: LaneCopy[], event: Uint8Array): Promise<void> {
+  const { lane, metadataHash: signed } = await decodeLaneEvent(source, event);
+  const claimed = copies.find(({ from }) => from === lane)?.creation.metadataHash ?? signed;
+  if (claimed !== signed)
+    throw adminError("admin/copy-incomplete", `lane ${lane} has the metadata ${signed}, but is listed with ${claimed}`);
 }
 
 /** Call it once the copies are verified. Returns the new id of each lane by its old id. */

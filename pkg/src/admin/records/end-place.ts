@@ -3,12 +3,11 @@ import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
 import { RemudaError } from "../../common/error.js";
-import { bytesToHex } from "../../common/hex.js";
 import { placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
 import type { StreamClass, StreamRecord } from "../base/types.js";
-import { DEFAULT_LANE } from "./copy-lanes.js";
+import { DEFAULT_LANE, decodeLaneEvent } from "./copy-lanes.js";
 import type { Goal } from "./read-lane.js";
 
 /** A signed place that lies after every earlier record of a stream. */
@@ -47,7 +46,7 @@ async function provenEnd(remuda: Remuda): Promise<End> {
   const find = async (): Promise<Goal> => {
     for await (const item of events) {
       if (item.kind !== "record" || item.record !== "lane-created" || !item.payload) continue;
-      if (bytesToHex(item.payload.subarray(32, 64)) === lane)
+      if ((await decodeLaneEvent(remuda, item.payload)).lane === lane)
         return { place: placeKey(item.brokerEpoch, item.sequence), checkpoint: item.checkpoint };
     }
     throw RemudaError.client("client/closed");

@@ -5,9 +5,9 @@ import { historyWithheld, type Replayed } from "../../cbqs/store/replay.js";
 import type { Batch, Checkpoint, LaneCoverage, PlaceKey, Point } from "../../cbqs/store/types.js";
 import { RemudaError } from "../../common/error.js";
 import { later } from "../../common/place.js";
-import { coverageOf } from "../../documents/coverage.js";
+import { coverageAfter, coverageOf, markOf } from "../../documents/coverage.js";
 import type { Entry } from "../../documents/message.js";
-import { PROVEN, pointOf, readMarks } from "../../documents/proof-mark.js";
+import { type ProofState, pointOf, readMarks } from "../../documents/proof-mark.js";
 import { adminError } from "../base/error.js";
 import type { LaneStore, Snapshot } from "./archive.js";
 import { requireChecked } from "./copy-authors.js";
@@ -24,8 +24,8 @@ export interface LaneContent {
   expired: PlaceKey;
   /** The last batch that is gone or has an unreadable record. */
   lastLost: PlaceKey;
-  /** Whether the snapshot and `batches` are proven to hold every record through the goal. */
-  isProven: boolean;
+  /** How far the snapshot and `batches` are proven to hold every record through the goal. */
+  mark: ProofState;
 }
 
 /**
@@ -57,7 +57,7 @@ export async function readLane(
     floor,
     expired: archived?.expired ?? "",
     lastLost: later(archived?.expired ?? "", unreadable.at(-1)?.place ?? ""),
-    isProven: await isProven(store, { goal, snapshot, after, replayed, unreadable: unreadable.map(pointOf) }),
+    mark: await judgeLane(store, { goal, snapshot, after, replayed, unreadable: unreadable.map(pointOf) }),
   };
 }
 
@@ -76,10 +76,10 @@ export interface Evidence {
   unreadable: Point[];
 }
 
-/** False if some records have expired or are unreadable. Throws unless the replay leads to the goal through the snapshot. */
-export async function isProven({ client, lane }: LaneStore, evidence: Evidence): Promise<boolean> {
+/** Returns the lane reader's mark. Throws unless the replay leads to the goal through the snapshot. */
+export async function judgeLane({ client, lane }: LaneStore, evidence: Evidence): Promise<ProofState> {
   const { goal, snapshot, after = null, replayed, unreadable } = evidence;
-  const own = after ? coverageOf(PROVEN, after) : coverageOf(readMarks(snapshot?.entries ?? []), snapshot?.end ?? null);
+  const own = after ? coverageAfter(after) : coverageOf(readMarks(snapshot?.entries ?? []), snapshot?.end ?? null);
   const coverage: LaneCoverage = { ...own, goal: pointOf(goal), unreadable };
   // A snapshot at the goal would prove the lane by itself, but a copy also needs the replay's records.
   const { verdicts } = await client.judge(
@@ -87,14 +87,15 @@ export async function isProven({ client, lane }: LaneStore, evidence: Evidence):
     replayed,
   );
   const kinds = verdicts.map(({ kind }) => kind);
-  if (kinds.includes("forked") || kinds.includes("mixed")) {
+  const [mark, replayMark] = verdicts.map((verdict) => markOf(verdict, coverage.goal));
+  if (!mark || !replayMark) {
     const error = adminError("admin/copy-incomplete", `it shows two histories of lane ${lane}`);
     // If the replay alone leads to the goal, the snapshot is of the other history.
-    const foreign = kinds[1] === "proven" || kinds[1] === "expired" ? snapshot?.end : undefined;
+    const foreign = replayMark && kinds[1] !== "pending" ? snapshot?.end : undefined;
     throw foreign ? await client.withEvidence(error, [checkpointItem(foreign)], [lane, foreign.place]) : error;
   }
   if (kinds.includes("pending")) throw historyWithheld();
-  return kinds[0] === "proven";
+  return mark;
 }
 
 /** The readable records. Throws for one that may become readable, because a copy must not leave it out. */

@@ -4,8 +4,8 @@ import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { Item } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
-import { coverageOf } from "../../documents/coverage.js";
-import { PROVEN, pointOf } from "../../documents/proof-mark.js";
+import { coverageAfter } from "../../documents/coverage.js";
+import { pointOf } from "../../documents/proof-mark.js";
 import { adminError } from "../base/error.js";
 import type { AnyRecord } from "./copy-places.js";
 import type { End } from "./end-place.js";
@@ -45,7 +45,7 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
 /** The subscription has linked its items through `last`, and reported each gap. The lane reader joins them to the end. */
 async function requireEnd(remuda: Remuda, last: AnyRecord, { place, goal, receipt }: End): Promise<void> {
   const read = { place: placeOf(last), checkpoint: last.kind === "record" ? last.checkpoint : last.receipt };
-  const coverage = { ...coverageOf(PROVEN, read), goal: pointOf(goal ?? { place, checkpoint: receipt }) };
+  const coverage = { ...coverageAfter(read), goal: pointOf(goal ?? { place, checkpoint: receipt }) };
   if ((await storeClient(remuda).judge([coverage])).verdicts[0]?.kind !== "proven")
     throw adminError("admin/copy-incomplete", "its records are of another history than its signed end");
 }

@@ -305,7 +305,7 @@ export class StreamAdmin {
       const { owner } = await this.selected();
       requireArrived(await owner.state.load());
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
-      client.session.originOf = origins(owner.streamId, (await owner.state.load()).redirection);
+      client.session.extend({ originOf: origins(owner.streamId, (await owner.state.load()).redirection) });
       if (options.signal?.aborted) await client.close();
       return client;
     });

@@ -97,6 +97,8 @@ export interface LaneCoverage {
   claimed: Point[];
   /** The replayed batches with a record that the reader cannot use. */
   unreadable: Point[];
+  /** The batches with records of the lane that the reader has not taken. */
+  skipped: Point[];
   /** Whether the reader takes no records from the replayed batches through `proven`. */
   skipsProven?: boolean;
 }
