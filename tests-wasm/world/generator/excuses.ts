@@ -10,13 +10,14 @@ import type { Visit } from "./visit.js";
 export const ACCUSATION =
   /^(verify\/(?!key-unresolved)|evidence\/|protocol\/)|^client\/(unexplained-gap|position-rolled-back)$/;
 
-/** Whether the owner has deleted the item, or its signer had no right to write it. Other checks demand its absence. */
-export const mustBeAbsent = ({ isUnauthorized, kind, tenant }: Item): boolean =>
-  Boolean(isUnauthorized || tenant.deletion || (kind === "edit" && tenant.documentDeletion));
+/** Whether the item was deleted, or its signer had no right to write it. Other checks demand its absence. */
+export const mustBeAbsent = ({ isUnauthorized, deletion, kind, tenant }: Item): boolean =>
+  Boolean(isUnauthorized || deletion || tenant.deletion || (kind === "edit" && tenant.documentDeletion));
 
 /** Whether the provider has logged the item, or its page was told that it is stored and will be sent. */
 export const isPromised = (item: Item): boolean =>
-  !mustBeAbsent(item) && (item.durableAtMs !== undefined || (item.storedAtMs !== undefined && !item.refusal));
+  !mustBeAbsent(item) &&
+  (item.durableAtMs !== undefined || (item.storedAtMs !== undefined && !item.refusal && !item.isDismissed));
 
 /** Whether the item's page could not know its user, on a device that users share. */
 export const mayBeAnothers = ({ model }: Stage, { isHeld, device }: Item): boolean =>

@@ -1,6 +1,7 @@
 /** A history as data: how a seed generates one, and how a failing one shrinks. */
 import { Random } from "../support/random.js";
 import { ACTORS, STEPS } from "./steps/index.js";
+import { THEMES } from "./themes.js";
 
 /**
  * `setup` lists the features of the streams and pages. A step is `KIND ARGUMENT… +MS`, and the next one starts MS later,
@@ -35,6 +36,10 @@ const FEATURES = {
   lean: 0.4,
   /** The provider refuses some reads of `a` and `b`, until shortly after the other faults have ended. */
   flaky: 0.35,
+  /** A proxy answers 404 to the first reads of each kind that `a` or `b` makes of a stream, for as long as `flaky` lasts. */
+  cold: 0.3,
+  /** A proxy refuses the WebSockets of `b`. */
+  polling: 0.15,
   /** A page whose stream has moved may wait for its user to reload it. */
   patient: 0.6,
   /** Each page opens more documents. */
@@ -69,14 +74,16 @@ export function generate(seed: number): History {
   const random = new Random(`history ${seed}`);
   const several = <T>(min: number, max: number, all: readonly T[]): T[] =>
     Array.from({ length: random.between(min, max) }, () => random.pick(all));
-  const streamClass = random.pick<Feature>(["fast", "fast", "standard"]);
-  const features = Object.keys(FEATURES).filter(
-    (it) => random.chance(FEATURES[it]) && (it !== "wiki" || streamClass === "fast"),
-  );
+  const theme = random.chance(0.5) ? random.pick(Object.values(THEMES)) : undefined;
+  const isFavoured = (value: string): boolean => Boolean(theme?.favours.includes(value)) && random.chance(0.8);
+  const streamClass = isFavoured("fast") ? "fast" : random.pick<Feature>(["fast", "fast", "standard"]);
+  const features = Object.keys(FEATURES)
+    .filter((it) => !theme?.avoids?.includes(it) && (it !== "wiki" || streamClass === "fast"))
+    .filter((it) => isFavoured(it) || random.chance(FEATURES[it]));
   const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
   const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
   // With few kinds, each happens several times and in every order.
-  const enabled = several(1, random.pick([2, 6, 12]), ACTORS)
+  const enabled = several(1, theme ? 1 : random.pick([2, 6, 12]), ACTORS)
     .flatMap((actor) =>
       several(
         1,
@@ -85,10 +92,13 @@ export function generate(seed: number): History {
       ),
     )
     .filter(Boolean);
+  enabled.push(...(theme?.kinds.filter((kind) => possible.includes(kind)) ?? []));
 
   const values = new Map<readonly string[], string[]>();
   let device = "a";
   const draw = (domain: readonly string[]): string => {
+    const favoured = [...new Set(domain)].filter(isFavoured);
+    if (favoured.length > 0) return random.pick(favoured);
     const onDevice = domain.filter((value) => value.replace(/\d$/, "") === device);
     if (onDevice.length > 0 && (!domain.includes("owner") || random.chance(0.75))) return random.pick(onDevice);
     if (!values.has(domain)) values.set(domain, several(1, 3, domain));
@@ -96,18 +106,20 @@ export function generate(seed: number): History {
   };
   const stepOf = (kind: string, gapMs = random.between(...random.pick(GAPS_MS))): string =>
     [kind, ...STEPS[kind].args.map(draw), `+${gapMs}`].join(" ");
-  const [length, warmUp, steps] = [random.between(24, 44), random.between(2, 8), [] as string[]];
+  // In a long history of one subject, later steps undo or excuse the damage of earlier ones.
+  const length = theme ? random.between(10, 24) : random.between(24, 44);
+  const [warmUp, steps] = [random.between(theme ? 4 : 2, 8), [] as string[]];
   while (steps.length < length) {
     const at = steps.length;
     if (random.chance(at < warmUp ? 0.5 : 0.15)) device = device === "a" ? "b" : "a";
     const usable = enabled.filter((kind) => !STEPS[kind].isFinal || at > 0.6 * length);
     const kind = random.pick(at < warmUp || usable.length === 0 || random.chance(0.5) ? everyday : usable);
-    for (const need of STEPS[kind].needs ?? []) if (random.chance(0.6)) steps.push(stepOf(need));
+    for (const need of STEPS[kind].needs ?? []) if (random.chance(theme ? 0.8 : 0.6)) steps.push(stepOf(need));
     steps.push(stepOf(kind));
   }
   const probes = several(
-    6,
-    10,
+    theme ? 2 : 7,
+    theme ? 5 : 12,
     possible.filter((kind) => STEPS[kind].isProbe),
   ).map((kind) => {
     if (random.chance(0.3)) device = device === "a" ? "b" : "a";

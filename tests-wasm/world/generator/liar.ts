@@ -35,6 +35,7 @@ const REFUSALS = [3913, 3914];
 
 /** The start of a presence message, which is JSON. */
 const PRESENCE = Buffer.from("PR");
+const COLD_MS = 2_000;
 const CHECKPOINT = "cbqs/checkpoint-receipt/v1";
 
 const victimOf = ({ name }: Link): string => (/^(server|command)/.test(name) ? "owner" : name);
@@ -55,6 +56,10 @@ export class Liar {
   readonly lies = new Set<Lie>();
   /** The second history. */
   fork: (Provider & { isFrozen?: boolean }) | undefined;
+  /** Whether the feature `cold` is in force. */
+  isCold = false;
+  /** By device and path: when it was first requested. */
+  readonly #firstReadsMs = new Map<string, number>();
   /** The honest answers so far, by route. */
   readonly #answers = new Map<string, { stream: string; body: Buffer }[]>();
 
@@ -124,6 +129,13 @@ export class Liar {
     return this.fork;
   }
 
+  #isFirstRead(url: string, { name }: Link): boolean {
+    const [key, { now }] = [name + url, this.stage.world];
+    if (!this.isCold || !/^[ab]$/.test(name) || !url.includes("/snapshots/")) return false;
+    if (!this.#firstReadsMs.has(key)) this.#firstReadsMs.set(key, now);
+    return now - this.#firstReadsMs.get(key) < COLD_MS;
+  }
+
   async #fetch(server: Server, key: () => Uint8Array, received: Request, from: Link): Promise<Response> {
     const { url, method, headers } = received;
     const [route, sent] = [routeOf(url), new Uint8Array(await received.arrayBuffer())];
@@ -133,6 +145,10 @@ export class Liar {
     if (lieOf("refuse")) {
       this.#told(lieOf("refuse"), route);
       return new Response(null, { status: lieOf("refuse").random.pick([404, 503]) });
+    }
+    if (route !== "session" && this.#isFirstRead(url, from)) {
+      this.#told({ victim: from.name, about: route, manner: "refuse", random: this.stage.world.random }, route);
+      return new Response(null, { status: 404 });
     }
     const fork = this.#forkFor(lies, url, route);
     const request = new Request(url, { method, headers, ...(sent.length > 0 && { body: sent }) });
@@ -148,15 +164,22 @@ export class Liar {
   }
 
   #socket(server: Server, key: () => Uint8Array, request: Request, client: Peer, from: Link): Peer | undefined {
+    if (from.name === "b" && this.stage.features.has("polling")) return undefined;
     const fork = this.#forkFor(this.#active(from, "session"), request.url, "session");
     const stream = /[\da-f]{64}/.exec(request.url)?.[0] ?? "";
+    let isSilent = false;
     const send = (message: Uint8Array): void => {
+      if (isSilent) return;
       if (fork) this.stage.model.note("lie", victimOf(from));
       const bytes = Buffer.from(message);
       const isPresence = bytes.subarray(0, PRESENCE.length).equals(PRESENCE);
       // A lie about every frame would only end each handshake.
       const lies = isPresence ? [] : this.#active(from, "session").filter(({ random }) => random.chance(0.3));
-      const silence = lies.find(({ manner }) => manner === "withhold" || manner === "refuse");
+      // A frame that is missing between two others is a lie. Silence lasts until the connection ends.
+      const silence = lies.find(({ manner, random }) =>
+        manner === "entries" ? random.chance(0.3) : manner === "withhold" || manner === "refuse",
+      );
+      isSilent = silence?.manner === "withhold";
       if (silence) this.#told(silence, "frame");
       if (silence?.manner === "refuse") client.close(1011);
       if (!silence) client.send(isPresence ? bytes : this.#answer(lies, "frame", stream, bytes, key, Boolean(fork)));
@@ -229,7 +252,11 @@ function rearrange({ random }: Lie, slots: Slot[]): boolean {
   if (!list) return false;
   const order = Array.from({ length: list.length }, (_, index) => index);
   const index = (last: number): number => random.pick([0, last, random.between(0, last)]);
-  for (let left = random.between(1, 3); left > 0 && order.length > 0; left--) {
+  // One omission is the hardest change to notice. It is of one entry, or of all up to one.
+  const [isOmission, at] = [random.chance(0.5), random.between(0, order.length - 1)];
+  if (isOmission && random.chance(0.6)) order.splice(at, 1);
+  else if (isOmission) order.splice(0, random.pick([at + 1, order.length]));
+  for (let left = isOmission ? 0 : random.between(1, 3); left > 0 && order.length > 0; left--) {
     const action = random.pick(["drop", "drop", "move", "move", "repeat"]);
     const from = index(order.length - 1);
     const [entry] = action === "repeat" ? [order[from]] : order.splice(from, 1);

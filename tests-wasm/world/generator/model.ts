@@ -45,6 +45,10 @@ export interface Item {
   isRepeated?: boolean;
   /** Its signer had no right to write it. */
   isUnauthorized?: boolean;
+  /** Of a file: its uploader has deleted it. */
+  deletion?: Decision & { device: string };
+  /** Its user has dismissed it from the outbox. Unless its ticket then says so, it was on its way already. */
+  isDismissed?: boolean;
   /** Why the manual promises nothing more about it. It is the name of an excuse. */
   loss?: string;
 }
@@ -77,6 +81,8 @@ export class Tenant {
   readonly removals = new Map<string, Decision>();
   /** The users who were made viewers. */
   readonly demotions = new Map<string, Decision>();
+  /** Each `revokeGrants()`, with the data keys that a lost device could have had by then. */
+  readonly revocations = new Map<Decision, string[]>();
   deletion: Decision | undefined;
   documentDeletion: Decision | undefined;
   /** The tenant that the document has moved to. */
@@ -215,7 +221,9 @@ export class Model {
 
   /** Keeps the first violation of each symptom. */
   report(symptom: string, detail: string): void {
-    if (!this.violations.has(symptom)) this.violations.set(symptom, { symptom, detail, after: [...this.happened] });
+    if (this.violations.has(symptom)) return;
+    if (process.env.REMUDA_TRACE) process.stderr.write(`${this.clock.now} == VIOLATION ${symptom}: ${detail}\n`);
+    this.violations.set(symptom, { symptom, detail, after: [...this.happened] });
   }
 
   #intervals(cause: Cause, subject: string): { open: number; endMs: number } {

@@ -9,8 +9,8 @@ import { CALM, type Feature, type History, parseStep } from "./history.js";
 import type { Violation } from "./model.js";
 import { calm, rest, settle, waitFor } from "./settle.js";
 import { Stage } from "./stage.js";
-import { QUEUE } from "./steps/features.js";
 import { STEPS } from "./steps/index.js";
+import { QUEUE } from "./steps/queue.js";
 import { skip } from "./steps/time.js";
 
 /** The share of the reads that a flaky provider refuses. */
@@ -43,6 +43,7 @@ async function prepare(stage: Stage, { steps }: History): Promise<void> {
     const random = stage.world.random.fork(`flaky ${victim}`);
     stage.liar.lies.add({ victim, about: "reads", manner: "refuse", share: FLAKY_SHARE, random });
   }
+  stage.liar.isCold = stage.features.has("cold");
   if (steps.some((step) => step.startsWith("collude"))) await stage.use("m");
 }
 

@@ -2,7 +2,7 @@
 import { checkEvidence } from "./checks/accusations.js";
 import { openCalls, reportOpenCalls } from "./checks/calls.js";
 import { excuseOf, lagOf } from "./checks/convergence.js";
-import { checkDeletion } from "./checks/deletion.js";
+import { checkDeletion, checkFileServed } from "./checks/deletion.js";
 import { checkGaps, lackedBy } from "./checks/delivery.js";
 import { checkLog } from "./checks/log.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
@@ -11,7 +11,7 @@ import { isOwed, isPromised, mayLack, mustBeAbsent } from "./excuses.js";
 import { describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
-import { work } from "./steps/features.js";
+import { work } from "./steps/queue.js";
 import { send } from "./steps/user.js";
 import type { Visit } from "./visit.js";
 
@@ -34,8 +34,10 @@ export async function calm(stage: Stage): Promise<boolean> {
   stage.calm.abort();
   site.giveBackState();
   for (const visit of stage.visits) stage.comeBack(visit);
-  await world.sleep(Math.max(stage.stalledUntilMs - world.now, stage.features.has("flaky") ? FLAKY_MS : IN_FLIGHT_MS));
+  const isFlaky = stage.features.has("flaky") || stage.features.has("cold");
+  await world.sleep(Math.max(stage.stalledUntilMs - world.now, isFlaky ? FLAKY_MS : IN_FLIGHT_MS));
   for (const lie of liar.lies) if (lie.share) liar.lies.delete(lie);
+  liar.isCold = false;
   const isCalm = await rest(stage);
   model.calmAtMs = world.now + 1;
   await world.sleep(1);
@@ -158,12 +160,14 @@ function unpack(visit: Visit): Set<string> {
   return texts;
 }
 
-async function unreadableFiles({ files }: Stage, { tab, client, tenant }: Visit): Promise<Item[]> {
+async function unreadableFiles({ files, model }: Stage, { tab, client, tenant }: Visit): Promise<Item[]> {
   const unreadable: Item[] = [];
   for (const [item, { reference, content }] of files) {
     if (item.tenant !== tenant) continue;
     const reading = tab.imports.files.getFileBlob(client, reference).then((blob) => blob.text());
-    if ((await reading.catch((thrown) => thrown.code ?? Promise.reject(thrown))) !== content) unreadable.push(item);
+    const isRead = (await reading.catch((thrown) => thrown.code ?? Promise.reject(thrown))) === content;
+    if (isRead) checkFileServed(model, item);
+    else if (!item.deletion) unreadable.push(item);
   }
   return unreadable;
 }

@@ -30,6 +30,10 @@ export class Stage {
   /** The references of uploaded files. */
   readonly files = new Map<Item, { reference: FileReference; content: string }>();
   readonly handledJobs = new Set<string>();
+  /** The jobs that a living worker is handling, or has acknowledged. */
+  readonly claimedJobs = new Map<string, { workerStartMs: number }>();
+  /** The devices on which a page has opened its chat, and has thereby loaded every module. */
+  readonly equipped = new Set<string>();
   /** Aborts when the faults end. */
   readonly calm = new AbortController();
   readonly devices = new Map<string, Device>();

@@ -43,6 +43,8 @@ export class Visit {
   readonly failures: string[] = [];
   /** The codes of the failures that came with evidence. */
   readonly withEvidence = new Set<string>();
+  /** The codes that the user's own acts ask for. */
+  readonly expectedErrors: RegExp[] = [];
   /** The calls that have not ended. */
   readonly calls = new Set<{ name: string }>();
   /** The keys of the document's map, and the words of its text. */
@@ -69,6 +71,7 @@ export class Visit {
   isClosing = false;
   /** The checks have not seen the latest messages or edits. */
   hasNews = false;
+  #isDisconnected = false;
 
   constructor(
     private readonly stage: Stage,
@@ -108,7 +111,7 @@ export class Visit {
   }
 
   get isOpen(): boolean {
-    return !this.tab.realm.isEnded;
+    return !this.tab.realm.isEnded && !this.#isDisconnected;
   }
 
   /** The checkpoint through which the document is complete. */
@@ -131,6 +134,15 @@ export class Visit {
       .catch((thrown) => (thrown?.code ? this.#note(name, thrown, startMs) : Promise.reject(thrown)))
       .finally(() => this.calls.delete(call));
     return Promise.race([done, new Promise<void>((resolve) => this.tab.realm.onEnd(resolve))]);
+  }
+
+  async disconnect(): Promise<void> {
+    this.isClosing = true;
+    this.error ??= "client/closed";
+    this.page?.destroy();
+    await this.client.close();
+    this.stage.model.note("tab-change", this.device);
+    this.#isDisconnected = true;
   }
 
   #accessOptions(device: Device): AccessOptions | undefined {
@@ -184,6 +196,7 @@ export class Visit {
       this.hasNews = true;
     };
     this.chat = await client.messages("chat", { from, onSkip });
+    this.stage.equipped.add(this.device);
     this.#read().catch((thrown) => this.#end(thrown));
     return true;
   }

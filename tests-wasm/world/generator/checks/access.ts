@@ -3,6 +3,7 @@ import { mayBeAnothers } from "../excuses.js";
 import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { wasDisturbed } from "./calls.js";
 import { follows } from "./log.js";
 
 /** A page's clock and the date of its message may differ by the time that an append takes. */
@@ -10,7 +11,7 @@ const DATE_TOLERANCE_MS = 1_000;
 
 export function checkAccess(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
-  for (const { data, author, createdAt } of visit.messages) {
+  for (const { data, author, createdAt, record } of visit.messages) {
     const item = model.items.get(data);
     // Without authors or encryption, a provider can invent a record.
     if (!item && (author || !(model.had("lie", visit.device) && model.excuse("reader-deceived", visit))))
@@ -18,10 +19,17 @@ export function checkAccess(stage: Stage, visit: Visit): void {
     if (!item) continue;
     checkReader(stage, visit, item);
     checkAuthor(stage, visit, item, author);
-    const isLate = Number(createdAt) > (item.storedAtMs ?? Infinity) + DATE_TOLERANCE_MS;
-    const hasTrueClocks = !model.had("clock", item.device) && !model.had("clock", "provider");
-    if (author && isLate && item.isRepeated && hasTrueClocks)
-      model.report("access/wrong-date", `${visit} shows ${describe(item)} with a later date`);
+    // A reader needs the endpoint for a certificate that it has not seen.
+    const lacksCertificate = record.authorship === "unchecked" && wasDisturbed(stage, visit, visit.openedAtMs);
+    if (author) checkDate(stage, visit, item, Number(createdAt));
+    else if (
+      features.has("authors") &&
+      item.page &&
+      !item.isRepeated &&
+      !lacksCertificate &&
+      !model.had("lie", visit.device)
+    )
+      model.report("access/author-missing", `${visit} shows ${describe(item)} without its author`);
   }
   for (const text of visit.edits) {
     const item = model.items.get(text);
@@ -30,6 +38,13 @@ export function checkAccess(stage: Stage, visit: Visit): void {
     const id = features.has("authors") && item.device !== "owner" && visit.page.doc.getMap()._map.get(text)?.id;
     checkAuthor(stage, visit, item, id ? visit.page.authorOf(id)?.user : null);
   }
+}
+
+/** A signed date lies within its `append`, whatever the provider's clock says and however often the record is copied. */
+function checkDate({ model }: Stage, visit: Visit, item: Item, dateMs: number): void {
+  const errorMs = Math.max(item.madeAtMs - dateMs, dateMs - (item.storedAtMs ?? Infinity));
+  if (errorMs > DATE_TOLERANCE_MS && !model.had("clock", item.device))
+    model.report("access/wrong-date", `${visit} shows ${describe(item)} with a date that is ${errorMs} ms off`);
 }
 
 function checkAuthor(stage: Stage, visit: Visit, item: Item, author: string | null): void {

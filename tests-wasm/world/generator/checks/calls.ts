@@ -80,6 +80,9 @@ export const wasDisturbed = (stage: Stage, visit: Visit, startMs: number): boole
 export function checkError(stage: Stage, visit: Visit, source: string, code: string, startMs: number): void {
   const [{ model }, { tenant }] = [stage, visit];
   if (visit.isDishonest || (visit.isClosing && code === "client/closed")) return;
+  if (visit.expectedErrors.some((codes) => codes.test(code))) return;
+  const isFirstLoad = !stage.equipped.has(visit.device) && model.had("outage", visit.device, startMs);
+  if (isFirstLoad && code === "client/no-worker") return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;
   if ((tenant.documentDeletion || tenant.documentMove) && CLOSED.test(code)) return;
   if (!visit.hasConnected && code === "client/no-session" && source === "burst") return;
@@ -91,11 +94,15 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   model.report(`${check}:${code}`, `${visit}`);
 }
 
+/** `spec/VERDICTS.md` lets no client continue after two chain reads that contradict each other. */
+const hasContradiction = ({ failures }: Visit): boolean => failures.includes("verify/chain-inconsistent");
+
 /** The calls of honest pages that have not ended. */
 export function openCalls({ model, visits }: Stage): [Visit, name: string][] {
   return visits
     .filter((visit) => !visit.isDishonest && visit.calls.size > 0)
     .filter((visit) => !(model.had("fork", visit.device) && model.excuse("reader-forked", visit)))
+    .filter((visit) => !(hasContradiction(visit) && model.excuse("reader-deceived", visit)))
     .flatMap((visit) => Array.from(visit.calls, ({ name }): [Visit, string] => [visit, name]));
 }
 

@@ -1,8 +1,17 @@
 /** Check 4: what was deleted stays deleted. */
 import type { LogRecord } from "../ledger.js";
-import { describe, type Item, type Tenant } from "../model.js";
+import { describe, type Item, type Model, type Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+
+/** A new device has read this file. */
+export function checkFileServed(model: Model, item: Item): void {
+  const { doneAtMs, startedAtMs, device } = item.deletion ?? {};
+  if (!doneAtMs) return;
+  if (model.had("restore", item.tenant.name, startedAtMs)) model.excuse("lost-in-restore", item);
+  else if ([device, "owner"].some((it) => model.had("lie", it, startedAtMs))) model.excuse("decision-hidden", item);
+  else model.report("deletion/file-served", describe(item));
+}
 
 /** `newcomer` has opened the tenant on a new device, after everything else. */
 export function checkDeletion({ model, features }: Stage, tenant: Tenant, newcomer: Visit): void {

@@ -49,10 +49,13 @@ export function checkRecord(stage: Stage, record: LogRecord): void {
   }
 }
 
-/** Each removed member tries every key that the endpoint has ever given to it. */
+/** Each removed member tries every key that the endpoint has ever given to it. So does a device from before a revocation. */
 function tryKeys(stage: Stage, tenant: Tenant, record: LogRecord, item: Item): void {
+  const opens = (key: string): boolean => textsUnder(Buffer.from(key, "hex"), record).length > 0;
+  for (const [revocation, keys] of tenant.revocations)
+    if (keys.some(opens) && follows(stage, revocation, item))
+      stage.model.report("log/lost-devices-key-opens", `a revoked key opens ${describe(item)}`);
   for (const [user, removal] of tenant.removals) {
-    const opens = (key: string): boolean => textsUnder(Buffer.from(key, "hex"), record).length > 0;
     if ([...(stage.site.keysGiven.get(user) ?? [])].some(opens) && follows(stage, removal, item))
       stage.model.report("log/removed-members-key-opens", `a key of ${user} opens ${describe(item)}`);
   }
@@ -68,7 +71,7 @@ export function checkLog({ model }: Stage): void {
     if (copy && !(model.had("lie", sender, item.madeAtMs) && model.excuse("writer-deceived", item)))
       model.report(`log/${item.kind}-twice`, `${copy.from} has appended ${describe(item)} again`);
     // After these codes the manual lets a program append the record again.
-    const isFinal = /^provider\/(?!stream-|idempotency-)/.test(item.refusal ?? "");
+    const isFinal = /^provider\/(?!stream-|idempotency-)|^outbox\/withdrawn$/.test(item.refusal ?? "");
     if (
       isFinal &&
       records.length > 0 &&

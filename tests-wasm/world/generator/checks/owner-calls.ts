@@ -1,4 +1,5 @@
 /** Check 5: an owner's call that succeeds has taken effect. One that fails has a reason, and can be repeated. */
+import { ed25519 } from "@noble/curves/ed25519.js";
 import { APP } from "../../support/world.js";
 import type { Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
@@ -35,12 +36,17 @@ export async function checkDecisions({ model, site }: Stage, tenant: Tenant): Pr
     if (await connecting.catch((thrown) => (thrown.code ? null : Promise.reject(thrown))))
       model.report("owner-calls/removed-member-admitted", `${user} connects to ${tenant.name}`);
   }
+  const stream = await owner.stream(tenant);
+  const { config, adminKey } = (await stream.read()).stream;
+  const isHidden = (sinceMs: number): boolean =>
+    model.had("lie", "owner", sinceMs) && model.excuse("decision-hidden", tenant);
+  const latestKey = Buffer.from(ed25519.getPublicKey(Buffer.from(site.keys.adminSeed, "hex"))).toString("hex");
+  if (!adminKey.endsWith(latestKey) && !isHidden(0)) model.report("owner-calls/admin-key-kept", tenant.name);
   const settings = Object.entries(tenant.settings).filter(([, value]) => value !== null);
-  const config = settings.length > 0 && (await (await owner.stream(tenant)).read()).stream.config;
   for (const [field, value] of settings) {
     if (Number(config[field]) === Math.min(value, Number.MAX_SAFE_INTEGER)) continue;
-    if (model.had("lie", "owner", tenant.configuredAtMs)) model.excuse("decision-hidden", tenant);
-    else model.report(`owner-calls/setting-ignored:${field}`, `${tenant.name} has ${config[field]}, not ${value}`);
+    if (!isHidden(tenant.configuredAtMs))
+      model.report(`owner-calls/setting-ignored:${field}`, `${tenant.name} has ${config[field]}, not ${value}`);
   }
   owner.process.kill();
 }

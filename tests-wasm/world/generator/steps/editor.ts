@@ -3,7 +3,7 @@ import { confirmDurable } from "../checks/log.js";
 import { type Item, TEXTS } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
-import { type Action, CHOICES, inTab, make, type StepKind, TABS } from "./step.js";
+import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "./step.js";
 
 /** More than one record takes. */
 const PASTE = "lorem ipsum ".repeat(6_000);
@@ -24,9 +24,6 @@ export function edit(stage: Stage, visit: Visit): Promise<void> {
 
 /** The words of the page's text, each with its index. */
 const wordsOf = ({ page }: Visit): RegExpExecArray[] => [...page.doc.getText("text").toString().matchAll(TEXTS)];
-
-const chosen = <T>(all: T[], choice: string): T | undefined =>
-  all[Math.floor((all.length * (Number(choice) - 1)) / CHOICES.length)];
 
 /** Inserts a word between two others, after `filler`. */
 export function type(stage: Stage, visit: Visit, choice: string, filler = ""): Promise<void> {

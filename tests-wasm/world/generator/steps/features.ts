@@ -1,48 +1,11 @@
-/** The parts of the application beside the chat and the document: files, jobs, packing, presence, a tail and a bot. */
+/** The parts of the application beside the chat and the document: packing, presence, other readers and a bot. */
 import { wasDisturbed } from "../checks/calls.js";
 import { confirmDurable } from "../checks/log.js";
 import { describe, type Item, SECRET } from "../model.js";
 import { rawClient } from "../raw-client.js";
 import type { Stage } from "../stage.js";
-import type { Visit } from "../visit.js";
-import { type Action, DURATIONS, inTab, make, type StepKind, TABS } from "./step.js";
+import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "./step.js";
 import { send, track } from "./user.js";
-
-export const QUEUE = { lane: "jobs", group: "workers" };
-/** A large file has two chunks. */
-const FILE_BYTES = { small: 0, large: 600_000 };
-
-/** Works on jobs until `until` settles, and then dies. */
-export async function work(stage: Stage, until: Promise<unknown>): Promise<void> {
-  const process = stage.world.process("worker");
-  const consume = async (): Promise<void> => {
-    const client = await process.imports.remuda.connect(`${stage.device("w").origin}/acme`, { token: "worker" });
-    await client.consume({ ...QUEUE, onError: () => undefined }, async ({ record }) => {
-      await new Promise((resolve) => process.realm.scope.setTimeout(resolve, 200));
-      stage.handledJobs.add(new TextDecoder().decode(record.payload));
-    });
-  };
-  // A supervisor restarts a worker that has failed.
-  const run = (): unknown =>
-    consume().catch((thrown) => (thrown?.code ? process.realm.scope.setTimeout(run, 5_000) : Promise.reject(thrown)));
-  run();
-  await until;
-  process.kill();
-}
-
-function post(stage: Stage, visit: Visit): Promise<void> {
-  const item = make(stage, visit, "job");
-  return track(stage, item, visit.client.append({ lane: QUEUE.lane, payload: item.text }));
-}
-
-const upload: Action = async (stage, visit, size) => {
-  const item = make(stage, visit, "file");
-  const content = item.text.padStart(FILE_BYTES[size] ?? 0);
-  const reference = await visit.tab.imports.files.putFile(visit.client, new Blob([content]), { lane: "chat" });
-  stage.files.set(item, { reference, content });
-  item.storedAtMs = stage.world.now;
-  confirmDurable(stage, visit.device, item);
-};
 
 const pack: Action = (stage, visit) => {
   const packer = new visit.tab.imports.pack.Packer(visit.client, { lane: "packed" });
@@ -50,13 +13,13 @@ const pack: Action = (stage, visit) => {
   return Promise.all(items.map((item) => track(stage, item, packer.append(item.text))));
 };
 
-/** A tail that has had a second to start paints the page's next message. */
-const tail: Action = async (stage, visit) => {
+/** A tail that has had time to start paints the page's next message. A live view also confirms it. */
+const tail: Action = async (stage, visit, view = "tail") => {
   const [{ world, model }, painted, stop] = [stage, [] as string[], new AbortController()];
   const startMs = world.now;
   const paint = async (): Promise<void> => {
-    for await (const { payload } of visit.client.tail({ lanes: ["chat"], signal: stop.signal }))
-      if (payload) painted.push(Buffer.from(payload).toString());
+    for await (const { kind, payload } of visit.client[view]({ lanes: ["chat"], onGap: "accept", signal: stop.signal }))
+      if (payload && (view === "tail" || kind === "record")) painted.push(Buffer.from(payload).toString());
   };
   const write = async (): Promise<void> => {
     await world.timer(3_000);
@@ -65,10 +28,30 @@ const tail: Action = async (stage, visit) => {
     await send(stage, visit, item);
     await world.timer(1_000);
     if (visit.isOpen && !painted.join().includes(item.text) && !wasDisturbed(stage, visit, startMs))
-      model.report("delivery/tail-misses", `${visit} does not paint ${describe(item)}`);
+      model.report(`delivery/${view}-misses`, `${visit} does not paint ${describe(item)}`);
   };
   const painting = paint().catch((thrown) => stop.signal.aborted || Promise.reject(thrown));
   await Promise.all([painting, write().finally(() => stop.abort())]);
+};
+
+/** A second reader that resumes after a message gets the next one. */
+const resume: Action = async ({ model }, visit, choice) => {
+  const last = chosen(visit.messages.slice(0, -1), choice);
+  if (!last || visit.options.from !== "start" || last.record.item < 1n) return;
+  const next = visit.messages[visit.messages.indexOf(last) + 1];
+  for await (const { data } of await visit.client.messages("chat", { after: last.record.item })) {
+    if (data !== next.data) model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${last.data}`);
+    return;
+  }
+};
+
+/** A member with assigned lanes appends to another lane. The provider must not log it. */
+const trespass: Action = async (stage, visit) => {
+  if (!stage.features.has("assigned") || visit.user !== "bob" || !visit.isConfirmed) return;
+  const item = Object.assign(make(stage, visit, "message"), { isUnauthorized: true });
+  visit.expectedErrors.push(/^provider\/(lane-scope|verb)-denied$/);
+  await (await visit.client.append({ lane: "private", payload: item.text })).durable;
+  if (item.records.length > 0) stage.model.report("log/foreign-lane", `the provider has logged ${describe(item)}`);
 };
 
 /** The bot has explicit options, so it signs nothing. */
@@ -87,21 +70,10 @@ async function bot(stage: Stage): Promise<void> {
 }
 
 export const FEATURE_STEPS: Record<string, StepKind> = {
-  upload: { args: [TABS, ["small", "small", "large"]], isEveryday: true, isProbe: true, run: inTab("putFile", upload) },
-  post: { args: [TABS], streamClass: "standard", isEveryday: true, isProbe: true, run: inTab("send", post) },
-  work: { args: [DURATIONS], streamClass: "standard", run: (stage, ms) => work(stage, stage.lasting(ms)) },
-  /** A worker dies while it handles the job that was just posted. */
-  workBriefly: {
-    args: [TABS, ["50", "150"]],
-    streamClass: "standard",
-    run: inTab("send", (stage, visit, ms) => {
-      const posting = stage.world.timer(1_000).then(() => visit.isOpen && !visit.isAway && post(stage, visit));
-      const ending = Promise.race([posting.then(() => stage.world.timer(Number(ms))), stage.lasting(5_000)]);
-      return Promise.all([posting, work(stage, Promise.allSettled([ending]))]);
-    }),
-  },
   pack: { args: [TABS], isProbe: true, run: inTab("send", pack) },
-  tail: { args: [TABS], streamClass: "fast", isProbe: true, run: inTab("tail", tail) },
+  resume: { args: [TABS, CHOICES], isProbe: true, run: inTab("messages", resume) },
+  trespass: { args: [TABS], isProbe: true, run: inTab("send", trespass) },
+  tail: { args: [TABS, ["tail", "live"]], streamClass: "fast", isProbe: true, run: inTab("tail", tail) },
   presence: {
     args: [TABS],
     isProbe: true,

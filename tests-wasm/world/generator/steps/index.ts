@@ -1,11 +1,13 @@
 import { DEVICE_STEPS } from "./device.js";
 import { EDITOR_STEPS } from "./editor.js";
 import { FEATURE_STEPS } from "./features.js";
+import { FILE_STEPS } from "./files.js";
 import { MEMBER_STEPS } from "./member.js";
 import { NETWORK_STEPS } from "./network.js";
 import { OPERATOR_STEPS } from "./operator.js";
 import { OWNER_STEPS } from "./owner.js";
 import { PROVIDER_STEPS } from "./provider.js";
+import { QUEUE_STEPS } from "./queue.js";
 import { SERVER_STEPS } from "./server.js";
 import type { StepKind } from "./step.js";
 import { TIME_STEPS } from "./time.js";
@@ -17,7 +19,7 @@ export const ACTORS: Record<string, StepKind>[] = [
     steps,
     steps,
   ]),
-  ...[EDITOR_STEPS, FEATURE_STEPS, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
+  ...[EDITOR_STEPS, FEATURE_STEPS, { ...FILE_STEPS, ...QUEUE_STEPS }, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
 ];
 
 export const STEPS: Record<string, StepKind> = Object.assign({}, ...ACTORS);

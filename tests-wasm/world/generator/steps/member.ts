@@ -10,8 +10,8 @@ import { rawClient } from "../raw-client.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 import { edit } from "./editor.js";
-import { QUEUE } from "./features.js";
 import { hasDocument, OWNER_STEPS, restoreDocument } from "./owner.js";
+import { QUEUE } from "./queue.js";
 import type { StepKind } from "./step.js";
 import { send } from "./user.js";
 

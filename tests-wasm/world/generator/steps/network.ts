@@ -1,5 +1,7 @@
 /** Faults between a device and the servers. */
 import type { Direction } from "../../support/network.js";
+import { APP } from "../../support/world.js";
+import { expectOfflineStart } from "../checks/offline.js";
 import type { Stage } from "../stage.js";
 import { edit } from "./editor.js";
 import { DEVICES, DURATIONS, inTab, make, type StepKind, TABS } from "./step.js";
@@ -10,6 +12,8 @@ const PROXY_ANSWERS: Record<string, ResponseInit> = {
   error: { status: 502 },
   maintenance: { status: 302, headers: { location: "/maintenance.html" } },
 };
+/** A page without a network has read its storage by then. */
+const LOAD_MS = 900;
 const SPANS = [...DURATIONS, "always"];
 
 const outage = (stage: Stage, name: string, ms: string): Promise<void> =>
@@ -51,6 +55,7 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
   /** The network fails just when a message has reached the provider, so its sender cannot know the outcome. */
   loseAnswer: {
     args: [TABS, SPANS],
+    isEveryday: true,
     run: inTab("send", (stage, visit, ms) => {
       const item = make(stage, visit, "message");
       stage.ledger.onArrival.set(item, () => stage.calm.signal.aborted || cut(stage, visit.device, "everything", ms));
@@ -60,12 +65,17 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
   offline: { args: [DEVICES, DURATIONS], run: offline },
   /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored. */
   visitOffline: {
-    args: [DEVICES, ["close", "crash"]],
+    args: [DEVICES, ["close", "crash"], ["atOnce", "loaded", "loaded"]],
     isEveryday: true,
-    async run(stage, name, ending) {
+    async run(stage, name, ending, start = "atOnce") {
       const [away, visit] = [offline(stage, name, "3000"), await stage.load(`${name}3`)];
+      const checkStart = expectOfflineStart(stage, visit);
       const write = async (): Promise<void> => {
-        if (!(await visit.ready)) return;
+        if (start === "loaded") await stage.world.timer(LOAD_MS);
+        const { link } = stage.device(name);
+        // On a delayed link, the first request has not failed yet.
+        if (start === "loaded" && !link.reaches(APP) && link.latencyMs[1] < LOAD_MS) checkStart();
+        if (!(await visit.ready) || !visit.isOpen) return;
         await new Promise<void>((stored) => {
           const writes = visit.page ? [send, edit] : [send];
           let left = writes.length;

@@ -34,8 +34,9 @@ function revoking(...args: Parameters<typeof decide>): false | Promise<boolean> 
 function changeRole(stage: Stage, name: string, via: string, user: string, role: string): false | Promise<boolean> {
   const [{ model }, tenant] = [stage, stage.model.tenants[name] as Tenant];
   const isPromotion = role !== "viewer" && tenant.demotions.has(user);
-  const begin = ({ roles, demotions }: Tenant, decision: Decision): void => {
+  const begin = ({ roles, demotions, revocations }: Tenant, decision: Decision): void => {
     roles[user] = role;
+    revocations.set(decision, [...(stage.site.keysGiven.get(user) ?? [])]);
     if (role !== "viewer") demotions.delete(user);
     else if (!demotions.has(user)) model.begin("demotion", demotions.set(user, decision) && tenant.member(user));
   };

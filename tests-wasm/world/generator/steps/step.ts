@@ -29,6 +29,9 @@ export const VIA = ["server1", "server2", "command"];
 /** Places in a list, from its start to its end. They also seed a lie. */
 export const CHOICES = ["1", "2", "3", "4", "5", "6", "7", "8"];
 
+export const chosen = <T>(all: T[], choice: string): T | undefined =>
+  all[Math.floor((all.length * (Number(choice) - 1)) / CHOICES.length)];
+
 export type Action = (stage: Stage, visit: Visit, ...args: string[]) => Promise<unknown>;
 
 /** A user's call in a tab. The user opens the tab first if necessary. `name` stands for the call in reports. */

@@ -16,7 +16,7 @@ const BURST_STEP = 100;
 const PAGE_MESSAGES = 8;
 /** After these codes the append stays in the outbox, for the next client. */
 const STAYS_QUEUED =
-  /^client\/(?!outcome-forgotten|clock-window)|^outbox\/withdrawn|^store\/|^provider\/(stream|authorization|encryption)-/;
+  /^client\/(?!outcome-forgotten|clock-window)|^store\/|^provider\/(stream|authorization|encryption)-/;
 
 /** Follows an append from the outbox to the provider's log. */
 export async function track(stage: Stage, item: Item, appending: Promise<AppendTicket>): Promise<void> {
@@ -78,6 +78,24 @@ export const USER_STEPS: Record<string, StepKind> = {
     run: inTab("send", (stage, visit) => Promise.all([1, 2, 3].map(() => send(stage, visit)))),
   },
   pageBack: { args: [TABS], isEveryday: true, isProbe: true, run: inTab("loadEarlier", pageBack) },
+  /** The user takes a message back before the page says that it was sent. */
+  retract: {
+    args: [TABS],
+    needs: ["offline"],
+    run: inTab("send", async (stage, visit) => {
+      const item = Object.assign(make(stage, visit, "message"), { isDismissed: true });
+      const appending = visit.chat.append(item.text);
+      visit.expectedErrors.push(/^(outbox\/withdrawn|client\/outcome-forgotten)$/);
+      await visit.client.dismiss((await appending).entry);
+      await track(stage, item, appending);
+    }),
+  },
+  /** The application shows another view. The tab stays open, so only `close` can hand the connection to another tab. */
+  disconnect: {
+    args: [TABS],
+    isProbe: true,
+    run: inTab("close", async (_, visit) => visit.disconnect()),
+  },
   close: { args: [TABS], run: ifOpen((_, { tab }) => tab.close()) },
   crash: { args: [TABS], run: ifOpen(async (_, { tab }) => tab.crash()) },
   suspend: {
